@@ -5,6 +5,7 @@
       Turns               which parts are in memory, and what becomes of them: `turns`
         Divided           the functions of the C runtime for such a search: `divided`
         PartFiles         states and parcels in files: `part_files`
+        ParcelFilter      which stored states a turn needs: `parcel_filter`
         Checkpoint        what a folder says of its search: `checkpoint`
 
 A level is expanded everywhere before the next one begins.  So counts, verdicts and traces do not depend on the number of

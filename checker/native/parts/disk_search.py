@@ -23,9 +23,10 @@ from checker.native.parts import checkpoint, part_files
 from checker.native.parts.checkpoint import Checkpoint
 from checker.native.parts.divided import Tally
 from checker.native.parts.folder import claimed
+from checker.native.parts.limits import Limits
 from checker.native.parts.part_files import PartFiles, not_written, size_text
 from checker.native.parts.stored_trace import StoredStates
-from checker.native.parts.turns import Limits, Turns
+from checker.native.parts.turns import Turns
 from checker.native.parts.whole import Unreachable, Whole, WholeSearch
 from checker.result.unfinished import Unfinished
 
@@ -76,6 +77,7 @@ class DiskSearch(NativeSearch):
             saved=saved,
             limits=Limits(budget.max_states, budget.max_depth, self.request.keep_going),
             memory_bytes=options.memory_bytes,
+            workers=self._workers,
             run=self._until_aside,
             counted=Tally(self.model.library, saved.counted or None),
             settled=Tally(self.model.library, saved.settled or None),
@@ -88,16 +90,22 @@ class DiskSearch(NativeSearch):
         self.meter.remark = self._remark
         return running
 
-    def _must_have_room(self, needed: int) -> None:
-        """OutOfBudget if the folder may not grow by so many bytes."""
+    @property
+    def _workers(self) -> int:
+        return int(self.request.workers or processors())
+
+    def _must_have_room(self, needed: int) -> int:
+        """By how many bytes the folder may grow after so many; OutOfBudget if it may not grow by these."""
         files, limit = self._turns.files, self.shelter.limit_bytes
-        if files.free < needed + ROOM_BYTES:
+        left = files.free - needed - ROOM_BYTES
+        if left < 0:
             raise OutOfBudget(
                 f"the disk of {files.folder} has {size_text(files.free)} left, and the search needs "
                 f"{size_text(needed + ROOM_BYTES)} more"
             )
-        if limit is not None and files.bytes + needed > limit:
+        if limit is not None and (left := min(left, limit - files.bytes - needed)) < 0:
             raise OutOfBudget(f"the disk budget of {size_text(limit)} ran out")
+        return left
 
     def leave(self, found: Exploration) -> Exploration:
         """Remove the files of a search that has a result; of another one they stay, to be resumed."""
@@ -220,9 +228,8 @@ class DiskSearch(NativeSearch):
         running.tally()  # what was counted since the last level
         running.give(tally)
         levels, complete = saved.levels(settled=turns.decided)
-        workers = int(self.request.workers or processors())
         symmetry = self.symmetry is not None
-        states = StoredStates(running, turns.files, saved, symmetry, workers, self.meter.poll)
+        states = StoredStates(running, turns.files, saved, symmetry, self._workers, self.meter.poll)
         running.whole = Whole(tally, levels, complete, states)
 
     def __exit__(

@@ -53,6 +53,8 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "level_starts": (c_uint64, (c_void_p, c_void_p)),
     "deal": (c_int, (c_void_p, c_uint64, c_uint64, c_void_p, c_void_p, c_void_p)),
     "sum": (c_uint64, (c_void_p, c_uint64)),
+    "filter_add": (None, (c_void_p, c_uint64, c_void_p, c_uint64)),
+    "filter_pass": (c_uint64, (c_void_p, c_uint64, c_void_p, c_uint64, POINTER(c_uint64))),
     "clear": (c_void_p, (c_void_p, c_uint64)),
     "recall": (c_int, (c_void_p, POINTER(_Recalled), c_void_p)),
     "take": (c_int, (c_void_p, c_uint64, c_void_p, c_uint64)),

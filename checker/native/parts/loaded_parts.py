@@ -7,6 +7,7 @@ those that are expanded first.  Nothing here knows why parts are loaded, or for 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from itertools import chain
 from typing import Any
 
 from attrs import define, field
@@ -15,6 +16,7 @@ from checker.lang.errors import InternalError
 from checker.native.library import Reason
 from checker.native.parts.checkpoint import Checkpoint, Part, damaged
 from checker.native.parts.divided import Divided, Recalled
+from checker.native.parts.parcel_filter import ParcelFilter
 from checker.native.parts.part_files import PartFiles
 
 
@@ -32,6 +34,8 @@ class LoadedParts:
     group: range
     by_level: bool = True
     """The states lie level by level, so that the runtime can find traces through them."""
+    left_out: int = 0
+    """Expanded states of these parts that a filter has left on the disk."""
     _levels: int = 0
     _written: int = 0
     _checked: set[int] = field(factory=set)
@@ -43,28 +47,40 @@ class LoadedParts:
         return [self.saved.parts[number] for number in self.group]
 
     @property
+    def states(self) -> int:
+        """How many of the saved states are in memory."""
+        return sum(part.states for part in self.parts) - self.left_out
+
+    @property
     def new_bytes(self) -> int:
         """What the states take that are not written yet."""
         return (int(self.running.place().stored) - self._written) * self.files.state_bytes
 
     # -- loading --
 
-    def load(self, group: range, *, by_level: bool) -> bool:
-        """Bring the states of some parts into memory, in place of all others; False if there is not enough."""
-        self.group, self.by_level = group, by_level
-        states = self._written = sum(part.states for part in self.parts)
-        self.running.must("keep", group.start, group.stop)
-        address = self.running.clear(states)
+    def load(self, group: range, *, by_level: bool, through: ParcelFilter | None = None) -> bool:
+        """Bring the states of some parts into memory, in place of all others; False if there is not enough.
+
+        States that come `through` a filter suffice to take in the parcels.  They do not tell whether a successor is new,
+        so all successors leave.
+        """
+        assert through is None or not by_level
+        self.group, self.by_level, self.left_out = group, by_level, 0
+        self.running.must("keep", group.start, group.start if through else group.stop)
+        address = self.running.clear(self.states)
         if address is None:
             return False
-        self._read(address)
+        self._read(address, through)
+        states = self._written = self.states
+        if self.left_out and self.running.clear(states) is None:  # gives back the rest of the memory
+            return False
         starts = self._starts() if by_level else ()
         self._levels = len(starts)
         recalled = Recalled(
             depth=self.saved.depth,
             states=states,
-            numbered=sum(part.complete for part in self.parts),
-            expanded=sum(part.expanded for part in self.parts),
+            numbered=sum(part.complete for part in self.parts) - self.left_out,
+            expanded=self._expanded,
             expected=states + sum(part.growth for part in self.parts),
             starts=starts,
         )
@@ -75,10 +91,21 @@ class LoadedParts:
             raise InternalError(f"a search was set aside for {reason.name} while its states were loaded")
         return True
 
-    def _read(self, address: int) -> None:
+    @property
+    def _expanded(self) -> int:
+        return sum(part.expanded for part in self.parts) - self.left_out
+
+    def _read(self, address: int, through: ParcelFilter | None) -> None:
         """Read all states to an address; each process looks once whether they are those that were saved."""
         sums = dict.fromkeys(self.group, 0)
-        for number, places in self._order():
+        if through is None:
+            order = chain(self._expanded_ones(), self._others())
+        else:
+            passed, totals = through.read(self.group, address)
+            self.left_out = self._expanded - passed
+            sums, order = dict(zip(self.group, totals, strict=True)), chain(self._others())
+            address += passed * self.files.state_bytes
+        for number, places in order:
             size = self.files.read(number, places, address)
             if number not in self._checked:
                 sums[number] += int(self.running.library.call("sum", address, len(places)))
@@ -88,14 +115,18 @@ class LoadedParts:
                 raise damaged(self.files.states_path(number), "its content has changed")
             self._checked.add(number)
 
-    def _order(self) -> Iterator[tuple[int, range]]:
-        """Which states are loaded one after the other: those that are expanded, the others, those of the next depth."""
+    def _expanded_ones(self) -> Iterator[tuple[int, range]]:
+        """The states that are loaded first."""
         parts = {number: self.saved.parts[number] for number in self.group}
         if self.by_level:
             for depth in range(1, len(self.parts[0].ends)):
                 yield from ((number, part.in_level(depth)) for number, part in parts.items())
         starts = {number: part.last_level if self.by_level else 0 for number, part in parts.items()}
         yield from ((number, range(starts[number], part.expanded)) for number, part in parts.items())
+
+    def _others(self) -> Iterator[tuple[int, range]]:
+        """The states that are loaded after them: those that wait for their expansion, then those of the next depth."""
+        parts = {number: self.saved.parts[number] for number in self.group}
         yield from ((number, range(part.expanded, part.complete)) for number, part in parts.items())
         yield from ((number, range(part.complete, part.states)) for number, part in parts.items())
 
@@ -130,7 +161,7 @@ class LoadedParts:
         if closed:
             for part in self.parts:
                 part.expanded = part.last_level
-        first = starts[-1] if closed else sum(part.expanded for part in self.parts)
+        first = starts[-1] if closed else self._expanded
         if expanded == numbered:
             for part in self.parts:
                 part.expanded = part.complete

@@ -121,19 +121,19 @@ class PartFiles:
         """The file to which the runtime appends what is sent to a part."""
         return self._parcels[part]
 
-    def parcel(self, depth: int, part: int, records: int) -> Iterator[tuple[Any, int]]:
+    def parcel(self, depth: int, part: int, records: int, at_once: int) -> Iterator[tuple[Any, int]]:
         """What a part was sent for a depth: so many records at a time, in memory until the next ones are asked for."""
         if not records:
             return  # there may be no file
         path = self.parcel_path(depth, part)
-        room = ctypes.create_string_buffer(min(records, self.at_once) * self.record_bytes)
+        room = ctypes.create_string_buffer(min(records, at_once) * self.record_bytes)
         try:
             handle = os.open(path, os.O_RDONLY)
         except FileNotFoundError:
             raise damaged(path, "it is missing") from None
         try:
             while records:
-                count = min(records, self.at_once)
+                count = min(records, at_once)
                 if not _filled(handle, ctypes.addressof(room), count * self.record_bytes):
                     raise damaged(path, "it ends too soon")
                 yield room, count
@@ -141,11 +141,13 @@ class PartFiles:
         finally:
             os.close(handle)
 
-    def remove_parcels(self, before: int) -> None:
-        """Remove the parcels for all depths before one."""
-        for path in self.folder.glob("parcel-*"):
-            if OURS.fullmatch(path.name) and int(path.name.split("-")[1]) < before:
-                path.unlink()
+    def remove_parcels(self, depth: int, taken: Sequence[bool]) -> None:
+        """Remove the parcels for all earlier depths, and those for a depth that their parts have taken in."""
+        for path in ours(self.folder):
+            if path.name.startswith("parcel-"):
+                level, part = map(int, path.name.split("-")[1:])
+                if level < depth or (level == depth and all(taken[part : part + 1])):
+                    path.unlink()
 
     # -- the folder --
 

@@ -29,9 +29,10 @@ from checker.native.parts.crew import Crew, Lost
 from checker.native.parts.divided import Tally
 from checker.native.parts.folder import claimed
 from checker.native.parts.keeper import Answers, Asked, Job, groups_of
+from checker.native.parts.limits import Limits
 from checker.native.parts.part_files import not_written
 from checker.native.parts.stored_trace import trace_back
-from checker.native.parts.turns import Limits, pause_after
+from checker.native.parts.turns import pause_after
 from checker.native.parts.whole import Whole, WholeSearch
 
 MOST_LOSSES = 10

@@ -21,7 +21,9 @@ from checker.native.library import Reason
 from checker.native.parts import checkpoint
 from checker.native.parts.checkpoint import Checkpoint, Parcel, Part, damaged, no_parcels
 from checker.native.parts.divided import Divided, Tally, Totals
+from checker.native.parts.limits import Limits
 from checker.native.parts.loaded_parts import LoadedParts
+from checker.native.parts.parcel_filter import ParcelFilter
 from checker.native.parts.parcels import Parcels
 from checker.native.parts.part_files import PartFiles
 
@@ -34,29 +36,11 @@ SAVE_EVERY_S = 20.0
 SAVE_SHARE = 1 / 30
 """Checkpoints take no more than this part of the time."""
 
+CROWDED = 4
+"""A checkpoint comes early if the parcels that it frees take more than one part in so many of the room that is left."""
+
 FINISHED = (Reason.EXHAUSTED, Reason.VIOLATED, Reason.INITIAL_ESCAPED, Reason.FAILED)
 """Reasons after which the runtime does not go on."""
-
-
-@define
-class Limits:
-    """What ends a search on disk before all states are expanded; None is no limit."""
-
-    max_states: int | None = None
-    max_depth: int | None = None
-    keep_going: bool = False
-
-    def ends_at(self, depth: int) -> bool:
-        """Whether no state of a depth is expanded."""
-        return self.max_depth is not None and depth >= self.max_depth
-
-    def reached(self, depth: int, known: Tally) -> Reason:
-        """Why a search ends when all states up to a depth are known; `NONE` to go on."""
-        if known.violated and not self.keep_going:
-            return Reason.VIOLATED
-        if self.max_states is not None and known.totals.distinct >= self.max_states:
-            return Reason.STATES
-        return Reason.DEPTH if self.ends_at(depth) else Reason.NONE
 
 
 def pause_after(save_s: float) -> float:
@@ -69,7 +53,7 @@ class Turns:
     """Takes a search as far as it can be taken.
 
     `run` waits until the search is set aside or has finished, and says why.  `room_for` raises if the disk has no room for
-    so many bytes, and `describe` adds to a checkpoint what is not known here.
+    so many bytes, and returns the bytes that are left.  `describe` adds to a checkpoint what is not known here.
     """
 
     running: Divided
@@ -77,10 +61,11 @@ class Turns:
     saved: Checkpoint
     limits: Limits
     memory_bytes: int
+    workers: int
     run: Callable[[], Reason]
     counted: Tally
     settled: Tally
-    room_for: Callable[[int], None] = lambda _: None
+    room_for: Callable[[int], int]
     describe: Callable[[Checkpoint], None] = lambda _: None
     told: bool = False
     """The runtime itself has ended the search, and has the counts of all of it."""
@@ -93,6 +78,9 @@ class Turns:
     _parcels: Parcels = field(init=False)
     _most: int = field(init=False)
     _written_bytes: int = 0
+    _room_bytes: int = 0
+    _spent_bytes: int = 0
+    """Of parcels that were taken in since the last checkpoint, which still needs them."""
     _save_s: float = 0.0
     _given: bool = False
     """The runtime has the counts of all that was searched."""
@@ -139,10 +127,7 @@ class Turns:
                 self._next_level()
                 continue
             self.regular = False
-            if self.loaded.load(group, by_level=len(group) == len(saved.parts)):
-                reason = self._ended(group, self._turn(group))
-            else:
-                reason = self._with_fewer(group)
+            reason = self._ended(group, self._turn(group)) if self._load(group) else self._with_fewer(group)
             if reason is not Reason.LEVEL:
                 return reason
 
@@ -172,7 +157,7 @@ class Turns:
     def elsewhere(self) -> Totals:
         """What was counted and is not among the counts of the runtime; its states in memory are."""
         found = self.counted.totals if not self._given else Totals()
-        found.distinct = self.saved.states - sum(part.states for part in self.loaded.parts)
+        found.distinct = self.saved.states - self.loaded.states
         return found
 
     def _tally(self) -> Tally:
@@ -208,6 +193,15 @@ class Turns:
         states = sum(part.states + part.growth for part in parts)
         return states * (self.files.state_bytes + TABLE_BYTES) <= self.memory_bytes
 
+    def _load(self, group: range) -> bool:
+        """Bring as much of some parts into memory as their turn needs; False if there is not enough."""
+        if len(group) == len(self.saved.parts):
+            return self.loaded.load(group, by_level=True)
+        through = ParcelFilter(self.running.library, self.files, self.saved, self.workers)
+        return self.loaded.load(
+            group, by_level=False, through=through if through.is_worth_it(group) else None
+        )
+
     def _with_fewer(self, group: range) -> Reason:
         """Memory was too small for some parts: fewer have a turn together."""
         if len(group) == 1:
@@ -242,7 +236,8 @@ class Turns:
         if reason is Reason.MEMORY:
             return self._with_fewer(group)
         if reason in (Reason.LEVEL, Reason.SAVE):
-            if time.monotonic() >= self.saved_at + self.pause_s:
+            crowded = CROWDED * self._spent_bytes > self._room_bytes
+            if crowded or time.monotonic() >= self.saved_at + self.pause_s:
                 self.save()
             return Reason.LEVEL
         self.save()
@@ -259,6 +254,7 @@ class Turns:
             self.running.must("close")
             for number in group:
                 saved.taken[number] = True
+                self._spent_bytes += saved.parcels[number].records * self.files.record_bytes
         found = self._tally()
         self.settled.add(found)
         self.counted.add(found)
@@ -266,7 +262,7 @@ class Turns:
 
     def _take_one(self, number: int, parcel: Parcel) -> Reason:
         total, depth = 0, self.saved.depth
-        for room, count in self.files.parcel(depth, number, parcel.records):
+        for room, count in self.files.parcel(depth, number, parcel.records, self.files.at_once):
             self.running.must("take", depth, room, count)
             reason = self.run()
             total += int(self.running.call("taken"))
@@ -333,7 +329,7 @@ class Turns:
     def write(self) -> None:
         """Write all that was found since the last time; OSError if the disk is full."""
         saved, place, size = self.saved, self.running.place(), self.files.bytes
-        self.room_for(self.loaded.new_bytes)
+        self._room_bytes = self.room_for(self.loaded.new_bytes)
         if self.in_memory and place.depth > saved.depth:
             saved.depth = int(place.depth)
             saved.next_parcels = no_parcels(len(saved.parts))
@@ -351,4 +347,5 @@ class Turns:
         checkpoint.write(self.files.folder, saved)
         self.saved_at = time.monotonic()
         self._save_s = self.saved_at - began
-        self.files.remove_parcels(saved.depth + (1 if all(saved.taken) else 0))
+        self.files.remove_parcels(saved.depth, saved.taken)
+        self._spent_bytes = 0

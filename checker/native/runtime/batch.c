@@ -85,6 +85,7 @@ static inline void batch_sift(Worker *w)
 
 static void __attribute__((noinline)) batch_flush(Worker *w)
 {
+    if (UNLIKELY(w->departing)) departures_flush(w);
     batch_sift(w);
     Entry *const batch = w->batch, *const end = batch + w->batched;
     uint32_t waiting = 0;

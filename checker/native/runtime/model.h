@@ -211,6 +211,8 @@ struct Worker {
     uint64_t shown_generated, shown_stored, shown_expanded;   /* published for progress, relaxed */
     void *context;                                /* what a Visit needs besides */
     struct Outbox *outboxes;                      /* states on their way to other parts: parts.c */
+    Entry *departures;                            /* those that are not in an outbox yet */
+    uint32_t departing;
     struct Sent *sent;                            /* those that were sent lately */
 #if LETTERS
     uint64_t *letter_marks;                       /* where the marks of a step go; NULL: nowhere */
@@ -223,7 +225,8 @@ struct Worker {
 static _Thread_local Worker *asking MAYBE_UNUSED;
 
 static void batch_flush(Worker *w);
-static void state_leaves(Worker *w, const Entry *e);
+static void successor_route(Worker *w, const Entry *e);
+static void departures_flush(Worker *w);
 static uint64_t bounds_settle(Worker *w);
 static inline bool successor_admitted(Worker *w, const State *t, const uint64_t *words);
 
@@ -256,7 +259,7 @@ static inline void begin_action(Worker *w, int action)
     w->taken_before = w->taken[action];
 }
 
-/* Completes an entry whose words are packed, and asks for its cache line of the table. */
+/* Completes an entry whose words are packed. */
 static inline void entry_complete(Worker *w, Entry *e)
 {
     if (UNLIKELY(!w->leaves)) w->leaves = !words_equal(e->words, w->words);
@@ -267,7 +270,19 @@ static inline void entry_complete(Worker *w, Entry *e)
 #endif
     e->hash = words_hash(e->words);
     e->action = w->action;
-    __builtin_prefetch(w->lines + 64 * scale(e->hash, w->line_count), 1, 0);
+}
+
+/* The cache line of the table where the search for an entry begins. */
+static inline const void *entry_line(const Worker *w, const Entry *e)
+{
+    return w->lines + 64 * scale(e->hash, w->line_count);
+}
+
+/* Adds the entry behind the batch to it. Its line has come by the time the batch is full. */
+static inline void entry_enqueue(Worker *w, const Entry *e)
+{
+    __builtin_prefetch(entry_line(w, e), 1, 0);
+    if (++w->batched == w->batch_limit) batch_flush(w);
 }
 
 /* States are divided by some bits of their hash, into SHARES. These bits neither choose the line of a
@@ -284,8 +299,8 @@ static inline uint64_t share_of(uint64_t hash)
 static inline void entry_hand_on(Worker *w, Entry *e)
 {
     entry_complete(w, e);
-    if (UNLIKELY(share_of(e->hash) - w->kept_from >= w->kept_size)) state_leaves(w, e);
-    else if (++w->batched == w->batch_limit) batch_flush(w);
+    if (UNLIKELY(w->kept_size != SHARES)) successor_route(w, e);
+    else entry_enqueue(w, e);
 }
 
 static inline void found(Worker *w, const State *t)

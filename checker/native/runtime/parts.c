@@ -9,6 +9,7 @@
 
 enum {
     OUTBOX = 4096,                                /* records that go to a file at once */
+    DEPARTURES = 64,                              /* successors between prefetch and outbox */
     SENT_BITS = 16,
     ACTION_BITS = 10,
     RECORD_WORDS = STATE_WORDS
@@ -73,22 +74,51 @@ static void outbox_write(Worker *w, uint64_t part)
     box->count = box->sum = 0;
 }
 
-static __attribute__((noinline)) void state_leaves(Worker *w, const Entry *e)
+static inline Sent *sent_place(const Worker *w, const Entry *e)
+{
+    return &w->sent[e->hash >> (64 - SENT_BITS)];
+}
+
+static inline void state_leaves(Worker *w, const Entry *e)
 {
     Division *d = w->search->division;
     uint64_t part = part_of(d, e->hash);
     Outbox *box = &w->outboxes[part];
-    Sent *sent = &w->sent[e->hash >> (64 - SENT_BITS)];
+    Sent *sent = sent_place(w, e);
     if (sent->mark == ~e->hash && words_equal(sent->words, e->words)) return;
     sent->mark = ~e->hash;
     words_copy(sent->words, e->words);
-    if (!list_reserve(&box->records, &box->capacity, box->count + 1, RECORD_WORDS * 8)) {
+    if (UNLIKELY(box->count == box->capacity)
+        && !list_reserve(&box->records, &box->capacity, box->count + 1, RECORD_WORDS * 8)) {
         halt_for(w->search, &w->search->failed);
         return;
     }
-    record_write(box->records + box->count++ * RECORD_WORDS, e);
+    uint64_t *record = box->records + box->count++ * RECORD_WORDS;
+    __builtin_prefetch((const void *)((uintptr_t)record + 2 * CACHE_LINE), 1, 3);
+    record_write(record, e);
     box->sum += e->hash;
     if (box->count >= OUTBOX) outbox_write(w, part);
+}
+
+static __attribute__((noinline)) void departures_flush(Worker *w)
+{
+    for (uint32_t i = 0; i < w->departing; i++) state_leaves(w, &w->departures[i]);
+    w->departing = 0;
+}
+
+/* Adds the entry behind the batch to the batch, or to the departures. The hash decides, so a branch would be
+ * mispredicted half of the time. A step that changes nothing leads to a stored state, and goes nowhere. */
+static __attribute__((noinline)) void successor_route(Worker *w, const Entry *e)
+{
+    if (w->state && words_equal(e->words, w->words)) return;
+    bool stays = share_of(e->hash) - w->kept_from < w->kept_size;
+    const void *needed[] = { sent_place(w, e), entry_line(w, e) };
+    __builtin_prefetch(needed[stays], 1, 3);
+    w->departures[w->departing] = *e;
+    w->departing += !stays;
+    w->batched += stays;
+    if (w->batched == w->batch_limit) batch_flush(w);
+    else if (w->departing == DEPARTURES) departures_flush(w);
 }
 
 static void outboxes_free(Worker *w)
@@ -96,8 +126,10 @@ static void outboxes_free(Worker *w)
     for (uint64_t part = 0; w->outboxes && part < w->search->division->parts; part++)
         free(w->outboxes[part].records);
     free(w->outboxes);
+    free(w->departures);
     free(w->sent);
     w->outboxes = NULL;
+    w->departures = NULL;
     w->sent = NULL;
 }
 
@@ -105,7 +137,8 @@ static bool outboxes_make(Worker *w, uint64_t parts)
 {
     w->outboxes = calloc(parts, sizeof(Outbox));
     w->sent = calloc((size_t)1 << SENT_BITS, sizeof(Sent));
-    return w->outboxes && w->sent;
+    w->departures = calloc(DEPARTURES, sizeof(Entry));
+    return w->outboxes && w->sent && w->departures;
 }
 
 /* Divides the states of a search that has not started into so many parts. All of them stay here at first. */
@@ -120,7 +153,7 @@ EXPORT int quorate_divide(Search *s, uint64_t parts)
     bool made = true;
     for (uint64_t i = 0; i < s->options.workers; i++) made &= outboxes_make(&s->workers[i], parts);
     s->fixed_bytes += sizeof(Division)
-                      + s->options.workers * ((sizeof(Sent) << SENT_BITS)
+                      + s->options.workers * ((sizeof(Sent) << SENT_BITS) + DEPARTURES * sizeof(Entry)
                                               + parts * (sizeof(Outbox) + 2 * OUTBOX * RECORD_WORDS * 8));
     return made ? ERROR_NONE : ERROR_MEMORY;
 }

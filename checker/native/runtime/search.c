@@ -154,6 +154,7 @@ EXPORT int quorate_wait(Search *s, uint64_t milliseconds)
 }
 
 #include "parts.c"
+#include "filter.c"
 #include "turns.c"
 #include "tally.c"
 #include "api.c"

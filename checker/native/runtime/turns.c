@@ -209,7 +209,7 @@ static void parcel_block(Worker *w, const Division *d)
         w->action = record_read(d->records + w->position++ * RECORD_WORDS, e->words);
         entry_complete(w, e);
         sum += e->hash;
-        if (++w->batched == w->batch_limit) batch_flush(w);
+        entry_enqueue(w, e);
     }
     ADD(w->search->division->taken_sum, sum);
 }

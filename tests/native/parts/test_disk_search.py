@@ -15,7 +15,9 @@ from checker.explore.budget import Meter
 from checker.explore.storage import Shelter
 from checker.lang.errors import CallError
 from checker.lang.model import Model
-from checker.native.parts import checkpoint, disk_search, part_files, turns
+from checker.native.parts import checkpoint, disk_search, parcel_filter, part_files, turns
+from checker.native.parts.loaded_parts import LoadedParts
+from checker.native.parts.parcel_filter import ParcelFilter
 from checker.native.parts.part_files import PartFiles
 from checker.native.parts.turns import Turns
 from checker.result.result import Evidence, Result
@@ -275,3 +277,48 @@ def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
     assert "disk budget" in (limited.stopped or "")
     assert first.stopped
     assert told(native(model, symmetry=False, disk=Shelter(folder, resume=True))) == expected
+
+
+@pytest.mark.parametrize("records_per_word", [parcel_filter.RECORDS_PER_WORD, 10**9])
+@pytest.mark.parametrize(
+    "model", [TwoPhaseCommit(rms=5), Paxos(max_ballot=1), Detour()], ids=["one word", "paxos", "escapes"]
+)
+def test_a_filter_leaves_states_on_the_disk_and_changes_no_result(
+    model: Model[Any], records_per_word: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """At every level, read in many pieces; also a filter so small that nearly everything passes."""
+    folder, left_out, load = tmp_path / "states", [], LoadedParts.load
+
+    def counting(self: LoadedParts, *given: Any, **options: Any) -> bool:
+        fits = load(self, *given, **options)
+        left_out.append(self.left_out)
+        return fits
+
+    native(model, symmetry=False, max_depth=2, disk=Shelter(folder, parts=5))
+    monkeypatch.setattr(Turns, "_fits", in_turns(2))
+    monkeypatch.setattr(LoadedParts, "load", counting)
+    monkeypatch.setattr(ParcelFilter, "is_worth_it", lambda self, group: not self.saved.taken[group.start])
+    monkeypatch.setattr(parcel_filter, "AT_ONCE_BYTES", 4000)
+    monkeypatch.setattr(parcel_filter, "RECORDS_PER_WORD", records_per_word)
+    found = native(model, symmetry=False, disk=Shelter(folder, resume=True))
+    assert told(found) == told(native(model, symmetry=False))
+    assert sum(left_out) > 0
+
+
+def test_a_parcel_goes_when_its_part_has_taken_it_in(tmp_path: Path) -> None:
+    """The parcels of a wide level are larger than all states."""
+    names = ["parcel-6-001", "parcel-7-000", "parcel-7-001", "parcel-8-000", "parcel-post", "states-000"]
+    for name in names:
+        (tmp_path / name).touch()
+    PartFiles(tmp_path, 8, 8, 1).remove_parcels(7, [True, False])
+    assert sorted(path.name for path in tmp_path.iterdir()) == names[2:]
+
+
+def test_old_parcels_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The states take 0.4 MB, and the parcels of all levels more than the budget.  By the clock no checkpoint is ever due."""
+    model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
+    native(model, symmetry=False, max_depth=2, disk=Shelter(folder, parts=16))
+    monkeypatch.setattr(Turns, "_fits", in_turns(1))
+    monkeypatch.setattr(turns, "SAVE_EVERY_S", 1e9)
+    found = native(model, symmetry=False, disk=Shelter(folder, resume=True, limit_bytes=700_000))
+    assert told(found) == told(native(model, symmetry=False))
