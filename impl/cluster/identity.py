@@ -201,15 +201,17 @@ class Identities:
                     if other in self.known and not {*self.known[other].born} <= {*known.knows}
                 ]
                 if missing:
-                    gaps[name] = f"has not seen {', '.join(missing)} yet"
+                    gaps[name] = f"has not seen {', '.join(map(name_in, missing))} yet"
         return gaps
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """What `quorate cluster status` shows of the nodes of a cluster, if there is anything."""
+        """What `quorate cluster status` shows of the nodes of a cluster, if there is anything: by names, not by labels."""
         if self.has_lost_memory():
-            return {"role": "refused", "refused": {self.me: self._refusal(self.me).why}}
+            return {"role": "refused", "refused": {name_in(self.me): self._refusal(self.me).why}}
         found = {
             "refused": {name: why for name, why in self.refused.items() if name in nodes},
             "unguarded": self.unguarded(nodes),
         }
-        return {name: dict(nodes) for name, nodes in found.items() if nodes}
+        return {
+            kind: {name_in(label): why for label, why in some.items()} for kind, some in found.items() if some
+        }

@@ -144,6 +144,8 @@ def test_a_new_node_takes_the_place_of_one_that_is_refused(
     assert one.identities.status(("n1", "n2.4", "n3")) == {}
     with pytest.raises(Forgotten, match=r"n2\.4 has lost its memory: quorate cluster replace n2$"):
         three.hears(Machine("n2.4", "e"))
+    refused = {"n2": "has lost its memory: quorate cluster replace n2"}
+    assert three.identities.status(("n1", "n2.4", "n3")) == {"refused": refused}
 
 
 def test_what_makes_no_sense_is_no_introduction(cluster: tuple[Machine, Machine, Machine]) -> None:
