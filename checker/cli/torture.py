@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Sequence
+from functools import partial
 from itertools import count, islice
 from pathlib import Path
 from typing import Any
@@ -11,6 +14,9 @@ import click
 from checker.cli import options
 from checker.cli.client_histories import violation_seen
 from checker.cli.streams import Command, reports
+
+LISTED = 30
+"""So many strikes are named one by one."""
 
 
 @click.command("torture", cls=Command, short_help="Run a cluster of real processes under faults.")
@@ -51,19 +57,20 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
     from checker.cli.watch import listening
     from checker.lang.errors import counted
     from impl.store.histories import apart
-    from impl.torture.run import torture
+    from impl.torture.run import answers, torture
 
     folder = unused(folder)
     with listening() as watch:
-        run = torture(folder, watch.stopped, **given)
+        run = torture(folder, watch.stopped, tell=partial(click.echo, err=True), **given)
     for name, events in apart(run.history).items():
         kept = "kv" if name == "store" else name  # the same keys, with transactions
         (folder / f"{kept}.jsonl").write_text(
             "".join(json.dumps(event) + "\n" for event in events), encoding="utf-8"
         )
-    done = sum(event["type"] == "ok" and event["f"] != "watch" for event in run.history)
+    (folder / "strikes.txt").write_text("".join(f"{strike}\n" for strike in run.strikes), encoding="utf-8")
+    done = answers(run.history)
     click.echo(
-        f"{counted(len(run.strikes), 'strike')}: {', '.join(run.strikes)}\nanswered: {counted(done, 'operation')}",
+        f"{counted(len(run.strikes), 'strike')}: {listed(run.strikes)}\nanswered: {counted(done, 'operation')}",
         file=reports(),
     )
     wrong = violation_seen(run.history) if done else "nothing was answered: there is nothing to judge"
@@ -74,7 +81,22 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         lost = len(run.noticed) + len(run.unnoticed)
         click.echo(f"{len(run.noticed)} of {counted(lost, 'node')} without memory refused", file=reports())
         code = code or (3 if not lost else 0)
-    ctx.exit(1 if wrong or run.unnoticed else code)
+    code = 1 if wrong or run.unnoticed else code
+    if run.failure is not None:
+        click.echo(
+            f"the run ended early: the cluster did not recover from `{run.strikes[-1]}`", file=reports()
+        )
+        if code != 1:
+            raise run.failure
+    ctx.exit(code)
+
+
+def listed(strikes: Sequence[str]) -> str:
+    """A few strikes one by one, and many by their kinds."""
+    if len(strikes) <= LISTED:
+        return ", ".join(strikes)
+    kinds = Counter(strike.rpartition(" ")[0] for strike in strikes)
+    return ", ".join(f"{kind} a node ({times:,})" for kind, times in kinds.most_common())
 
 
 def unused(folder: Path) -> Path:

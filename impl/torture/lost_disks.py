@@ -8,9 +8,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from impl.cluster import local
-from impl.cluster.settings import Settings
-from impl.cluster.status import survey
+from impl.cluster import local, settings
+from impl.cluster.status import TROUBLES, survey
 
 NOTICED_S = 30.0
 """Seconds within which a lost memory has to be noticed."""
@@ -21,16 +20,16 @@ MADE = ("node.pem", "node.key", "number")
 class LostDisks:
     """Replaces the folder of a node by the one that was made for it, and puts the old one back in the end."""
 
-    def __init__(self, folder: Path, cluster: Settings) -> None:
+    def __init__(self, folder: Path) -> None:
         self.noticed: list[str] = []
         self.unnoticed: list[str] = []
         self._folder = folder
-        self._cluster = cluster
 
     def lose(self, name: str) -> None:
         """A node is killed and loses its disk.  It starts again, and is refused."""
-        if not self._wait(lambda rows: not any("unguarded" in row for row in rows)):
-            return  # nobody has promised to notice it
+        if not self._wait(lambda rows: not any(kind in row for row in rows for kind in TROUBLES)):
+            return  # nobody has promised to notice it, or an earlier refusal would count again
+        cluster = settings.read(self._folder)
         mine, kept = self._folder / name, self._folder / f"{name}.kept"
         local.kill(self._folder, name)
         mine.rename(kept)
@@ -38,13 +37,13 @@ class LostDisks:
         for file in MADE:
             if (kept / file).exists():
                 shutil.copy(kept / file, mine)
-        local.start(self._folder, self._cluster, [name], tied=True)
+        local.start(self._folder, cluster, [name], tied=True)
         found = self._wait(lambda rows: any(name in row.get("refused", {}) for row in rows))
         (self.noticed if found else self.unnoticed).append(name)
         local.kill(self._folder, name)
         shutil.rmtree(mine)
         kept.rename(mine)
-        local.start(self._folder, self._cluster, [name], tied=True)
+        local.start(self._folder, cluster, [name], tied=True)
 
     def _wait(self, condition: Callable[[list[dict[str, Any]]], bool]) -> bool:
         """Wait until the nodes say something, but not for ever."""

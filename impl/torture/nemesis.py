@@ -29,11 +29,10 @@ class Nemesis:
     ) -> None:
         """With `members`, nodes also come and go.  With `wipe`, every other fault is a lost disk."""
         self.done: list[str] = []
-        self.disks = LostDisks(folder, settings.read(folder))
+        self.disks = LostDisks(folder)
         self._wipe = wipe
         self._folder = folder
         self._members = members
-        self._latest = len(settings.read(folder).nodes)  # the number in the latest name
         self._proxies = proxies
         self._chance = chance
         self._left: list[Callable[[str], None]] = []
@@ -65,9 +64,12 @@ class Nemesis:
         self._change(partial(membership.replace, self._folder, name, tied=True))
 
     def adds_one_and_removes(self, name: str) -> None:
-        """Add a node, and then remove another one."""
-        self._latest += 1
-        self._change(partial(membership.add, self._folder, f"n{self._latest}", None, tied=True))
+        """Add a node, and then remove another one.
+
+        The new node gets the name that has proxies and is free.  Otherwise no link would be left to cut in the end.
+        """
+        new = min({sender for sender, _ in self._proxies.ways} - self._cluster.nodes.keys())
+        self._change(partial(membership.add, self._folder, new, None, tied=True))
         self._change(partial(membership.remove, self._folder, name))
 
     def _change(self, command: Callable[..., None]) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from attrs import define
@@ -16,6 +16,8 @@ from attrs import define
 from impl.addresses import Address
 
 CHUNK = 1 << 16
+Place = Address | Callable[[], Address | None]
+"""Where a node listens.  For a node that comes and goes, a function says that, or None while it is not there."""
 
 
 @define
@@ -23,7 +25,7 @@ class Way:
     """The traffic from one node to another."""
 
     listens: Address
-    leads: Address
+    leads: Place
     cut: bool = False
     delay_s: float = 0
 
@@ -87,7 +89,10 @@ class Proxies:
         self, which: tuple[str, str], reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
         way = self.ways[which]
-        there_reader, there_writer = await asyncio.open_connection(way.leads.host, way.leads.port)
+        there = way.leads() if callable(way.leads) else way.leads
+        if there is None:
+            return
+        there_reader, there_writer = await asyncio.open_connection(there.host, there.port)
         self._open[which].add(there_writer)
         try:
             forth = asyncio.create_task(_carry(way, reader, there_writer))

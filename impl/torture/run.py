@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import resource
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from random import Random
 
@@ -13,16 +14,20 @@ from attrs import evolve, frozen
 from checker.lang.errors import CallError
 from impl.addresses import Address
 from impl.cluster import local, settings
+from impl.cluster.client import Unanswered
 from impl.cluster.creation import LOCAL, free_ports, make
+from impl.cluster.membership import Unchanged
 from impl.journal import FILE
-from impl.store.histories import Event
+from impl.store.histories import WATCH, Event
 from impl.torture.clients import Clients, drawn_with_transactions
 from impl.torture.nemesis import Nemesis
-from impl.torture.proxies import Proxies, Way
+from impl.torture.proxies import Place, Proxies, Way
 from impl.torture.watcher import Watcher
 
 CALM_S = 2.0
 """Seconds for which clients go on after the last fault."""
+TELLS_S = 60.0
+"""Seconds between two lines of progress."""
 
 
 @frozen
@@ -34,6 +39,9 @@ class Ordeal:
     journals: tuple[Path, ...]
     noticed: tuple[str, ...] = ()  # nodes that lost their disks, and were refused
     unnoticed: tuple[str, ...] = ()  # and that were not
+    failure: Exception | None = (
+        None  # why the run ended early: the cluster did not recover from the last strike
+    )
 
 
 def torture(
@@ -46,10 +54,12 @@ def torture(
     seed: int,
     members: bool = False,
     wipe: bool = False,
+    tell: Callable[[str], None] = lambda text: None,
 ) -> Ordeal:
     """Create a cluster in a new folder, and inject faults for some seconds, or until it is stopped, while clients work.
 
-    With `members`, nodes are also replaced, added and removed.  With `wipe`, nodes also lose their disks.
+    With `members`, nodes are also replaced, added and removed.  With `wipe`, nodes also lose their disks.  `tell` gets a line
+    of progress each minute.
 
     Raises:
         CallError: on another system than Linux.
@@ -64,21 +74,31 @@ def torture(
     names = [f"n{number}" for number in range(1, nodes + 1)]
     make(folder, names, "store")
     cluster = settings.read(folder)
-    ways = ways_between(cluster)
-    routes = {a: {b: ways[a, b].listens for b in names if a != b} for a in names}
+    everyone = [*names, f"n{nodes + 1}"] if members else names
+    ways = ways_among(folder, everyone)
+    routes = {a: {b: ways[a, b].listens for b in everyone if a != b} for a in everyone}
     cluster = evolve(cluster, journal=True, routes=routes)
     settings.write(folder, cluster)
     proxies, work = Proxies(ways), Clients(folder, clients, seed, drawn_with_transactions)
     watcher = Watcher(folder, work.note)
     nemesis = Nemesis(folder, proxies, Random(seed), members=members, wipe=wipe)
+    failure: Exception | None = None
     proxies.start()
     try:
         local.start(folder, cluster, names, tied=True)
         work.start()
         watcher.start()
-        end = time.monotonic() + seconds
-        while time.monotonic() < end and not stopped():
-            nemesis.strike()
+        began = told = time.monotonic()
+        while (now := time.monotonic()) < began + seconds and not stopped() and failure is None:
+            if now >= told + TELLS_S:
+                told = now
+                tell(
+                    f"{now - began:.0f} of {seconds:.0f} s: {len(nemesis.done):,} strikes, {answers(work.history):,} operations"
+                )
+            try:
+                nemesis.strike()
+            except (CallError, Unanswered, Unchanged) as error:
+                failure = error  # what happened until now is judged all the same
         time.sleep(CALM_S)
     finally:
         work.stop()
@@ -86,15 +106,31 @@ def torture(
         local.stop(folder, [*settings.read(folder).nodes])
         proxies.stop()
     journals = tuple(sorted(folder.glob(f"*/{FILE}")))
-    disks = nemesis.disks
-    return Ordeal(tuple(nemesis.done), work.history, journals, tuple(disks.noticed), tuple(disks.unnoticed))
+    noticed, unnoticed = tuple(nemesis.disks.noticed), tuple(nemesis.disks.unnoticed)
+    return Ordeal(tuple(nemesis.done), work.history, journals, noticed, unnoticed, failure)
+
+
+def answers(history: Sequence[Event]) -> int:
+    """How many operations of clients were answered."""
+    return sum(event["type"] == "ok" and event["f"] != WATCH for event in history)
 
 
 def ways_between(cluster: settings.Settings) -> dict[tuple[str, str], Way]:
     """A proxy from each node to each other node."""
-    pairs = [(a, b) for a in cluster.nodes for b in cluster.nodes if a != b]
+    return _ways({name: node.peers for name, node in cluster.nodes.items()})
+
+
+def ways_among(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], Way]:
+    """The same for nodes that come and go: a proxy looks up its node for each connection."""
+
+    def address(name: str) -> Address | None:
+        node = settings.read(folder).nodes.get(name)
+        return None if node is None else node.peers
+
+    return _ways({name: partial(address, name) for name in names})
+
+
+def _ways(places: Mapping[str, Place]) -> dict[tuple[str, str], Way]:
+    pairs = [(a, b) for a in places for b in places if a != b]
     ports = free_ports(len(pairs))
-    return {
-        pair: Way(Address(LOCAL, port), cluster.nodes[pair[1]].peers)
-        for pair, port in zip(pairs, ports, strict=True)
-    }
+    return {pair: Way(Address(LOCAL, port), places[pair[1]]) for pair, port in zip(pairs, ports, strict=True)}

@@ -1,4 +1,4 @@
-"""`quorate torture` as a process that somebody ends before its time."""
+"""`quorate torture` that ends before its time, and its faults for nodes that join."""
 
 from __future__ import annotations
 
@@ -12,9 +12,15 @@ from pathlib import Path
 
 import psutil
 import pytest
+from click.testing import CliRunner
 
+from checker.cli.app import group
+from checker.cli.torture import LISTED, listed
+from checker.lang.errors import CallError
 from impl.cluster import local
 from impl.store.client import StoreClient
+from impl.torture import run
+from impl.torture.nemesis import Nemesis
 
 NODES = ("n1", "n2", "n3")
 
@@ -54,3 +60,54 @@ def test_a_torture_that_is_interrupted_is_judged(tmp_path: Path) -> None:
     assert process.returncode == 0, said
     assert "what clients saw is linearizable" in said
     assert (tmp_path / "torture" / "kv.jsonl").read_text()
+
+
+@pytest.mark.slow
+def test_a_node_that_has_joined_suffers_like_the_first_ones(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its traffic passes proxies, which can cut it, and its lost disk is noticed.  So it is under a name that is used again."""
+    proxied: set[tuple[str, str]] = set()
+
+    def strike(self: Nemesis) -> None:
+        self.adds_one_and_removes("n1")
+        self.adds_one_and_removes("n2")
+        self.wipes("n4")
+        proxied.update(way for way, connections in self._proxies._open.items() if connections)
+        self.wipes("n1")
+        self.done.append("all")
+
+    monkeypatch.setattr(Nemesis, "strike", strike)
+    found = run.torture(
+        tmp_path / "torture", lambda: bool(proxied), seconds=600, nodes=3, clients=1, seed=0, members=True
+    )
+    assert (found.noticed, found.unnoticed, found.failure) == (("n4", "n1"), (), None)
+    assert {("n1", "n3"), ("n3", "n1")} <= proxied
+
+
+@pytest.mark.slow
+def test_a_cluster_that_does_not_recover_is_judged_all_the_same(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """And the command does not end with success."""
+    folder = tmp_path / "torture"
+
+    def strike(self: Nemesis) -> None:
+        with StoreClient(folder) as store:
+            while not store.list().json()["keys"]:
+                time.sleep(0.05)
+        self.done.append("kills n2")
+        raise CallError("cluster/no-node", "n2 is gone")
+
+    monkeypatch.setattr(Nemesis, "strike", strike)
+    monkeypatch.setattr(run, "TELLS_S", 0.0)
+    done = CliRunner().invoke(group, ["torture", "--folder", str(folder)])
+    assert done.exit_code == 2, done.output
+    for words in ("0 of 60 s: 0 strikes", "is linearizable", "did not recover from `kills n2`", "n2 is gone"):
+        assert words in done.output
+    assert (folder / "strikes.txt").read_text() == "kills n2\n"
+
+
+def test_many_strikes_are_counted_by_their_kinds() -> None:
+    assert listed(["kills n1", "cuts off n2"]) == "kills n1, cuts off n2"
+    assert listed(["kills n1", *["cuts off n2"] * LISTED]) == "cuts off a node (30), kills a node (1)"
