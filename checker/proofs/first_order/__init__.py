@@ -21,6 +21,7 @@ From formulas to a proof:
     tidying, relations   the same with fewer constants, and without functions
     conditions, smtlib   a claim as a question to a solver
     efforts              how much is tried to refute a question
+    asking               several questions at once
     induction            the largest part of the conjuncts that is proved
     alternation          why a solver may not end
     evidence             the questions as files, and cvc5's answers

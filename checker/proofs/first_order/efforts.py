@@ -12,10 +12,6 @@ from collections.abc import Sequence
 from attrs import frozen
 
 from checker.proofs.first_order.conditions import Condition, Encoding
-from checker.proofs.first_order.signature import Signature
-from checker.proofs.first_order.smtlib import ASSUMED
-from checker.proofs.session import Session
-from checker.proofs.solvers.z3_first_order import Refutation, refute
 
 
 @frozen
@@ -56,53 +52,12 @@ class Proved:
     seconds: float
 
 
-def prove(
-    session: Session, signature: Signature, conditions: Sequence[Condition], efforts: Sequence[Effort]
-) -> Proved | str:
-    """The proof of a claim by one of some conditions, the most likely one first; or why there is none.
+def attempts(conditions: int, efforts: Sequence[Effort]) -> list[tuple[Effort, int]]:
+    """Each effort with the place of each of so many conditions, in the order in which they are tried.
 
-    A condition that can hold is not asked again: with other seeds it still can.
+    The first condition is the most likely one: it gets the quick efforts before the others get any.
     """
-    seconds, reason, tried = 0.0, "", 0
-    texts: dict[tuple[int, Encoding], str] = {}
-    possible: set[tuple[int, Encoding]] = set()
-    several = len(conditions) > 1 and len(efforts) > len(QUICK)
+    several = conditions > 1 and len(efforts) > len(QUICK)
     first = [(effort, 0) for effort in efforts[: len(QUICK)]] if several else []
-    rest = [(effort, place) for effort in efforts for place in range(len(conditions))]
-    for effort, place in dict.fromkeys((*first, *rest)):
-        condition = conditions[place]
-        reason = session.out_of_budget()
-        if reason:
-            return reason
-        key = (place, effort.encoding)
-        if key in possible:
-            reason = "Z3 finds no proof"
-            continue
-        if key not in texts:
-            texts[key] = condition.text(signature, effort.encoding)
-        if not texts[key]:
-            possible.add(key)
-            continue
-        tried += 1
-        answer = _asked(session, texts[key], condition, effort)
-        seconds += answer.seconds
-        if answer.status == "unsat":
-            core = frozenset(name.removeprefix(ASSUMED) for name in answer.core)
-            return Proved(condition.resting_on(core), effort.encoding, tried, seconds)
-        if answer.status == "sat":
-            possible.add(key)
-        reason = answer.reason or "Z3 finds no proof"
-    return reason
-
-
-def _asked(session: Session, text: str, condition: Condition, effort: Effort) -> Refutation:
-    session.queries += 1
-    return refute(
-        text,
-        condition.names,
-        steps=effort.steps,
-        seed=session.seed + effort.seed,
-        memory_mb=session.memory_mb,
-        timeout_s=session.left(session.query_timeout_s),
-        stopped=session.stopped,
-    )
+    rest = [(effort, place) for effort in efforts for place in range(conditions)]
+    return list(dict.fromkeys((*first, *rest)))

@@ -13,15 +13,20 @@ Three things keep questions small:
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections import deque
+from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from contextlib import closing
+from functools import cache, partial
+from itertools import islice
 
 from attrs import define, field
 
 from checker.explore.search import DEADLOCK
 from checker.proofs.first_order.alternation import cycle, edges, turns
+from checker.proofs.first_order.asking import prove_each
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
-from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, Effort, Proved, prove
+from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, Effort, Proved
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.session import Session
 from checker.proofs.theory import EVERY_STATE, INITIAL
@@ -151,10 +156,11 @@ class Inductor:
             found.tried.add(name)
             self._follow(found, name)
         actions = (EVERY_STATE,) if name == DEADLOCK else (INITIAL, *self.claims.actions)
-        for action in () if name in found.follows else actions:
-            proved = found.proved.get((name, action))
-            if name in found.invariant and (proved is None or not self._stands(found, proved)):
-                self._settle(found, name, action)
+        if name not in found.follows:
+            known = {action: found.proved.get((name, action)) for action in actions}
+            self._settle(
+                found, name, [one for one, by in known.items() if by is None or not self._stands(found, by)]
+            )
 
     @staticmethod
     def _stands(found: Induction, proved: Iterable[Proved]) -> bool:
@@ -163,46 +169,60 @@ class Inductor:
 
     def _follow(self, found: Induction, name: str) -> None:
         """Find out whether a conjunct follows from others, none of which was found to follow itself."""
-        answer = self._ask(found, self.claims.violated(name), QUICK, without=name)
+        (answer,) = self._answers([self._conditions(found, self.claims.violated(name), without=name)], QUICK)
         if isinstance(answer, Proved):
             found.follows[name] = answer
             self.session.settle(Obligation(name, EVERY_STATE, "proved", answer.seconds, ("z3",)))
 
-    # -- one conjunct and action --
+    # -- one conjunct --
 
-    def _settle(self, found: Induction, name: str, action: str) -> None:
-        """Prove all claims of a conjunct about an action; give it up where one is not proved."""
-        began, proved, reason = self.session.seconds, [], ""
+    def _settle(self, found: Induction, name: str, actions: Sequence[str]) -> None:
+        """Prove all claims of a conjunct about some actions; give it up at the first that is not proved."""
+        asked = cache(partial(self._questions, found, name))
+        with closing(
+            self._answers((one for action in actions for one in asked(action)[0]), self._trying)
+        ) as answers:
+            for action in actions:
+                began, proved = self.session.seconds, []
+                questions, reason = asked(action)
+                for answer in islice(answers, len(questions)):
+                    if isinstance(answer, str):
+                        reason = answer
+                        break
+                    proved.append(answer)
+                if reason or len(proved) != len(questions):
+                    self._give_up(found, name, action, reason, self.session.seconds - began)
+                    return
+                found.proved[name, action] = proved
+                seconds = sum(one.seconds for one in proved)
+                self.session.settle(Obligation(name, action, "proved", seconds, ("z3",) if proved else ()))
+
+    def _give_up(self, found: Induction, name: str, action: str, reason: str, seconds: float) -> None:
+        found.invariant.remove(name)
+        found.undecided[name] = f"{action or 'the initial states'}: {reason}"
+        self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
+
+    def _questions(self, found: Induction, name: str, action: str) -> tuple[list[list[Condition]], str]:
+        """The conditions for each claim of a conjunct about an action; or none, and why."""
         try:
-            for claim in self._claims(name, action):
-                answer = self._ask(found, claim, self._trying)
-                if isinstance(answer, str):
-                    reason = answer
-                    break
-                proved.append(answer)
+            return [self._conditions(found, claim) for claim in self._claims(name, action)], ""
         except Outside as outside:
-            reason = f"{outside} has no formula for any size"
-        if reason:
-            found.invariant.remove(name)
-            found.undecided[name] = f"{action or 'the initial states'}: {reason}"
-            self.session.settle(Obligation(name, action, "unknown", self.session.seconds - began, (), reason))
-            return
-        found.proved[name, action] = proved
-        seconds = sum(one.seconds for one in proved)
-        self.session.settle(Obligation(name, action, "proved", seconds, ("z3",) if proved else ()))
+            return [], f"{outside} has no formula for any size"
+
+    def _answers(
+        self, claims: Iterable[Sequence[Condition]], efforts: Sequence[Effort]
+    ) -> Generator[Proved | str, None, None]:
+        return prove_each(self.session, self.claims.model.signature, claims, efforts)
 
     def _claims(self, name: str, action: str) -> Iterable[Claim]:
         if action == INITIAL:
             return self.claims.initially(name)
         return self.claims.no_deadlock() if name == DEADLOCK else self.claims.preserved(name, action)
 
-    def _ask(
-        self, found: Induction, claim: Claim, efforts: Sequence[Effort], without: str = ""
-    ) -> Proved | str:
-        """The proof of a claim, or why there is none."""
-        signature = self.claims.model.signature
+    def _conditions(self, found: Induction, claim: Claim, without: str = "") -> list[Condition]:
+        """The conditions, any of which proves a claim, the most likely one first."""
         if claim.action == INITIAL:
-            return prove(self.session, signature, [Condition(claim, {})], efforts)
+            return [Condition(claim, {})]
         assumed = {
             name: self.claims.hypothesis(name, claim.after)
             for name in found.invariant
@@ -225,14 +245,23 @@ class Inductor:
             some = {name: one for name, one in assumed.items() if turns(one) <= most}
             if not conditions or some != conditions[-1].assumed:
                 conditions.append(Condition(claim, some, inside))
-        return prove(self.session, signature, conditions, efforts)
+        return conditions
 
     def bounds_left(self, found: Induction) -> tuple[str, ...]:
         """The bounds with one value of which it is not proved that actions keep them, in words."""
         left: dict[str, None] = {}
-        for action in self.claims.actions:
-            for what, claim in self.claims.leaves_bounds(action):
-                text = f"`{action}` may leave {what}"
-                if text not in left and isinstance(self._ask(found, claim, QUICK), str):
-                    left[text] = None
+        asked: deque[str] = deque()
+
+        def questions() -> Iterator[list[Condition]]:
+            for action in self.claims.actions:
+                for what, claim in self.claims.leaves_bounds(action):
+                    text = f"`{action}` may leave {what}"
+                    if text not in left:
+                        asked.append(text)
+                        yield self._conditions(found, claim)
+
+        for answer in self._answers(questions(), QUICK):
+            text = asked.popleft()
+            if isinstance(answer, str):
+                left[text] = None
         return tuple(left)

@@ -16,7 +16,7 @@ from attrs import define, field, frozen
 
 from checker.lang.errors import SpecError
 from checker.proofs.first_order.outside import CODE
-from checker.proofs.solvers.z3_first_order import refute
+from checker.proofs.solvers.z3_first_order import Refuting
 
 STEPS = 200_000
 """Steps of Z3 for one question; those that are of use take a few hundred."""
@@ -80,7 +80,7 @@ class QuorumSizes:
             lines += [
                 f"(assert {_said(ast.parse(one, mode='eval').body, self.fixed)})" for one in self.conditions
             ]
-            answer = refute("\n".join([*lines, f"(assert (not {claim}))"]), steps=STEPS)
+            answer = Refuting("\n".join([*lines, f"(assert (not {claim}))"]), steps=STEPS).answer()
             self._known[claim] = answer.status == "unsat"
         return self._known[claim]
 

@@ -194,7 +194,8 @@ def _relation(function: Symbol, name: str) -> Symbol:
     return Symbol(f"{function.name}{name}", (*function.arguments, function.result), None, function.label)
 
 
-def _axioms(function: Symbol) -> list[Formula]:
+@lru_cache(MOST_KEPT)
+def _axioms(function: Symbol) -> Sequence[Formula]:
     """What holds of the relations because the function has one value."""
     keys = tuple(map(fresh, function.arguments))
     assert function.result is not None

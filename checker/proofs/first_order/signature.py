@@ -14,6 +14,7 @@ cannot be in any instance.  That they have no model says something, that they ha
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import cache
 from itertools import combinations, pairwise
 from typing import Any
 
@@ -156,6 +157,7 @@ class Signature:
         return found
 
 
+@cache
 def _order() -> list[Formula]:
     """A total order."""
     x, y, z = (fresh(INTEGER) for _ in range(3))

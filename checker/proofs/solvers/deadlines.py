@@ -72,8 +72,9 @@ class Watched(Generic[T]):
         return self._begun and not self._ended.is_set()
 
     def result(self, watch: Stopwatch) -> tuple[T, str]:
-        """What the solver answered, and why it was interrupted, if it was."""
-        self._start()
+        """What the solver answered, and why it was interrupted, if it was.  Starts it, unless it has begun."""
+        if not self._begun:
+            self.start()
         reason = ""
         try:
             while self.running and not reason:
@@ -81,12 +82,12 @@ class Watched(Generic[T]):
                 if self.running:
                     reason = watch.reason_to_stop()
         finally:
-            self._finish()
+            self.stop()
         if self._errors:
             raise self._errors[0]
         return self._results[0], reason
 
-    def _start(self) -> None:
+    def start(self) -> None:
         """Start the thread, with a smaller stack where the address space has a limit."""
         with _starting:
             before = threading.stack_size()
@@ -106,7 +107,8 @@ class Watched(Generic[T]):
             finally:
                 threading.stack_size(before)
 
-    def _finish(self) -> None:
+    def stop(self) -> None:
+        """Interrupt the solver, if it runs, and wait for its end."""
         while self.running:
             self._interrupt()
             self._ended.wait(POLL_S)

@@ -1,0 +1,129 @@
+"""Several claims are asked at once, and have the answers of one after the other.  A script stands in for Z3."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Mapping, Sequence
+from typing import Any, cast
+
+import pytest
+from attrs import define, field, frozen
+
+from checker.proofs.first_order import asking
+from checker.proofs.first_order.asking import AT_ONCE, NO_PROOF, prove_each
+from checker.proofs.first_order.conditions import Condition
+from checker.proofs.first_order.efforts import Effort, Proved
+from checker.proofs.first_order.signature import Signature
+from checker.proofs.session import Session
+from checker.proofs.solvers.solver import Status
+from checker.proofs.solvers.z3_first_order import Refutation
+
+EFFORTS = tuple(Effort("relations", 1, seed) for seed in range(8))
+
+
+@frozen
+class Named:
+    """A condition whose text is its name."""
+
+    name: str
+    names: tuple[str, ...] = ()
+
+    def text(self, *_: object) -> str:
+        return self.name
+
+    def resting_on(self, _: frozenset[str]) -> Named:
+        return self
+
+
+@define
+class Script:
+    """The answers for texts and seeds; all others are "unknown", and Ctrl-C comes while `interrupted` is waited for."""
+
+    answers: Mapping[tuple[str, int], Status]
+    interrupted: str = ""
+    asked: list[tuple[str, int]] = field(factory=list)
+    open: set[tuple[str, int]] = field(factory=set)
+    most_open: int = 0
+
+    def __call__(self, text: str, _: Sequence[str], *, seed: int, **__: Any) -> Question:
+        self.asked.append((text, seed))
+        self.open.add((text, seed))
+        self.most_open = max(self.most_open, len(self.open))
+        return Question(self, (text, seed))
+
+
+@frozen
+class Question:
+    script: Script
+    key: tuple[str, int]
+
+    def answer(self) -> Refutation:
+        if self.key[0] == self.script.interrupted:
+            raise KeyboardInterrupt
+        self.script.open.remove(self.key)
+        status = self.script.answers.get(self.key, "unknown")
+        return Refutation(status, 1.0, "no steps are left" if status == "unknown" else "")
+
+    def close(self) -> None:
+        self.script.open.discard(self.key)
+
+
+def answers(
+    monkeypatch: pytest.MonkeyPatch, script: Script, claims: Sequence[str], session: Session | None = None
+) -> Generator[Proved | str, None, None]:
+    """The answers to some claims; each letter of a claim is one of its conditions."""
+    monkeypatch.setattr(asking, "Refuting", script)
+    conditions = [[cast(Condition, Named(letter)) for letter in claim] for claim in claims]
+    return prove_each(session or Session(), Signature(), conditions, EFFORTS)
+
+
+def said(answer: Proved | str) -> tuple[str, int] | str:
+    """The condition that proves a claim, with the number of attempts; or why none does."""
+    return answer if isinstance(answer, str) else (cast(Named, answer.condition).name, answer.tried)
+
+
+def test_each_claim_gets_its_own_answer_in_turn(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Also where later claims are settled sooner."""
+    script = Script({("a", 5): "unsat", ("b", 0): "unsat", ("c", 0): "sat", ("e", 1): "unsat"})
+    found = [said(one) for one in answers(monkeypatch, script, "abcde")]
+    assert found == [("a", 6), ("b", 1), NO_PROOF, "no steps are left", ("e", 2)]
+    assert (script.most_open, script.open) == (AT_ONCE, set())
+
+
+def test_the_first_attempt_that_refutes_is_the_proof(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A later one that has begun is ended."""
+    script = Script({("b", 0): "unsat", ("c", 0): "unsat"})
+    assert [said(one) for one in answers(monkeypatch, script, ["abc"])] == [("b", 4)]
+    assert (("c", 0) in script.asked, script.open) == (True, set())
+
+
+def test_no_attempt_is_wasted_on_easy_claims_or_on_what_can_hold(monkeypatch: pytest.MonkeyPatch) -> None:
+    script, session = Script({("a", 1): "unsat", ("b", 0): "sat"}), Session()
+    list(answers(monkeypatch, script, "ab", session))
+    assert (sorted(script.asked), session.queries) == ([("a", 0), ("a", 1), ("b", 0)], 3)
+
+
+def test_an_empty_text_proves_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Named, "text", lambda *_: "")
+    script = Script({})
+    assert (list(answers(monkeypatch, script, "ab")), script.asked) == ([NO_PROOF, NO_PROOF], [])
+
+
+def test_nothing_goes_on_after_the_caller_has_heard_enough(monkeypatch: pytest.MonkeyPatch) -> None:
+    script = Script({("a", 0): "unsat"})
+    found = answers(monkeypatch, script, "abcdefgh")
+    assert (said(next(found)), bool(script.open)) == (("a", 1), True)
+    found.close()
+    assert (len(script.asked), script.open) == (AT_ONCE, set())
+
+
+def test_nothing_goes_on_after_ctrl_c(monkeypatch: pytest.MonkeyPatch) -> None:
+    script = Script({}, interrupted="b")
+    with pytest.raises(KeyboardInterrupt):
+        list(answers(monkeypatch, script, "abc"))
+    assert script.open == set()
+
+
+def test_without_a_budget_nothing_is_asked(monkeypatch: pytest.MonkeyPatch) -> None:
+    script = Script({("a", 0): "unsat"})
+    found = list(answers(monkeypatch, script, "ab", Session(stopped=lambda: True)))
+    assert (found, script.asked) == (["interrupted", "interrupted"], [])
