@@ -23,7 +23,6 @@ from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import CallError, SpecError
 from checker.lang.hints import field_hints
 from checker.lang.model import Model
-from checker.proofs.lemmas.enumeration import CannotStart, enumerated
 
 SIZES = (3, 2)
 """How many members a sort is given, the better choice first."""
@@ -82,6 +81,9 @@ def reachable_states(
     left = seconds - (time.monotonic() - began)
     if complete or left <= 0 or (stopped is not None and stopped()):
         return found
+    # Late: the native engine takes a tenth of a second to load, and most proofs do without it.
+    from checker.proofs.lemmas.enumeration import CannotStart, enumerated
+
     try:
         states, complete = enumerated(declaration, limit, left, stopped)
     except (SpecError, CallError, CannotStart):  # no compiler, or a spec that C cannot hold

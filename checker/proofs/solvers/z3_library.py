@@ -75,9 +75,24 @@ def _address(function: Any) -> int:
     raise InternalError(f"this version of z3-solver keeps {function.__name__} elsewhere")
 
 
+KEPT_BYTES = 31 << 20
+"""Just below the largest block by which glibc's allocator adjusts its thresholds."""
+
+
+def _keep_freed_memory() -> None:
+    """Let the allocator keep the memory of one context for the next.
+
+    Each context fills 16 MB of tables.  glibc gives them back to the system, and to get them again takes longer than most
+    questions.  Once it has seen a larger block freed, it keeps up to twice that size (mallopt(3), M_MMAP_THRESHOLD).  The
+    block is never touched, and means nothing to other allocators.
+    """
+    bytes(KEPT_BYTES)
+
+
 @cache
 def library() -> Library:
     """Z3, loaded at the first call."""
+    _keep_freed_memory()
     return Library()
 
 
