@@ -1,0 +1,140 @@
+"""The benchmark of proofs for any size makes rows of proofs alone, and its peers reject what is broken.
+
+A prover that this machine does not have is skipped; no test installs one.
+"""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.benchmarks.any_size import CASES, rows, section
+from tests.benchmarks.measure import Process, Unavailable, WrongResult
+from tests.benchmarks.peers.any_size_provers import (
+    PROVED,
+    Case,
+    Ivy,
+    Mypyvy,
+    Ours,
+    Peer,
+    Proof,
+    require_proved,
+)
+
+TWO_PHASE, VOTING, PAXOS = CASES
+
+GUARDS = {
+    "two-phase-commit": r"forall R\. heard\(R\)",
+    "voting": r"vote\(voter, last, v\)",
+    "paxos": r"[~!]left\(a, b\)",
+}
+"""A condition of an action, in both languages, without which the protocol is wrong."""
+
+
+@pytest.fixture
+def without_peers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """A machine that has neither prover, and no Python to install one with."""
+    monkeypatch.setenv("PATH", str(tmp_path))
+    for name in ("IVY_CHECK", "MYPYVY", "MYPYVY_PYTHON"):
+        monkeypatch.delenv(name, raising=False)
+
+
+def told(*properties: tuple[str, str, str]) -> dict[str, Any]:
+    """A result with these names, kinds and verdicts."""
+    keys = ("name", "kind", "verdict")
+    return {"properties": [{**dict(zip(keys, one, strict=True)), "evidence": "so far"} for one in properties]}
+
+
+def test_only_a_proof_for_any_size_counts() -> None:
+    """Of everything but what no induction proves."""
+    safe = ("agreement", "always", PROVED)
+    require_proved(PAXOS, told(safe, ("as_x.fairness", "refinement", "unknown"), ("y", "sometimes", "other")))
+    with pytest.raises(WrongResult, match="agreement is proved for this size"):
+        require_proved(PAXOS, told(("agreement", "always", "proved for this size")))
+    with pytest.raises(WrongResult, match="as_voting is unknown"):
+        require_proved(PAXOS, told(safe, ("as_voting", "refinement", "unknown")))
+    with pytest.raises(WrongResult, match="says nothing of agreement"):
+        require_proved(PAXOS, told())
+
+
+@pytest.mark.parametrize(
+    ("output", "exit_code", "accepted"),
+    [("ok.\nall ok!\n", 0, True), ("all ok!\n", 1, False), ("ok.\nunknown.\n", 0, False), ("", 0, False)],
+)
+def test_a_peer_must_say_that_all_is_proved(output: str, exit_code: int, accepted: bool) -> None:
+    assert Mypyvy().accepts(Process(output, "", exit_code, 1.0, 1, 1.0)) == accepted
+
+
+def test_a_ratio_is_the_median_of_the_ratios_of_the_rounds(tmp_path: Path) -> None:
+    """And the slowest query is that of any round."""
+    ours = [Proof(2.0, 1.0, 0.1), Proof(9.0, 3.0, 0.7), Proof(4.0, 2.0, 0.2)]
+    theirs = [Proof(2.0, 1.0), Proof(3.0, 1.0), Proof(1.0, 1.0)]
+    assert rows(VOTING, [(Ours(tmp_path, everything=True), ours), (Ivy(), theirs)], ["Ivy", "mypyvy"]) == [
+        "| voting | Quorate | everything | 10 | 4.0 | 2.0 | 0.70 | 3.00 | - |",
+        "| voting | Ivy | `agreement` | - | 2.0 | 1.0 | - | 1.00 | - |",
+    ]
+
+
+@pytest.mark.usefixtures("without_peers")
+@pytest.mark.parametrize(
+    ("peer", "variable", "words"),
+    [(Ivy(), "IVY_CHECK", "which is no program"), (Mypyvy(), "MYPYVY", "set MYPYVY to a checkout")],
+    ids=["Ivy", "mypyvy"],
+)
+def test_a_variable_that_names_nothing_is_a_reason(
+    peer: Peer, variable: str, words: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    monkeypatch.setenv(variable, str(tmp_path / "nothing"))
+    with pytest.raises(Unavailable, match=words):
+        peer.build(tmp_path)
+
+
+@pytest.mark.usefixtures("without_peers")
+def test_a_checkout_that_does_not_run_is_a_reason(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    (tmp_path / "src").mkdir()
+    (tmp_path / "src" / "mypyvy.py").write_text("import what_is_missing\n")
+    monkeypatch.setenv("MYPYVY", str(tmp_path))
+    with pytest.raises(Unavailable, match="what_is_missing'; set MYPYVY_PYTHON"):
+        Mypyvy().build(tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_peers")
+def test_the_section_has_our_rows_and_lists_who_is_missing(tmp_path: Path) -> None:
+    """With the reason and the remedy."""
+    _, _, everything, safety, _, ivy, _, mypyvy = section(tmp_path, runs=1, quick=True)
+    assert re.fullmatch(
+        r"\| two-phase-commit \| Quorate \| everything \| 3( \| [\d.]+){3} \| - \| - \|", everything
+    )
+    assert safety.startswith("| two-phase-commit | Quorate | `no_disagreement` | - |")
+    assert re.match("Not measured: Ivy: there is no `ivy_check`.*set IVY_CHECK", ivy)
+    assert mypyvy.startswith("Not measured: mypyvy: MYPYVY is not set; set MYPYVY")
+
+
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case.spec)
+@pytest.mark.parametrize("peer", [Ivy(), Mypyvy()], ids=lambda peer: peer.name)
+def test_a_model_states_the_safety_property(peer: Peer, case: Case) -> None:
+    assert re.search(rf"^(invariant|safety) \[{case.safety}\]", peer.model(case).read_text(), re.MULTILINE)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("case", CASES, ids=lambda case: case.spec)
+@pytest.mark.parametrize("peer", [Ivy(), Mypyvy()], ids=lambda peer: peer.name)
+def test_a_peer_proves_its_model_and_rejects_a_broken_one(peer: Peer, case: Case, tmp_path: Path) -> None:
+    """By a counterexample to induction, and not for a mistake in the text."""
+    try:
+        if isinstance(peer, Ivy) and peer.find(tmp_path) is None:
+            raise Unavailable("there is no `ivy_check`; set IVY_CHECK")
+        peer.build(tmp_path)
+    except Unavailable as reason:
+        pytest.skip(str(reason))
+    peer.prove(case, 1)
+    text, times = re.subn(GUARDS[case.spec], "true", peer.model(case).read_text())
+    broken = tmp_path / peer.model(case).name
+    broken.write_text(text)
+    done = peer.check(broken, 1)
+    assert (times, peer.accepts(done)) == (1, False)
+    assert re.search(r"\.\.\. FAIL|is not preserved by transition", done.output), done.output
