@@ -106,6 +106,34 @@ class Judges(Detour):
 
 
 @frozen
+class Spot:
+    """A place on a board, and a count that is never changed."""
+
+    row: Annotated[int, Between(0, 109)]
+    column: Annotated[int, Between(0, 109)]
+    count: Annotated[int, Between(0, 5)] = 1
+
+
+@frozen
+class Board(Model[Spot]):
+    """One level has 12,099 states, and a property of each is left to CPython: the search pauses within a parcel."""
+
+    @initial
+    def begins(self) -> Spot:
+        return Spot(0, 0)
+
+    @action
+    def jumps(
+        self, s: Spot, row: Annotated[int, Between(0, 109)], column: Annotated[int, Between(0, 109)]
+    ) -> Spot | None:
+        return Spot(row, column) if s == Spot(0, 0) else None
+
+    @always
+    def stays_low(self, s: Spot) -> bool:
+        return evolve(s, count=s.count * 10**9).count < 4 * 10**9
+
+
+@frozen
 class Fenced(Detour):
     """A boundary beyond which a property fails, although nothing there is stored."""
 

@@ -87,6 +87,7 @@ class Keeper:
         self._job, self._group = job, job.groups[number]
         self._reason = Reason.NONE
         self._offered = False
+        self._parcel = b""  # the runtime reads it until the level is closed
         self.at_work = Lock()
         if cache.content(job.source.text) != job.source.identity:
             raise CallError(
@@ -123,17 +124,15 @@ class Keeper:
 
     @working
     def take(self, depth: int, *parcels: bytes) -> Asked:
-        """Take in what others have found at a depth."""
-        together = bytearray().join(parcels)
-        count = len(together) // self._running.record_bytes
-        room = (ctypes.c_char * len(together)).from_buffer(together)
-        self._running.must("take", depth, room, count)
-        asked = self._aside()
-        self._running.call("taken")
-        return asked
+        """Take in what others have found at a depth.  If that raises questions, their `answer` goes on with it."""
+        self._parcel = b"".join([parcel for parcel in parcels if parcel])  # a single one is not copied
+        self._running.must("take", depth, self._parcel, len(self._parcel) // self._running.record_bytes)
+        return self._aside()
 
     def close(self) -> tuple[int, bytes]:
         """Close the level: how many states it has here, and all that was counted since the last time."""
+        self._running.call("taken")
+        self._parcel = b""
         before = int(self._running.place().numbered)
         self._running.must("close")
         return int(self._running.place().numbered) - before, self._running.tally().content

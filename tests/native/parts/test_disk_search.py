@@ -23,7 +23,7 @@ from checker.native.parts.turns import Turns
 from checker.result.result import Evidence, Result
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitDecidesEarly
-from tests.native.specs import Detour, Fenced, Judges, Returning
+from tests.native.specs import Board, Detour, Fenced, Judges, Returning
 
 MODELS: dict[str, Model[Any]] = {
     "two-phase commit": TwoPhaseCommit(rms=5),
@@ -88,6 +88,16 @@ def test_what_native_code_does_not_do_every_day(
     assert first.stopped
     monkeypatch.setattr(Turns, "_fits", in_turns(1))
     assert told(native(UNUSUAL[name], disk=Shelter(folder, resume=True), **options)) == expected
+
+
+def test_questions_within_a_parcel_lose_no_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The runtime pauses after some thousand questions, and goes on with the same parcel."""
+    folder = tmp_path / "states"
+    native(Board(), deadlock=False, max_depth=1, disk=Shelter(folder, parts=2))
+    monkeypatch.setattr(Turns, "_fits", in_turns(1))
+    found = native(Board(), deadlock=False, disk=Shelter(folder, resume=True))
+    assert found.states is not None
+    assert found.states.distinct == 110 * 110
 
 
 def test_temporal_properties_need_all_states_in_memory(

@@ -13,6 +13,7 @@ from checker.explore.system import OutOfBudget
 from checker.native.parts.crew import LocalCrew
 from checker.native.parts.spread_search import Team
 from tests.native.parts.test_disk_search import MODELS, UNUSUAL, native, told
+from tests.native.specs import Board
 
 
 @pytest.fixture(autouse=True)
@@ -33,6 +34,13 @@ def test_the_result_is_that_of_one_search(name: str, keepers: int, symmetry: boo
 def test_what_native_code_does_not_do_every_day(name: str) -> None:
     """The leader answers for CPython."""
     assert told(native(UNUSUAL[name], ray=Spread("local", 3))) == told(native(UNUSUAL[name]))
+
+
+def test_a_keeper_that_asks_within_a_parcel_loses_no_state() -> None:
+    """The runtime pauses after some thousand questions, and goes on with the same parcel."""
+    found = native(Board(), deadlock=False, ray=Spread("local", 2))
+    assert found.states is not None
+    assert found.states.distinct == 110 * 110
 
 
 def test_a_budget_that_ends_a_search_leaves_what_was_reached(monkeypatch: pytest.MonkeyPatch) -> None:
