@@ -45,9 +45,13 @@ from impl.node import Batch, Changes, Records
 
 FILE = "journal.jsonl"
 FORMAT = "quorate-journal"
-VERSION = 3
-"""The steps of version 2 are those of earlier protocols; the format is the same."""
+VERSION = 4
+"""All versions have the same format.  Their steps are those of different protocols of the store."""
 EARLIER = 2
+"""The released version, whose store knows no pre-votes and no changes of members."""
+PROBING = 4
+"""The first version whose leaders probe followers that lag behind."""
+VERSIONS = range(EARLIER, VERSION + 1)
 LAST = "journal/last"
 """The record with the number of the last line whose steps are on the disk."""
 RESERVE = 1 << 30
@@ -258,12 +262,13 @@ def mend(file: Path) -> int:
 
 
 def put_aside(file: Path) -> None:
-    """Rename a journal of the earlier version: the steps that follow are those of another protocol."""
+    """Rename a journal of an earlier version: the steps that follow are those of another protocol."""
     if file.exists():
         with file.open("rb") as opened:
-            earlier = f'"version":{EARLIER},'.encode() in opened.readline()
-        if earlier:
-            file.rename(file.with_suffix(f".{EARLIER}{file.suffix}"))
+            heading = opened.readline()
+        for version in VERSIONS[:-1]:
+            if f'"version":{version},'.encode() in heading:
+                file.rename(file.with_suffix(f".{version}{file.suffix}"))
 
 
 def whole(content: bytes | mmap) -> int:

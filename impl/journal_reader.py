@@ -20,7 +20,7 @@ from checker.lang.errors import CallError, Location
 from checker.lang.journal import Noted, Started, Stepped
 from impl.cluster.assembly import SERVICES
 from impl.codec import Codec, Malformed, exactly
-from impl.journal import EARLIER, FORMAT, VERSION, Script, whole
+from impl.journal import EARLIER, FORMAT, VERSION, VERSIONS, Script, whole
 from impl.labels import LATER
 
 PLAIN = Codec({})
@@ -48,8 +48,8 @@ def heading(path: Path) -> Heading:
     first = next(_lines(path), None)
     if first is None:
         raise _wrong(path, 1, "it is empty: the node has never run with `journal = true`", "Leave it out.")
-    if first.get("format") != FORMAT or first.get("version") not in (EARLIER, VERSION):
-        raise _wrong(path, 1, f"it is no journal of version {EARLIER} or {VERSION}", NAME_IT)
+    if first.get("format") != FORMAT or first.get("version") not in VERSIONS:
+        raise _wrong(path, 1, f"it is no journal of version {EARLIER} to {VERSION}", NAME_IT)
     try:
         found: Heading = PLAIN.value(first, Heading)
     except Malformed as error:

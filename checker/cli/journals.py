@@ -91,7 +91,7 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
         raise CallError(
             "journal/other-cluster",
             "these journals are of nodes of different versions, and each version has its own protocol",
-            instead="Name journals of one version. A node that is upgraded keeps its earlier one as journal.2.jsonl.",
+            instead="Name journals of one version. A node that is upgraded keeps its earlier one as journal.VERSION.jsonl.",
         )
     logs, sources = {}, {}
     for path, heading in zip(journals, headings, strict=True):

@@ -31,6 +31,8 @@ from specs.consensus.raft_store import Asked, HintingServer, StoreServer, StoreS
 Entries = tuple[Entry, ...]
 MAX_ENTRIES = 4 << 20
 """Bytes of commands in one message."""
+BEHIND = 16
+"""Committed entries that a follower lacks, at least, when its leader begins to probe it."""
 PLAIN = Codec({})
 
 
@@ -45,13 +47,18 @@ REQUESTS = Codec({}, {machine.State: Values(state_to_data, lambda data: PLAIN.va
 
 
 def storing(
-    server: type[SnapshotServer], usual: type[HintingServer[Any, Any, Any]] = StoreServer
+    server: type[SnapshotServer],
+    usual: type[HintingServer[Any, Any, Any]] = StoreServer,
+    *,
+    probes: bool = True,
 ) -> type[SnapshotServer]:
     """The same protocol on logs whose beginning is the state of the store.
 
-    It also does what the usual servers of the store do, unless its own rules say otherwise.
+    It also does what the usual servers of the store do, unless its own rules say otherwise.  Without `probes` it is the
+    protocol of journals before version 4.
     """
 
+    probes = probes and issubclass(usual, StoreServer)  # others do not note who has answered
     whole = server if issubclass(server, usual) else frozen(type(server.__name__, (server, usual), {}))
     if issubclass(whole, MembershipServer):
         whole = frozen(type(server.__name__, (RunningMembership, whole), {}))
@@ -70,6 +77,20 @@ def storing(
         def first_entries(self, leader: Compacted) -> Entries:
             """A read, which changes nothing, so that a new leader soon knows what is committed."""
             return (Entry(leader.current_term, cast(Any, NOTHING_TO_DO)),)
+
+        def append_to(self, leader: StoreState, peer: Node) -> Any:
+            """A follower that lags behind and has not answered lately gets a probe: the first entry that it lacks.
+
+            Otherwise each write would cost as much as all entries that a stopped follower has missed.
+            """
+            first = leader.next_index[peer]
+            if (
+                probes
+                and leader.covered < first <= leader.commit_index - BEHIND
+                and peer not in leader.backers
+            ):
+                leader = evolve(leader, log=leader.log[:first])
+            return super().append_to(leader, peer)
 
         def in_one_message(self, entries: Entries) -> Entries:
             """The first entries, up to some megabytes; the next heartbeat sends more."""

@@ -7,7 +7,7 @@ from typing import Any
 
 from impl.cluster.assembly import Assembly, Place, fitting
 from impl.host import Host
-from impl.journal import EARLIER
+from impl.journal import EARLIER, PROBING
 from impl.labels import name_in
 from impl.node import Node
 from impl.store import http
@@ -33,7 +33,8 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
     """A server of Raft with a state machine, and HTTP in front of it."""
     names = place.members(Server)
     usual: type[Any] = HintingServer if place.journal == EARLIER else StoreServer
-    protocol = storing(fitting(spec or usual, SnapshotServer), usual)(nodes=len(names))
+    server = storing(fitting(spec or usual, SnapshotServer), usual, probes=place.journal >= PROBING)
+    protocol = server(nodes=len(names))
     roster = Roster(names, place.urls)
     service = Observed(EMPTY, Leadership(name_in(place.name), roster.name, place.log), roster)
 
