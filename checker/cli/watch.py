@@ -201,7 +201,9 @@ def _live_table() -> Iterator[ProofSink]:
 
 def describe(progress: Progress) -> str:
     """How far a search has come, on one line."""
-    rate = progress.generated / progress.seconds if progress.seconds else 0
+    rate = (
+        max(0, progress.generated - progress.generated_before) / progress.seconds if progress.seconds else 0
+    )
     about = f"{progress.about}:   " if progress.about else ""
     level = "" if progress.level_done is None else f" ({progress.level_done:.0%})"
     remark = f"   {progress.remark}" if progress.remark else ""

@@ -38,6 +38,7 @@ class Progress:
     """How far a search has come: what a live display needs; `about` says which one it is, where there are several.
 
     `level_done` is the part of the states at this depth that is expanded, and `remark` what else is known of the search.
+    Of `generated`, a resumed search had `generated_before` when its `seconds` began.
     """
 
     states: int
@@ -49,6 +50,7 @@ class Progress:
     about: str = ""
     level_done: float | None = None
     remark: str = ""
+    generated_before: int = 0
 
 
 END_OF_TRIAL = "the trial is over"
@@ -82,6 +84,7 @@ class Meter:
         self.budget = budget
         self.level_done: float | None = None
         self.remark: Callable[[], str] = str
+        self.generated_before = 0
         self._sink = sink
         self._stopped = stopped
         self._process = psutil.Process()
@@ -182,7 +185,8 @@ class Meter:
         memory = self._process.memory_info().rss
         if self._sink is not None:
             known = Progress(states, generated, depth, queue, self.seconds, memory)
-            self._sink(evolve(known, level_done=self.level_done, remark=self.remark()))
+            known = evolve(known, level_done=self.level_done, generated_before=self.generated_before)
+            self._sink(evolve(known, remark=self.remark()))
         if self.stopped():
             return "interrupted"
         timeout = self.budget.timeout_s

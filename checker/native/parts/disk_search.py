@@ -25,10 +25,10 @@ from checker.native.parts.divided import Tally
 from checker.native.parts.folder import claimed
 from checker.native.parts.limits import Limits
 from checker.native.parts.part_files import PartFiles, not_written, size_text
+from checker.native.parts.remark import remark
 from checker.native.parts.stored_trace import StoredStates
 from checker.native.parts.turns import Turns
 from checker.native.parts.whole import Unreachable, Whole, WholeSearch
-from checker.result.unfinished import Unfinished
 
 LONG_LEVEL_S = 300.0
 """In the midst of a level there is a checkpoint after so long."""
@@ -88,6 +88,7 @@ class DiskSearch(NativeSearch):
         self.host.escaped.update(saved.left_to_python)
         self.host.known = lambda kind, number: self._turns.counted.met(kind, number)
         self.meter.remark = self._remark
+        self.meter.generated_before = int(self._turns.counted.totals.generated)
         return running
 
     @property
@@ -192,7 +193,7 @@ class DiskSearch(NativeSearch):
         states = before.distinct + seen.states
         expanded = before.expanded + max(0, seen.states - seen.queue)
         generated = before.generated + seen.generated
-        self.meter.level_done = share_of_level(seen)
+        self.meter.level_done = self._turns.level_done(share_of_level(seen))
         reason = self.meter.look(
             states, generated, max(seen.depth, self._turns.saved.depth), max(0, states - expanded)
         )
@@ -204,15 +205,7 @@ class DiskSearch(NativeSearch):
         """What is on the disk, and how the levels grow, as far as they are there."""
         turns = self._turns
         levels, complete = turns.saved.levels(settled=True)
-        known = Unfinished(complete, levels[:complete])
-        words = [f"{size_text(turns.files.bytes)} on disk"]
-        if self.saved:
-            words.append(f"saved {time.monotonic() - turns.saved_at:.0f} s ago")
-        if known.seen is not None:
-            words.append(f"about {round(known.seen, 1):.0%} of all states")
-        elif known.last:
-            words.append(f"levels grow by {known.last[-1] / known.last[-2]:.1f}")
-        return ", ".join(words)
+        return remark(levels[:complete], turns.files.bytes, turns.saved_at if self.saved else None)
 
     def _tell_all(self) -> None:
         """Let the search tell of all that was counted, though only a part of the states is in memory."""

@@ -196,10 +196,10 @@ class Keeper:
 
     # -- at any time --
 
-    def progress(self) -> tuple[int, int]:
-        """States and generated states so far."""
+    def progress(self) -> tuple[int, int, int, int]:
+        """States so far, states generated since the last level, and how many of how many states of the level are expanded."""
         seen = self._running.progress()
-        return seen.states, seen.generated
+        return seen.states, seen.generated, seen.level_done, seen.level
 
     def halt(self) -> None:
         """Search no more.  What was found up to the last level can be asked for afterwards."""

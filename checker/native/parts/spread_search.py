@@ -31,6 +31,7 @@ from checker.native.parts.folder import claimed
 from checker.native.parts.keeper import Answers, Asked, Job, groups_of
 from checker.native.parts.limits import Limits
 from checker.native.parts.part_files import not_written
+from checker.native.parts.remark import remark
 from checker.native.parts.stored_trace import trace_back
 from checker.native.parts.turns import pause_after
 from checker.native.parts.whole import Whole, WholeSearch
@@ -106,6 +107,9 @@ class SpreadSearch(NativeSearch):
         self._limits = Limits(budget.max_states, budget.max_depth, self.request.keep_going)
         self._counted = Tally(self.model.library)
         self.host.known = lambda kind, number: self._counted.met(kind, number)
+        self.meter.remark = self._remark
+        if self._saved is not None and self._saved.counted:
+            self.meter.generated_before = int(Tally(self.model.library, self._saved.counted).totals.generated)
         return running
 
     # -- the search --
@@ -228,13 +232,22 @@ class SpreadSearch(NativeSearch):
         self._audit.go_on(now + 0.02, now - self._began)
         if not self.meter.due():
             return
-        seen = crew.call("progress", [()] * self.team.keepers) if crew.ready else [(0, 0)]
-        states, generated = (sum(column) for column in zip(*seen, strict=True))
+        seen = crew.call("progress", [()] * self.team.keepers) if crew.ready else [(0, 0, 0, 0)]
+        states, generated, expanded, level = (sum(column) for column in zip(*seen, strict=True))
         generated += int(self._counted.totals.generated)
         queue = states - int(self._counted.totals.expanded)
+        self.meter.level_done = expanded / level if level else None
         reason = self.meter.look(states, generated, len(self._levels), max(0, queue))
         if reason is not None:
             raise OutOfBudget(reason)
+
+    def _remark(self) -> str:
+        if self.shelter is None:
+            return remark(self._levels, None, None)
+        folder = self.shelter.folder
+        return remark(
+            self._levels, part_files.used(folder), self._saved_at if checkpoint.exists(folder) else None
+        )
 
     # -- on disk --
 

@@ -160,6 +160,15 @@ class Turns:
         found.distinct = self.saved.states - self.loaded.states
         return found
 
+    def level_done(self, of_turn: float | None) -> float | None:
+        """Which share of the level is expanded, where the turn has expanded a share of its own; parts are equally large."""
+        if self.in_memory:
+            return of_turn
+        saved, group = self.saved, self.loaded.group
+        others = (number for number in range(len(saved.parts)) if number not in group and saved.taken[number])
+        done = sum(saved.parts[number].expanded == saved.parts[number].complete for number in others)
+        return (done + len(group) * (of_turn or 0)) / len(saved.parts)
+
     def _tally(self) -> Tally:
         self._given = False
         return self.running.tally()

@@ -69,6 +69,7 @@ static void worker_tally(Worker *w, Tally *tally)
     memset(w->witnesses, 0, sizeof w->witnesses);
     w->expanded = w->compared = w->stuttering = w->represented = 0;
     w->saturated = false;
+    worker_show(w);
 }
 
 /* Moves all that a breadth-first search at rest has counted and met into a tally, which begins with zeros. */

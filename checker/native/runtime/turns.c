@@ -115,6 +115,7 @@ static void worker_clear(Worker *w)
     w->next_index = w->chunk_end = w->position = w->block_end = w->stored = 0;
     w->segment_count = w->batched = 0;
     w->room = 0;
+    worker_show(w);
 }
 
 /* Forgets all states. Returns where the host may write so many, which quorate_recall then makes known; NULL if they are
@@ -135,6 +136,7 @@ EXPORT uint64_t *quorate_clear(Search *s, uint64_t states)
     arena->advised = 0;
     s->segment_count = s->level_count = 0;
     s->positions = s->level_end = 0;
+    level_show(s, 0);
     s->table_is_last = false;
     STORE(s->full, 0);
     STORE(s->exhausted, 0);
@@ -188,6 +190,7 @@ EXPORT int quorate_recall(Search *s, const Recalled *r, const uint64_t *starts)
     w->segment_count = r->states > r->numbered;
     w->next_index = w->chunk_end = r->states;
     w->stored = r->states;
+    worker_show(w);
     s->positions = s->level_end = r->numbered;
     STORE(s->cursor, r->expanded);
     s->depth = r->depth;

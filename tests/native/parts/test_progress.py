@@ -1,0 +1,72 @@
+"""The progress of a divided search is about the whole search, and not about the parts that are in memory."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from pathlib import Path
+
+import pytest
+
+from checker.checking import native_search
+from checker.cli.watch import describe
+from checker.explore.budget import Meter, Progress
+from checker.explore.storage import Shelter, Spread
+from checker.native.parts.crew import LocalCrew
+from checker.native.parts.disk_search import DiskSearch
+from checker.native.parts.spread_search import Team
+from checker.native.parts.turns import Turns
+from specs.transactions.two_phase_commit import TwoPhaseCommit
+from tests.native.parts.test_disk_search import in_turns, native
+
+MODEL = TwoPhaseCommit(rms=5)
+
+
+@pytest.fixture(autouse=True)
+def _always_due(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Meter, "due", lambda self: True)
+
+
+def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It is asked before and after each load, parcel and expansion."""
+    folder, seen, until_aside = tmp_path / "states", list[Progress](), DiskSearch._until_aside
+
+    def looking(self: DiskSearch) -> object:
+        self._look()
+        reason = until_aside(self)
+        self._look()
+        return reason
+
+    before = native(MODEL, symmetry=False, max_depth=4, disk=Shelter(folder, parts=4)).states
+    monkeypatch.setattr(Turns, "_fits", in_turns(1))
+    monkeypatch.setattr(DiskSearch, "_until_aside", looking)
+    whole = native(MODEL, symmetry=False, disk=Shelter(folder, resume=True), progress=seen.append).states
+    seen = [one for one in seen if one.remark and one.states]
+    assert (seen[0].states, seen[0].generated_before) == (before.distinct, before.generated)
+    assert (seen[-1].states, seen[-1].generated) == (whole.distinct, whole.generated)
+    for one, later in pairwise(seen):
+        assert one.states <= later.states
+        assert one.generated <= later.generated
+        assert (one.depth, one.level_done) <= (later.depth, later.level_done)
+    assert {0, 0.25, 0.5, 0.75, 1} <= {one.level_done for one in seen if one.depth == 8}
+
+
+def test_keepers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.MonkeyPatch) -> None:
+    seen: list[Progress] = []
+
+    def muster(job, look):
+        class Watched(LocalCrew):
+            def parcels(self):
+                look(self)
+                return super().parcels()
+
+        return Watched(job)
+
+    monkeypatch.setattr(native_search, "team_of", lambda *_: Team(2, muster))
+    native(MODEL, symmetry=False, ray=Spread("local", 2), progress=seen.append)
+    (line,) = {describe(one).split("   ")[2] for one in seen if one.depth == 5}
+    assert line == "depth 5 (100%)"
+    assert any(one.remark.startswith("levels grow by") for one in seen)
+
+
+def test_the_rate_of_a_resumed_search_is_that_of_this_process() -> None:
+    assert "   50 generated/s" in describe(Progress(10, 1100, 3, 5, 2.0, 0, generated_before=1000))
