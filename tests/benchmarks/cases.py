@@ -19,7 +19,7 @@ from tests.benchmarks.expected import (
     two_phase_orbits,
 )
 from tests.benchmarks.measure import Peer
-from tests.benchmarks.peers.ceiling import Ceiling
+from tests.benchmarks.peers.ceiling import Ceiling, PaxosCeiling
 from tests.benchmarks.peers.prover import Proving
 from tests.benchmarks.peers.quorate import Engine, Quorate
 from tests.benchmarks.peers.spin import Spin
@@ -47,6 +47,21 @@ RAFT_SAFETY = (
 RMS, QUICK_RMS = 9, 5
 """Participants of the comparison."""
 
+REFUTED = (
+    "two-phase-commit-decides-early",
+    "two-phase-commit-unilateral-abort",
+    "voting-without-safety",
+    "voting-two-values-per-ballot",
+    "paxos-ignores-promise",
+    "paxos-ignores-reports",
+    "paxos-half-is-enough",
+    "raft-first-vote-leads",
+    "raft-forgets-vote",
+    "raft-votes-twice",
+    "raft-votes-for-any-log",
+)
+"""The broken variants of the table of proofs.  All variants of the library would take hours."""
+
 REFERENCE_RMS = 6
 """Participants for the reference engine, which would take many minutes for nine."""
 
@@ -72,8 +87,8 @@ def comparison(*, quick: bool) -> list[Peer]:
     ]
 
 
-def models(engine: Engine, *, quick: bool) -> list[Quorate]:
-    """The library's models on an engine of ours; the reference engine has the small ones only."""
+def models(engine: Engine, *, quick: bool) -> list[Peer]:
+    """The library's models on an engine of ours, and Paxos by hand; the reference engine has the small ones only."""
 
     def case(spec: str, constants: str, expected: Counts) -> Quorate:
         return Quorate(engine, spec, constants, expected)
@@ -85,11 +100,10 @@ def models(engine: Engine, *, quick: bool) -> list[Quorate]:
             case("raft", "nodes=2 crashes=0", RAFT_TWO_NODES),
         ]
     return [
-        quorate_two_phase(engine, 10),
-        quorate_two_phase(engine, 10, workers=2),
         quorate_two_phase(engine, 20, symmetry=True),
         case("paxos", "acceptors=3 values=2 max_ballot=2", PAXOS_THREE_BALLOTS),
         case("paxos", "acceptors=3 values=2 max_ballot=3", PAXOS_FOUR_BALLOTS),
+        PaxosCeiling(),
         case("raft", "", RAFT),
     ]
 
@@ -100,7 +114,7 @@ def starts(engine: Engine) -> list[Quorate]:
 
 
 def proofs(*, quick: bool) -> list[Proving]:
-    """Proofs by induction, lemmas found, and a shortest counterexample of each broken variant."""
+    """Proofs by induction, lemmas found, and shortest counterexamples of broken variants."""
     rms, ballot = (3, 1) if quick else (7, 2)
     paxos = f"acceptors=3 values=2 max_ballot={ballot}"
     found = [
@@ -111,7 +125,7 @@ def proofs(*, quick: bool) -> list[Proving]:
     if quick:
         return [*found, *broken()[:1]]
     raft = Proving("raft", "", "induction", RAFT_SAFETY)
-    return [*found, raft, *broken()]
+    return [*found, raft, *(case for case in broken() if case.spec in REFUTED)]
 
 
 def shown_by_lassos() -> set[str]:

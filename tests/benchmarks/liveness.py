@@ -41,7 +41,7 @@ def everyone_decides(spec: str, rms: int, workers: int) -> Checked:
 
 def against_safety(*, quick: bool) -> Pairs:
     """The safety search of a model, and the check of its temporal property."""
-    sizes = (4, 5) if quick else (6, 7, 8, 9)
+    sizes = (4, 5) if quick else (7, 8, 9)
     cases = [(rms, 2) for rms in sizes] + ([] if quick else [(8, 1)])
     return [
         (
@@ -66,8 +66,9 @@ def against_spin(*, quick: bool) -> list[LivenessPeer]:
 
 
 def refinements(*, quick: bool) -> Pairs:
-    """The safety search of a model, and the same with its refinement."""
+    """The safety search of a model, and the same with its refinement; at last with all that a check has by default."""
     rms, ballot = (4, 1) if quick else (8, 2)
+    most = rms + 1
     counts = PAXOS_TWO_BALLOTS if quick else PAXOS_THREE_BALLOTS
     paxos = f"acceptors=3 values=2 max_ballot={ballot}"
     commit = (*TWO_PHASE_SAFETY, "as_transaction_commit")
@@ -79,6 +80,10 @@ def refinements(*, quick: bool) -> Pairs:
         (
             Checked(TWO_PHASE, f"rms={rms}", TWO_PHASE_SAFETY, two_phase(rms), 1),
             Checked(TWO_PHASE, f"rms={rms}", commit, two_phase(rms), 1),
+        ),
+        (
+            Checked(TWO_PHASE, f"rms={most}", TWO_PHASE_SAFETY, two_phase(most), 1),
+            Checked(TWO_PHASE, f"rms={most}", (*commit, "everyone_decides"), two_phase(most), 1),
         ),
     ]
 
@@ -175,11 +180,12 @@ def comparison(found: Found) -> list[str]:
 
 
 def mapped(found: Iterable[tuple[Checked, Runs, Runs]]) -> list[str]:
-    """What a refinement costs over the search without it."""
-    lines = head(["model", "refinement", "states", "without, s", "with, s", "ratio", "peak, MB"])
+    """What further properties cost over the search without them."""
+    lines = head(["model", "further properties", "states", "without, s", "with, s", "ratio", "peak, MB"])
     for case, without, with_ in found:
         seconds = [f"{middle(runs, lambda run: run.answer_s):.2f}" for runs in (without, with_)]
         size = f"{with_[0].distinct:,}"
-        cells = [case.model, case.properties[-1], size, *seconds, times(with_, without), peak(with_)]
+        further = [name for name in case.properties if name not in (*TWO_PHASE_SAFETY, *PAXOS_SAFETY)]
+        cells = [case.model, ", ".join(further), size, *seconds, times(with_, without), peak(with_)]
         lines.append(row(cells))
     return lines

@@ -11,6 +11,7 @@ import platform
 import re
 import subprocess
 from collections.abc import Mapping
+from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -42,8 +43,9 @@ def conditions(section: str, runs: int, *, quick: bool = False) -> str:
     return f"Measured at commit {commit()} on {system}, with `{SCRIPT} {options}`."
 
 
+@cache
 def commit() -> str:
-    """The commit of this checkout, and whether files differ from it."""
+    """The commit of this checkout, and whether files differed from it before the first table was written."""
     command = ["git", "describe", "--always", "--exclude=*", "--dirty= with changes"]
     try:
         done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)

@@ -3,7 +3,8 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `proofs`, `liveness`, `histories`, `stores` and `reference`.  By default all are measured.
+The sections are `searches`, `large`, `proofs`, `any-size`, `liveness`, `changes`, `histories`, `stores` and
+`reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -16,20 +17,41 @@ import argparse
 import os
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script, by path
 
-from tests.benchmarks import cases, histories, liveness, page, reference_engine, stores, table
+from tests.benchmarks import (
+    any_size,
+    cases,
+    changes,
+    histories,
+    large,
+    liveness,
+    page,
+    reference_engine,
+    stores,
+    table,
+)
 from tests.benchmarks.measure import Peer, Run, Unavailable, WrongResult, checked_run, warm_memory
 from tests.benchmarks.peers.ceiling import Ceiling
 from tests.benchmarks.peers.lassos import LivenessPeer, LivenessRun
 from tests.benchmarks.peers.prover import ProofRun, Proving
 from tests.benchmarks.peers.quorate import Engine, Quorate
 
-SECTIONS = ("searches", "proofs", "liveness", "histories", "stores", "reference")
+SECTIONS = (
+    "searches",
+    "large",
+    "proofs",
+    "any-size",
+    "liveness",
+    "changes",
+    "histories",
+    "stores",
+    "reference",
+)
 
 Found = list[tuple[Peer, list[Run]]]
 Reasons = list[tuple[Peer, str]]
@@ -205,8 +227,14 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from compared(runs, cache, quick=quick, without=given.without)
             yield from ["", f"Models of the library on the {given.engine} engine:", ""]
             yield from modelled(given.engine, runs, cache, quick=quick)
+        case "large":
+            yield from large.section(cache, runs=runs, quick=quick)
+        case "changes":
+            yield from changes.section(runs=runs, quick=quick)
         case "proofs":
             yield from proved(runs, cache, quick=quick)
+        case "any-size":
+            yield from any_size.section(cache, runs=runs, quick=quick)
         case "liveness":
             yield from lived(runs, cache, quick=quick, without=given.without)
         case "histories":
@@ -228,18 +256,22 @@ def main() -> int:
         for section in wanted(given):
             lines = "\n".join(tables(section, given))
             found[section] = re.sub(r"\n{3,}", "\n\n", lines).strip()
+            keep(found, given)
+            print(found[section], end="\n\n", flush=True)
     except (WrongResult, page.NoPlace) as wrong:
         progress(f"error: {wrong}")
         return 1
-    text = "\n\n".join(found.values())
-    print(text)
+    return 0
+
+
+def keep(found: Mapping[str, str], given: argparse.Namespace) -> None:
+    """Write the sections that are measured: a later one may fail, or be interrupted."""
     if given.output is not None:
-        given.output.write_text(text + "\n", encoding="utf-8")
+        given.output.write_text("\n\n".join(found.values()) + "\n", encoding="utf-8")
     if given.page is not None:
         given.page.write_text(
             page.with_tables(given.page.read_text(encoding="utf-8"), found), encoding="utf-8"
         )
-    return 0
 
 
 def wanted(given: argparse.Namespace) -> list[str]:

@@ -15,17 +15,20 @@ import subprocess
 import time
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from itertools import cycle, islice
 from pathlib import Path
 from statistics import median
 from typing import Any
 
+import httpx
 from attrs import evolve, frozen
 
+from checker.lang.errors import counted
 from impl.cluster import local, membership, settings
 from impl.cluster.creation import LOCAL, free_ports, make
 from impl.cluster.files import AUTHORITY, TOKEN
-from impl.cluster.status import leader
+from impl.cluster.status import leader, survey
 from impl.store.client import StoreClient
 from tests.benchmarks.measure import Unavailable
 from tests.benchmarks.table import head, row
@@ -168,7 +171,8 @@ def etcd(folder: Path, *, tls: bool) -> Iterator[Store]:
             subprocess.Popen([program, *words], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         )
     try:
-        time.sleep(3)  # they elect a leader
+        secure_client = context(folder) if tls else None
+        port = etcd_leader(scheme, ports[3:], secure_client)
         value = b64encode(VALUE).decode()
 
         def put(number: int) -> bytes:
@@ -177,11 +181,23 @@ def etcd(folder: Path, *, tls: bool) -> Iterator[Store]:
                 json.dumps({"key": b64encode(b"k%d" % number).decode(), "value": value}).encode(),
             )
 
-        yield Store("etcd", ports[3], context(folder) if tls else None, put)
+        yield Store("etcd", port, secure_client, put)
     finally:
         for process in running:
             process.terminate()
             process.wait()
+
+
+def etcd_leader(scheme: str, ports: Sequence[int], tls: ssl.SSLContext | None) -> int:
+    """The port of the leader, once there is one.  A follower would pass each write on, which costs etcd time."""
+    with httpx.Client(verify=tls or True, trust_env=False) as client:
+        for port in islice(cycle(ports), 600):
+            with suppress(httpx.TransportError):
+                status = client.post(f"{scheme}://{LOCAL}:{port}/v3/maintenance/status", json={}).json()
+                if "leader" in status and status["leader"] == status["header"]["member_id"]:
+                    return port
+            time.sleep(0.1)
+    raise Unavailable("etcd has elected no leader within a minute")
 
 
 def outages(folder: Path, times: int) -> list[float]:
@@ -207,8 +223,27 @@ def joins(store: Store, folder: Path, *, quick: bool) -> str:
     with StoreClient(folder) as client:
         for number in range(10 * megabytes):
             client.put(f"filling {number}", bytes(100_000))
+    before = term(folder)
     share, lasted = asyncio.run(joining(store, folder, clients, 0.5 if quick else 4.0))
-    return f"A new node took over {megabytes} MB in {lasted:.1f} s.  Writes of {clients} clients kept {share:.2f} of their rate meanwhile."
+    return (
+        f"A new node took over {megabytes} MB in {lasted:.1f} s, with {counted(term(folder) - before, 'election')}. "
+        f"Writes of {clients} clients kept {share:.2f} of their rate meanwhile."
+    )
+
+
+def term(folder: Path) -> int:
+    """The latest term of the nodes that answer."""
+    return max(int(row.get("term", 0)) for row in survey(folder))
+
+
+def without_a_follower(store: Store, folder: Path, seconds: float) -> str:
+    """What writes notice of a follower that has stopped, as a sentence."""
+    usual = asyncio.run(load(store, 1, seconds))
+    follower = next(name for name in NODES if name != leader(folder))
+    local.kill(folder, follower)
+    share = asyncio.run(load(store, 1, 2 * seconds)).per_s / usual.per_s
+    local.start(folder, settings.read(folder), [follower])
+    return f"With a follower killed, one client had {share:.2f} of its rate in the next {2 * seconds:.0f} s."
 
 
 def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
@@ -232,6 +267,7 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
                     for name, served in found.items()
                 ]
             if tls:
+                alone = without_a_follower(own, folder / security, seconds)
                 joined = joins(own, folder / security, quick=quick)
                 silent = outages(folder / security, 2 if quick else 20)
     return [
@@ -239,6 +275,8 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
         "",
         f"Leader killed {len(silent)} times: the next write was answered after {median(silent):.1f} s (median), "
         f"{max(silent):.1f} s at most.",
+        "",
+        alone,
         "",
         joined,
     ]

@@ -48,12 +48,13 @@ def test_what_was_not_decided_is_a_row_that_says_so() -> None:
     assert outcome == "not decided, commits_only_what_all_prepared: so far"
 
 
-def test_every_broken_variant_of_the_library_is_measured() -> None:
+def test_every_broken_variant_of_the_library_can_be_measured() -> None:
     """Each with the constants and the length that the manifest has."""
     entries, _ = library()
     broken = {entry.id for entry in entries if entry.broken}
     assert {case.spec for case in cases.broken()} == broken - cases.shown_by_lassos()
     assert EARLY in cases.broken()
+    assert {case.spec for case in cases.proofs(quick=False) if case.steps} == {*cases.REFUTED}
 
 
 def test_a_spec_without_its_lemmas_is_the_same_spec_otherwise(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""The ceiling: a C program written by hand for two-phase commit and nothing else.
+"""The ceiling: a C program written by hand for one protocol and nothing else.
 
 What no general engine can be expected to pass.  One worker; it knows its own table's size.
 """
@@ -11,7 +11,7 @@ from pathlib import Path
 
 from attrs import define
 
-from tests.benchmarks.expected import Counts, two_phase
+from tests.benchmarks.expected import PAXOS_FOUR_BALLOTS, Counts, two_phase
 from tests.benchmarks.measure import Run, Unavailable, built, measured, run_that_told
 
 SOURCES = Path(__file__).resolve().parents[1] / "ceiling"
@@ -50,3 +50,22 @@ class Ceiling:
 
     def run(self) -> Run:
         return run_that_told(measured([self.program]))
+
+
+@define
+class PaxosCeiling:
+    """The hand-written search of Paxos with four ballots.  A state fits one word, and it checks one property."""
+
+    name: str = "hand-written C"
+    model: str = "paxos, acceptors=3 values=2 max_ballot=3, hand-written C"
+    expected: Counts = PAXOS_FOUR_BALLOTS
+    workers: int = 1
+    program: Path = Path()
+
+    def build(self, cache: Path) -> None:
+        self.program = cache / "paxos-4"
+        options = ["-std=gnu11", "-O3", "-march=native", "-DBALLOTS=4"]
+        built([c_compiler(), *options, SOURCES / "paxos.c", "-o", self.program], cwd=cache)
+
+    def run(self) -> Run:
+        return run_that_told(measured([self.program, str(self.expected.distinct)]))

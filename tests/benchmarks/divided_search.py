@@ -1,0 +1,72 @@
+"""One search of two-phase commit whose states are divided, as a process of its own.
+
+    python tests/benchmarks/divided_search.py RMS WORKERS [--disk DIR] [--memory GB] [--keepers N [--ray]]
+
+Prints one line of `name=value` words.  `seconds` is the search, and `saving` the part of it that went into checkpoints.
+Without `--ray` the keepers take turns in this process.
+"""
+
+from __future__ import annotations
+
+import argparse
+import sys
+import time
+from pathlib import Path
+from typing import Any, cast
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script, by path
+
+from checker import check
+from checker.checking import native_search
+from checker.explore.storage import Spread
+from checker.native.parts.crew import LocalCrew
+from checker.native.parts.spread_search import Team
+from checker.native.parts.turns import Turns
+from specs.transactions.two_phase_commit import TwoPhaseCommit
+from tests.benchmarks.cases import TWO_PHASE_SAFETY
+
+
+def time_checkpoints() -> list[float]:
+    """The seconds of each checkpoint from now on."""
+    took, save = list[float](), Turns.save
+
+    def timed(turns: Turns) -> None:
+        began = time.perf_counter()
+        save(turns)
+        took.append(time.perf_counter() - began)
+
+    cast(Any, Turns).save = timed
+    return took
+
+
+def main() -> None:
+    """Search once, and tell."""
+    parser = argparse.ArgumentParser()
+    parser.add_argument("rms", type=int)
+    parser.add_argument("workers", type=int)
+    parser.add_argument("--disk", type=Path)
+    parser.add_argument("--memory", type=float)
+    parser.add_argument("--keepers", type=int)
+    parser.add_argument("--ray", action="store_true")
+    given = parser.parse_args()
+    if given.keepers and not given.ray:
+        cast(Any, native_search).team_of = lambda *_: Team(given.keepers, lambda job, _: LocalCrew(job))
+    checkpoints = time_checkpoints()
+    result = check(
+        TwoPhaseCommit(rms=given.rms),
+        properties=TWO_PHASE_SAFETY,
+        engine="native",
+        symmetry=False,
+        workers=given.workers,
+        memory_gib=given.memory,
+        disk=given.disk,
+        ray=Spread("local", given.keepers) if given.keepers else None,
+    )
+    if result.stopped or result.states is None:
+        raise SystemExit(f"the search did not finish: {result.stopped}")
+    counts = f"distinct={result.states.distinct} generated={result.states.generated}"
+    print(f"{counts} seconds={result.seconds} saving={sum(checkpoints)}")
+
+
+if __name__ == "__main__":
+    main()

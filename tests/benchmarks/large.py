@@ -1,0 +1,107 @@
+"""The section on large searches: one model in memory, on disk, and divided among keepers, in the same rounds."""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import sys
+from collections.abc import Sequence
+from importlib.util import find_spec
+from pathlib import Path
+from statistics import median
+
+from attrs import frozen
+
+from tests.benchmarks.expected import two_phase
+from tests.benchmarks.measure import Run, WrongResult, measured, run_that_told, told, warm_memory
+from tests.benchmarks.table import NOTHING, head, row
+
+SCRIPT = Path(__file__).with_name("divided_search.py")
+ALONE = ("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
+"""Begins a command whose network is a loopback of its own: Ray looks for its address by way of a public one."""
+TENTH_GIB = 0.12
+"""A tenth of what the search of ten participants takes in memory."""
+
+
+@frozen
+class Way:
+    """A way to search, and the name of the way that it is compared with."""
+
+    name: str
+    workers: int
+    options: tuple[str, ...] = ()
+    beside: str | None = None
+
+    def run(self, rms: int, cache: Path) -> tuple[Run, float]:
+        """The search, and the seconds of its checkpoints; WrongResult unless it counts what the model has."""
+        folder = cache / "states"
+        shutil.rmtree(folder, ignore_errors=True)
+        command = [sys.executable, str(SCRIPT), str(rms), str(self.workers), *self.options]
+        command = [*(ALONE if "--ray" in self.options else ()), *command]
+        done = measured(command, cwd=cache, env={"QUORATE_CACHE": str(cache / "compiled")})
+        run = run_that_told(done)
+        if run.counts != two_phase(rms):
+            raise WrongResult(f"{self.name}: {run.counts}, where {two_phase(rms)} is right")
+        return run, float(told(done)["saving"])
+
+
+def ways(*, with_ray: bool) -> list[Way]:
+    """Each way comes after the way that it is compared with."""
+    disk, one_actor = ("--disk", "states"), "one Ray actor"
+    found = [
+        Way("in memory", 2),
+        Way("`--disk`, all states fit", 2, disk, "in memory"),
+        Way("`--disk`, a tenth of the memory", 2, (*disk, "--memory", str(TENTH_GIB)), "in memory"),
+        Way("one thread", 1),
+        Way("two keepers in one thread", 1, ("--keepers", "2"), "one thread"),
+    ]
+    on_ray = [
+        Way(one_actor, 1, ("--keepers", "1", "--ray"), "one thread"),
+        Way("two Ray actors", 1, ("--keepers", "2", "--ray"), one_actor),
+    ]
+    return found + on_ray * with_ray
+
+
+def why_no_ray() -> str | None:
+    """What this machine lacks to measure Ray, with the remedy."""
+    if find_spec("ray") is None:
+        return "Ray is not installed: pip install 'quorate[ray]'"
+    if not shutil.which("unshare") or subprocess.run([*ALONE, "true"], capture_output=True).returncode:
+        return "this user cannot have a network namespace: install iproute2, and run the command as root"
+    return None
+
+
+def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
+    """The table.  Ray takes long to start, so the quick one goes without it."""
+    rms, reason = (6, "--quick leaves Ray out") if quick else (10, why_no_ray())
+    found: dict[Way, list[tuple[Run, float]]] = {way: [] for way in ways(with_ray=reason is None)}
+    for _ in range(runs):
+        for way, past in found.items():
+            if not quick:
+                warm_memory()
+            past.append(way.run(rms, cache))
+    by_name = {way.name: [run for run, _ in past] for way, past in found.items()}
+    columns = ["search", "threads each", "seconds", "command, s", "compared with", "ratio of seconds"]
+    return [
+        f"Two-phase commit with {rms} participants, {two_phase(rms).distinct:,} states:",
+        "",
+        *head([*columns, "checkpoints", "peak, MB"]),
+        *(_row(way, past, by_name.get(way.beside or "")) for way, past in found.items()),
+        *(["", f"Not measured: {reason}."] if reason else []),
+    ]
+
+
+def _row(way: Way, past: Sequence[tuple[Run, float]], beside: Sequence[Run] | None) -> str:
+    runs = [run for run, _ in past]
+    ratio = beside and median(one.seconds / other.seconds for one, other in zip(runs, beside, strict=True))
+    saving = median(seconds / run.seconds for run, seconds in past)
+    return row([
+        way.name,
+        str(way.workers),
+        f"{median(run.seconds for run in runs):.1f}",
+        f"{median(run.wall_s for run in runs):.1f}",
+        way.beside or NOTHING,
+        f"{ratio:.2f}" if ratio else NOTHING,
+        f"{saving:.1%}" if "--disk" in way.options else NOTHING,
+        NOTHING if "--ray" in way.options else f"{max(run.peak_bytes for run in runs) / 1e6:,.0f}",
+    ])  # fmt: skip
