@@ -143,6 +143,8 @@ REDRAWS_S = 0.2
 """Seconds between two changes of a line, if progress is reported more often."""
 FIRST_LINE_S = 10.0
 """After so many seconds a log gets the first line of progress.  Each further line comes after twice the time."""
+LONGEST_SILENCE_S = 600.0
+"""Between two lines of a log, also in a search of hours."""
 
 
 def _lines(told: Callable[[P], str]) -> Callable[[P], None]:
@@ -152,7 +154,7 @@ def _lines(told: Callable[[P], str]) -> Callable[[P], None]:
     def show(progress: P) -> None:
         nonlocal due
         if time.monotonic() - began >= due:
-            due *= 2
+            due += min(due, LONGEST_SILENCE_S)
             click.echo(told(progress), err=True)
 
     return show

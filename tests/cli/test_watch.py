@@ -159,10 +159,11 @@ def test_a_log_gets_lines_at_doubling_intervals(monkeypatch, capsys):
     """Of a search that reports each second, for a minute and a half."""
     now = iter(range(1000))
     monkeypatch.setattr(watch, "FIRST_LINE_S", 10)
+    monkeypatch.setattr(watch, "LONGEST_SILENCE_S", 25)
     monkeypatch.setattr(watch.time, "monotonic", lambda: next(now))
     with watching() as seen:
         assert seen.sink is not None
         for second in range(1, 91):
             seen.sink(Progress(second, 0, 0, 0, second, 0))
     states = [int(line.split()[0]) for line in capsys.readouterr().err.splitlines()]
-    assert states == [10, 20, 40, 80]
+    assert states == [10, 20, 40, 65, 90]
