@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from statistics import median
 
-from tests.benchmarks.measure import Unavailable, warm_memory
+from tests.benchmarks.measure import Unavailable
 from tests.benchmarks.peers.any_size_provers import Case, Ivy, Mypyvy, Ours, Peer, Proof, Prover
 from tests.benchmarks.table import NOTHING, head, row
 
@@ -47,8 +47,6 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     for seed in range(runs):
         for case in cases:
             for prover, past in found[case]:
-                if not quick:
-                    warm_memory()
                 past.append(prover.prove(case, seed))
     names = [peer.name for peer in peers]
     columns = ["model", "program", "proves", "target, s", "command, s", "CPU, s", "slowest query, s"]
