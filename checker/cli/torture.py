@@ -49,7 +49,7 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
     The faults kill, pause, disconnect and slow down nodes, and fill their disks. With --wipe every other fault is a lost
     disk: the node starts again on an empty one, has to be refused, and gets its disk back.  The folder keeps the history, for
     `quorate history check`, and the journal of each node.  Ctrl-C ends the run early; the command then checks the results so
-    far.  Exit code 0: no violation was found.
+    far.  Exit code 0: no violation was found, and the cluster has recovered.
     """
     import json
 
@@ -81,14 +81,11 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         lost = len(run.noticed) + len(run.unnoticed)
         click.echo(f"{len(run.noticed)} of {counted(lost, 'node')} without memory refused", file=reports())
         code = code or (3 if not lost else 0)
-    code = 1 if wrong or run.unnoticed else code
     if run.failure is not None:
-        click.echo(
-            f"the run ended early: the cluster did not recover from `{run.strikes[-1]}`", file=reports()
-        )
-        if code != 1:
-            raise run.failure
-    ctx.exit(code)
+        last = f" from `{run.strikes[-1]}`" if run.strikes else ""
+        click.echo(f"the cluster did not recover{last}: {run.failure}", file=reports())
+        code = code or 3
+    ctx.exit(1 if wrong or run.unnoticed else code)
 
 
 def listed(strikes: Sequence[str]) -> str:

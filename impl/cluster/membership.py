@@ -206,7 +206,7 @@ def _bring_in(
     if old is not None:
         operator.dismiss(old)
         say("takes the place of the old node ... ")
-    _vote(operator, label)
+    _vote(operator, label, say)
     say(f"votes.  {operator.standing().told()}")
     if kept is not None:
         say(KEPT.format(kept))
@@ -261,8 +261,9 @@ def _catch_up(operator: Operator, name: str, label: str, say: Say) -> None:
         time.sleep(LOOKS_S)
 
 
-def _vote(operator: Operator, label: str) -> None:
+def _vote(operator: Operator, label: str, say: Say) -> None:
     """Give a node its vote, as soon as it has all that is committed."""
+    told = time.monotonic()
     while True:
         try:
             operator.changed("PUT", f"{MEMBERS}/{label}")
@@ -270,4 +271,7 @@ def _vote(operator: Operator, label: str) -> None:
         except Unchanged as error:
             if not str(error).startswith("not done yet"):
                 raise
-            time.sleep(LOOKS_S)
+        if time.monotonic() - told > TELLS_S:
+            told = time.monotonic()
+            say("lacks the last entries ... ")
+        time.sleep(LOOKS_S)

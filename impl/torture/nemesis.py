@@ -16,9 +16,12 @@ from impl.cluster.client import Unanswered
 from impl.cluster.settings import Settings
 from impl.torture.lost_disks import LostDisks
 from impl.torture.proxies import Proxies
+from impl.torture.recovery import NoRecovery
 
 TRIES = 20
 """How often a change is asked for."""
+CHANGES_S = 300.0
+"""Seconds for which a new node may catch up."""
 
 
 class Nemesis:
@@ -74,9 +77,15 @@ class Nemesis:
 
     def _change(self, command: Callable[..., None]) -> None:
         """Repeat a change until it is done, as an operator would."""
+        deadline = time.monotonic() + CHANGES_S
+
+        def listen(progress: str) -> None:
+            if time.monotonic() > deadline:
+                raise NoRecovery(f"a change of the members has not ended within {CHANGES_S:.0f} s")
+
         for _ in range(TRIES):
             try:
-                command(say=lambda text: None)
+                command(say=listen)
                 return
             except (membership.Unchanged, Unanswered) as error:
                 why = error

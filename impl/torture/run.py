@@ -22,6 +22,7 @@ from impl.store.histories import WATCH, Event
 from impl.torture.clients import Clients, drawn_with_transactions
 from impl.torture.nemesis import Nemesis
 from impl.torture.proxies import Place, Proxies, Way
+from impl.torture.recovery import NoRecovery, must_answer, must_run
 from impl.torture.watcher import Watcher
 
 CALM_S = 2.0
@@ -39,9 +40,7 @@ class Ordeal:
     journals: tuple[Path, ...]
     noticed: tuple[str, ...] = ()  # nodes that lost their disks, and were refused
     unnoticed: tuple[str, ...] = ()  # and that were not
-    failure: Exception | None = (
-        None  # why the run ended early: the cluster did not recover from the last strike
-    )
+    failure: str | None = None  # how it shows that the cluster has not recovered from the last strike
 
 
 def torture(
@@ -82,24 +81,24 @@ def torture(
     proxies, work = Proxies(ways), Clients(folder, clients, seed, drawn_with_transactions)
     watcher = Watcher(folder, work.note)
     nemesis = Nemesis(folder, proxies, Random(seed), members=members, wipe=wipe)
-    failure: Exception | None = None
+    failure: str | None = None
     proxies.start()
     try:
         local.start(folder, cluster, names, tied=True)
         work.start()
         watcher.start()
         began = told = time.monotonic()
-        while (now := time.monotonic()) < began + seconds and not stopped() and failure is None:
-            if now >= told + TELLS_S:
-                told = now
-                tell(
-                    f"{now - began:.0f} of {seconds:.0f} s: {len(nemesis.done):,} strikes, {answers(work.history):,} operations"
-                )
-            try:
+        try:
+            while (now := time.monotonic()) < began + seconds and not stopped():
+                if now >= told + TELLS_S:
+                    told, done = now, f"{len(nemesis.done):,} strikes, {answers(work.history):,} operations"
+                    tell(f"{now - began:.0f} of {seconds:.0f} s: {done}")
                 nemesis.strike()
-            except (CallError, Unanswered, Unchanged) as error:
-                failure = error  # what happened until now is judged all the same
-        time.sleep(CALM_S)
+                must_run(folder)
+            must_answer(partial(answers, work.history), clients)
+            time.sleep(CALM_S)
+        except (CallError, Unanswered, Unchanged, NoRecovery) as error:  # the run is judged all the same
+            failure = error.problem.what if isinstance(error, CallError) else str(error)
     finally:
         work.stop()
         watcher.stop()

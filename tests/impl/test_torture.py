@@ -9,6 +9,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 import psutil
 import pytest
@@ -18,8 +19,10 @@ from checker.cli.app import group
 from checker.cli.torture import LISTED, listed
 from checker.lang.errors import CallError
 from impl.cluster import local
+from impl.cluster.membership import Unchanged
 from impl.store.client import StoreClient
-from impl.torture import run
+from impl.torture import recovery, run
+from impl.torture.clients import Clients
 from impl.torture.nemesis import Nemesis
 
 NODES = ("n1", "n2", "n3")
@@ -85,25 +88,64 @@ def test_a_node_that_has_joined_suffers_like_the_first_ones(
     assert {("n1", "n3"), ("n3", "n1")} <= proxied
 
 
-@pytest.mark.slow
-def test_a_cluster_that_does_not_recover_is_judged_all_the_same(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """And the command does not end with success."""
-    folder = tmp_path / "torture"
+def ends(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
+    local.kill(nemesis._folder, "n2")
 
-    def strike(self: Nemesis) -> None:
-        with StoreClient(folder) as store:
-            while not store.list().json()["keys"]:
-                time.sleep(0.05)
-        self.done.append("kills n2")
+
+def stays_cut_off(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
+    for way in nemesis._proxies.ways:
+        nemesis._proxies.cut(way)
+    monkeypatch.setattr(recovery, "RECOVERS_S", 1.0)
+
+
+def refuses_a_change(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
+    raise Unchanged("no majority")
+
+
+def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
+    start = local.start
+
+    def failing(*given: Any, **options: Any) -> None:
+        start(*given, **options)
         raise CallError("cluster/no-node", "n2 is gone")
 
-    monkeypatch.setattr(Nemesis, "strike", strike)
+    monkeypatch.setattr(local, "start", failing)
+    nemesis.wipes("n2")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("fault", "why"),
+    [
+        (ends, "no process runs n2"),
+        (stays_cut_off, "clients got no answer for 1 s"),
+        (refuses_a_change, "no majority"),
+        (fails_on_an_empty_disk, "n2 is gone"),
+    ],
+)
+def test_a_cluster_that_does_not_recover_is_judged_and_does_not_pass(
+    fault: Any, why: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    folder, struck = tmp_path / "torture", []
+
+    def strike(self: Nemesis) -> None:
+        while not run.answers(histories[0]):
+            time.sleep(0.05)
+        self.done.append("kills n2")
+        struck.append(fault(self, monkeypatch))
+
+    def torture(folder: Path, stopped: Any, **given: Any) -> run.Ordeal:
+        return whole(folder, lambda: bool(struck), **given)
+
+    whole, histories = run.torture, []
+    monkeypatch.setattr(run, "torture", torture)
     monkeypatch.setattr(run, "TELLS_S", 0.0)
-    done = CliRunner().invoke(group, ["torture", "--folder", str(folder)])
-    assert done.exit_code == 2, done.output
-    for words in ("0 of 60 s: 0 strikes", "is linearizable", "did not recover from `kills n2`", "n2 is gone"):
+    monkeypatch.setattr(Nemesis, "strike", strike)
+    start = Clients.start
+    monkeypatch.setattr(Clients, "start", lambda self: (histories.append(self.history), start(self)))
+    done = CliRunner().invoke(group, ["torture", "--folder", str(folder), "--seconds", "600"])
+    assert done.exit_code == 3, done.output
+    for words in ("0 of 600 s: 0 strikes", "is linearizable", f"did not recover from `kills n2`: {why}"):
         assert words in done.output
     assert (folder / "strikes.txt").read_text() == "kills n2\n"
 

@@ -1,7 +1,7 @@
 /* A Bloom filter of the states in a parcel: it tells which stored states the parcel cannot have.
  *
  * A state sets three bits of one word, all chosen by its hash. So a state of the parcel always passes, and of the
- * others a few. The table compares whatever passes in full: a filter changes the cost of a search, never its result.
+ * others a few. The table decides on whatever passes, so a filter loses no state and adds none.
  */
 
 static inline uint64_t filter_bits(uint64_t hash)
