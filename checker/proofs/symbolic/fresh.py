@@ -45,6 +45,9 @@ from checker.proofs.symbolic.values import (
 UNIVERSE = 1024
 """Up to so many possible members a set or bag has a condition for each of them."""
 
+SPARSE = 64
+"""With so many possible members for each place of its capacity, a set has a symbolic member for each place instead."""
+
 KEYS = 4096
 """The most keys that a map may have."""
 
@@ -134,7 +137,9 @@ def _fresh_map(c: Circuit, kind: MapType, name: str) -> tuple[Value, Lit]:
 
 
 def _fresh_set(c: Circuit, kind: SetType, name: str) -> tuple[Value, Lit]:
-    if countable(kind.item) <= UNIVERSE:
+    possible = countable(kind.item)
+    sparse = kind.capacity is not None and possible > max(UNIVERSE // 4, SPARSE * kind.capacity)
+    if possible <= UNIVERSE and not sparse:
         known = {member: c.variable(f"{shown(member)} in {name}") for member in members(kind.item)}
         few = TRUE
         if kind.capacity is not None and kind.capacity < len(known):
