@@ -32,6 +32,9 @@ Modelling decisions.
   could replace it has to wait until the lease has ended.
 - Messages are never removed, so that they may arrive late or never.  Each carries the whole log.
 - A client tries again until its write is acknowledged.  A primary that has the write does not take it twice.
+
+Its state is in `specs.availability.failover_world`, and why its promises hold in
+`specs.availability.failover_lemmas`.
 """
 
 from __future__ import annotations
@@ -43,11 +46,9 @@ from checker.lang import (
     Formula,
     LaneEvent,
     Map,
-    MaxLen,
     Model,
     Relaxed,
     Size,
-    Sort,
     action,
     all_of,
     always,
@@ -57,77 +58,51 @@ from checker.lang import (
     fairness,
     frozen,
     initial,
+    lemma,
     one_of,
     sometimes,
     taken,
     temporal,
     weakly_fair,
 )
+from specs.availability.failover_lemmas import FailoverLemmas
+from specs.availability.failover_world import (
+    Append,
+    Configuration,
+    Epoch,
+    Local,
+    Log,
+    Message,
+    Replica,
+    State,
+    Stored,
+    Ticks,
+    Write,
+)
 
-
-class Replica(Sort, label="r"):
-    """Keeps a copy of the log."""
-
-
-class Write(Sort, label="w"):
-    """What a client wants to be kept."""
-
-
-Epoch = Annotated[int, Between(1, "replicas")]
-Log = Annotated[tuple[Write, ...], MaxLen("writes")]
-Ticks = Annotated[int, Between(0, "patience")]
-
-
-@frozen
-class Configuration:
-    """Who is the primary, and who belongs to it: itself and its backups."""
-
-    primary: Replica
-    members: frozenset[Replica]
-
-
-@frozen
-class Append:
-    """From the primary of an epoch to its backups: this is the log."""
-
-    epoch: Epoch
-    log: Log
-
-
-@frozen
-class Stored:
-    """From a backup to the primary of an epoch: I have so much of your log."""
-
-    epoch: Epoch
-    backup: Replica
-    length: Annotated[int, Between(0, "writes")]
-
-
-Message = Append | Stored
+__all__ = [
+    "Append",
+    "Configuration",
+    "Epoch",
+    "Failover",
+    "FailoverAsynchronous",
+    "FailoverHurries",
+    "FailoverSketch",
+    "FailoverWaitsForOne",
+    "FailoverWithoutFencing",
+    "Local",
+    "Log",
+    "Message",
+    "Replica",
+    "State",
+    "Stored",
+    "Ticks",
+    "Write",
+]
 
 
 @frozen
-class Local:
-    """A replica: the epoch that it has reached, 0 for none, and its log."""
-
-    epoch: Annotated[int, Between(0, "replicas")]
-    log: Log
-
-
-@frozen
-class State:
-    """The service, the replicas, the network, and what clients know."""
-
-    configurations: Annotated[tuple[Configuration, ...], MaxLen("replicas")]  # of epochs 1, 2, ...
-    silent: frozenset[Replica]  # whom the service does not hear any more
-    missed: Map[Replica, Ticks]  # for how many ticks
-    local: Map[Replica, Local]
-    sent: frozenset[Message]  # every message ever sent
-    acknowledged: Log  # what clients were told is there, by acknowledgements and reads
-
-
-@frozen
-class Failover(Model[State]):
+class Failover(FailoverLemmas, Model[State]):
     """A log that is kept by a primary and its backups, some of which fall silent."""
 
     replicas: Size[Replica] = 3
@@ -325,6 +300,16 @@ class Failover(Model[State]):
         """A primary that is not silent stays the primary."""
         primary = before.configurations[-1].primary
         return primary in before.silent or after.configurations[-1].primary == primary
+
+    @lemma
+    def whoever_is_left_out_was_missed(self, s: State) -> bool:
+        """Only the silent are missed, and those that are left out were missed for all the patience of the service."""
+        # So a primary that was replaced has no lease.
+        return all(
+            (s.missed[r] == 0 or r in s.silent)
+            and (r in s.configurations[-1].members or s.missed[r] == self.patience)
+            for r in s.missed
+        )
 
     # -- what happens in the end --
 

@@ -32,38 +32,41 @@ Modelling decisions.
 - A read is confirmed by all members, as a write is.  With a lease the primary could answer alone, but that takes clocks.
 - A client whose primary fails may get no answer.  Then its write may be kept or not.
 - A message that is under way already is not sent twice, and what is sent to a node that is down is lost.
+
+Its state is in `specs.availability.failover_servers_world`, and why its promises hold in
+`specs.availability.failover_servers_lemmas`.
 """
 
 from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Cluster, Packet, World, always, evolve, frozen, sometimes
+from checker.lang import Between, Cluster, Packet, always, evolve, frozen, sometimes
 from specs.availability.failover_server import (
     Command,
     Copy,
-    FailoverServer,
     Local,
     Message,
     Node,
     Store,
     Timer,
 )
+from specs.availability.failover_servers_lemmas import FailoverServersLemmas
+from specs.availability.failover_servers_world import History, State
+
+__all__ = [
+    "FailoverServers",
+    "FailoverServersAnswerFirst",
+    "FailoverServersForgetEpoch",
+    "FailoverServersWithoutFencing",
+    "FailoverServersWithoutMajority",
+    "History",
+    "State",
+]
 
 
 @frozen
-class History:
-    """What clients know, and no node does."""
-
-    last: Copy  # the latest answer
-    late: frozenset[Node]  # who has taken a request since then, and is the primary of an older epoch
-
-
-State = World[Node, Local, Message, Timer, Copy, History]
-
-
-@frozen
-class FailoverServers(FailoverServer, Cluster[Node, Local, Message, Timer, Command, Copy, History]):
+class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer, Command, Copy, History]):
     """Nodes that crash and come back, on a network that loses messages: there is always one that knows everything."""
 
     lossy: bool = True

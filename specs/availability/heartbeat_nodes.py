@@ -36,6 +36,7 @@ from checker.lang import (
     eventually_always,
     fairness,
     frozen,
+    lemma,
     sometimes,
     strongly_fair,
     temporal,
@@ -129,6 +130,20 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
     @sometimes
     def patience_has_grown(self, w: State) -> bool:
         return any(n > self.shortest for p in w.nodes for n in w.nodes[p].patience.values())
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def nobody_misses_itself(self, w: State) -> bool:
+        """A node counts no ticks of its own silence."""
+        # Otherwise its next tick would end a suspicion, and teach it nothing.
+        return all(w.nodes[p].silent[p] == 0 for p in w.nodes)
+
+    @lemma
+    def somebody_ticks(self, w: State) -> bool:
+        """Each node that is down has used up a crash, and the timers of all others run."""
+        # So there is always a next step.
+        return len(w.down) <= w.crashes and all(p in w.down or Timer.TICK in w.timers[p] for p in w.nodes)
 
 
 # -- what goes wrong ------------------------------------------------------------------------------

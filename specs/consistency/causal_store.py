@@ -34,7 +34,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import Map, Size, frozen, sometimes
+from checker.lang import Map, Size, frozen, lemma, sometimes
 from specs.consistency.models import Causal, Linearizable
 from specs.consistency.replicated_store import (
     Clock,
@@ -66,6 +66,22 @@ class CausalStore(Causal[State], ReplicatedStore):
 
     def applied(self, copies: Map[Key, Copy | None], update: Update) -> Map[Key, Copy | None]:
         return self.overwritten(copies, update)
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def no_copy_is_superseded(self, s: State) -> bool:
+        """No copy is a cause of another write of its key that the replica has applied."""
+        # A read returns the copy, and must not return what its client knows to be overwritten.
+        return not any(
+            u.key == key
+            and self.covers(s, s.vectors[r], u.value)
+            and copy.value in self.written(s.history, u.value).past
+            for r in s.copies
+            for key, copy in s.copies[r].items()
+            for u in s.updates
+            if copy is not None
+        )
 
     # -- what can happen --
 

@@ -24,10 +24,11 @@ from checker.lang import (
     final,
     frozen,
     initial,
+    lemma,
     sometimes,
     weakly_fair,
 )
-from specs.consistency.histories import History, Key, Replica, Store, Value
+from specs.consistency.histories import History, Key, Operation, Replica, Store, Value
 
 __all__ = ["History", "Item", "Key", "OrderedStore", "Replica", "State", "Value"]
 
@@ -174,6 +175,104 @@ class OrderedStore(Store[State], ABC):
             after.applied[r] == before.applied[r]
             and (before.sent[r] is None or after.sent[r] == before.sent[r])
             for r in before.cut
+        )
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def copies_follow_the_order(self, s: State) -> bool:
+        """The copy of a replica is what the items that it has applied make of an empty store."""
+        # So a read returns the last write before some place in the order.
+        return all(
+            s.applied[r] <= len(s.order) and s.copies[r][key] == self.last_write(s, key, s.applied[r])
+            for r in s.copies
+            for key in s.copies[r]
+        )
+
+    def last_write(self, s: State, key: Key, place: int) -> Value | None:
+        """The value of a key before a place in the order."""
+        value: Value | None = None
+        for at, item in enumerate(s.order):
+            if at < place and item.key == key and item.value is not None:
+                value = item.value
+        return value
+
+    @lemma
+    def clients_ask_one_thing_at_a_time(self, s: State) -> bool:
+        """Only the last operation of a client is not over, none comes after that, and each write has its own value."""
+        # So an answer ends the operation that it is for, and a value names its write.
+        return all(
+            (o.over or number == len(s.history[r]) - 1)
+            and (not o.writes or o.value == Value(r, number + 1))
+            and all(o.after[q] <= self.number_over(s.history, q) for q in o.after)
+            for r in s.history
+            for number, o in enumerate(s.history[r])
+        )
+
+    @lemma
+    def the_order_has_what_clients_have_asked(self, s: State) -> bool:
+        """The items of a replica are its operations that need the order, and each is over once it is applied there."""
+        # This ties the history, which the promises are about, to what the replicas do.
+        return all(self.has_its_items(s, r) for r in s.history)
+
+    def has_its_items(self, s: State, r: Replica) -> bool:
+        """Whether the items of a replica, in the order and on their way there, are those of its operations."""
+        asked = [o for o in s.history[r] if self.needs_the_order(o)]
+        places = [at for at, item in enumerate(s.order) if item.by == r]
+        if len(asked) != len(places) + int(s.sent[r] is not None):
+            return False
+        return all(
+            s.order[places[n]] == self.item_of(r, o) and o.over == (places[n] < s.applied[r])
+            if n < len(places)
+            else s.sent[r] == self.item_of(r, o) and not o.over
+            for n, o in enumerate(asked)
+        )
+
+    def needs_the_order(self, operation: Operation) -> bool:
+        """Whether an operation waits for its place in the order."""
+        return True
+
+    def item_of(self, r: Replica, operation: Operation) -> Item:
+        """What a replica sends for an operation."""
+        return Item(r, operation.key, operation.value if operation.writes else None)
+
+    @lemma
+    def the_order_explains_each_operation(self, s: State) -> bool:
+        """The operations of a client have rising places in the order, and each knows only what lies before its place."""
+        # The order, with the reads at these places, is the sequence that the consistency models ask for.
+        return all(self.is_in_order(s, r) for r in s.history)
+
+    def is_in_order(self, s: State, r: Replica) -> bool:
+        """Whether the order explains the operations of one client."""
+        passed = 0
+        for o in s.history[r]:
+            own = min(
+                [at for at, item in enumerate(s.order) if at >= passed and item.by == r], default=len(s.order)
+            )
+            place = own if self.needs_the_order(o) else max(passed, self.end_of(s, o.value))
+            if place > own or not self.fits(s, o, place):
+                return False
+            passed = place + 1 if self.needs_the_order(o) else place
+            if o.over and passed > s.applied[r]:
+                return False
+        return True
+
+    def end_of(self, s: State, value: Value | None) -> int:
+        """The place behind a write in the order; 0 if it is not there."""
+        return max(
+            [at + 1 for at, item in enumerate(s.order) if value is not None and item.value == value],
+            default=0,
+        )
+
+    def fits(self, s: State, o: Operation, place: int) -> bool:
+        """Whether its result, its causes, and all that was over when it began lie before a place in the order."""
+        return (
+            (o.writes or not o.over or o.value == self.last_write(s, o.key, place))
+            and all(0 < self.end_of(s, cause) <= place for cause in o.past)
+            and all(
+                o.after[q] <= len([at for at, item in enumerate(s.order) if at < place and item.by == q])
+                for q in o.after
+            )
         )
 
     # -- what happens in the end --

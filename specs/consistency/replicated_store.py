@@ -27,6 +27,7 @@ from checker.lang import (
     final,
     frozen,
     initial,
+    lemma,
     sometimes,
     temporal,
     weakly_fair,
@@ -239,6 +240,77 @@ class ReplicatedStore(Store[State], ABC):
         """Replicas that have applied the same writes hold the same."""
         return all(
             s.copies[a] == s.copies[b] for a in s.copies for b in s.copies if s.vectors[a] == s.vectors[b]
+        )
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def each_write_has_one_update(self, s: State) -> bool:
+        """The updates are those of the writes in the history, with their keys, and numbered by the entry of their replica."""
+        # This ties the history, which the promises are about, to what the replicas do.
+        return (
+            all(
+                not o.writes or (o.value == Value(r, at + 1) and any(u.value == o.value for u in s.updates))
+                for r in s.history
+                for at, o in enumerate(s.history[r])
+            )
+            and all(
+                self.is_write(s, u.value)
+                and self.written(s.history, u.value).key == u.key
+                and u.vector[u.value.by] == self.writes_among(s, u.value.by, u.value.number)
+                for u in s.updates
+            )
+            and all(u == v for u in s.updates for v in s.updates if u.value == v.value)
+        )
+
+    def is_write(self, s: State, value: Value) -> bool:
+        """Whether a value is that of a write in the history."""
+        return value.number <= len(s.history[value.by]) and self.written(s.history, value).writes
+
+    def writes_among(self, s: State, r: Replica, first: int) -> int:
+        """How many of the first operations of a client are writes."""
+        return len([o for o in s.history[r][:first] if o.writes])
+
+    def covers(self, s: State, vector: Map[Replica, Count], value: Value) -> bool:
+        """Whether a vector counts a write."""
+        return self.is_write(s, value) and self.writes_among(s, value.by, value.number) <= vector[value.by]
+
+    @lemma
+    def vectors_count_writes_and_their_causes(self, s: State) -> bool:
+        """A replica counts all its own writes, no write that was not made, and with each update all that it depends on."""
+        # So an update never arrives after one that depends on it.
+        return all(
+            s.vectors[r][q] <= s.vectors[q][q] == self.writes_among(s, q, self.operations)
+            and all(
+                u.vector[q] <= s.vectors[r][q] for u in s.updates if self.covers(s, s.vectors[r], u.value)
+            )
+            for r in s.vectors
+            for q in s.vectors
+        )
+
+    @lemma
+    def vectors_cover_the_past(self, s: State) -> bool:
+        """A replica has applied the causes of its client's operations, and an update depends on the causes of its write."""
+        # The replicas know only vectors, and the promises speak of causes.
+        return all(
+            self.covers(s, s.vectors[r], cause) for r in s.history for o in s.history[r] for cause in o.past
+        ) and all(
+            cause != u.value and self.covers(s, u.vector, cause)
+            for u in s.updates
+            for cause in self.written(s.history, u.value).past
+        )
+
+    @lemma
+    def copies_are_of_applied_updates(self, s: State) -> bool:
+        """A replica has a copy of each key for which it has applied an update, and the copy is of such an update."""
+        # So a read returns a write whose causes the replica has applied.
+        return all(
+            not any(u.key == key and self.covers(s, s.vectors[r], u.value) for u in s.updates)
+            if copy is None
+            else self.covers(s, s.vectors[r], copy.value)
+            and any(u.key == key and Copy(u.value, u.time) == copy for u in s.updates)
+            for r in s.copies
+            for key, copy in s.copies[r].items()
         )
 
     # -- what happens in the end --

@@ -30,6 +30,7 @@ Modelling decisions.
 from __future__ import annotations
 
 from checker.lang import always, evolve, frozen
+from specs.consistency.histories import Operation
 from specs.consistency.models import Linearizable, Sequential
 from specs.consistency.ordered_store import History, Item, Key, OrderedStore, Replica, State, Value
 
@@ -52,6 +53,12 @@ class SequentialStore(Sequential[State], OrderedStore):
             if self.may_ask(s.history, r)
             for key in self.every(Key)
         )
+
+    # -- why it is guaranteed --
+
+    def needs_the_order(self, operation: Operation) -> bool:
+        """Only writes do: a read lies at a place that its replica has reached."""
+        return operation.writes
 
 
 # -- what goes wrong ------------------------------------------------------------------------------

@@ -25,7 +25,7 @@ Modelling decisions are those of `causal-store`.
 
 from __future__ import annotations
 
-from checker.lang import Map, Size, always, frozen, sometimes
+from checker.lang import Map, Size, always, frozen, lemma, sometimes
 from specs.consistency.models import Linearizable, TimestampOrdered
 from specs.consistency.replicated_store import (
     Clock,
@@ -82,6 +82,51 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
             for effect in s.updates
             for cause in s.updates
             if cause.value in self.written(s.history, effect.value).past
+        )
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def timestamps_differ(self, s: State) -> bool:
+        """An update has the rank of its replica, which no other has, and no two updates have one timestamp."""
+        # So all replicas take the same one for the latest.
+        return (
+            self.may_rank(s.ranks)
+            and all(u.time.rank == s.ranks[u.value.by] for u in s.updates)
+            and all(u == v for u in s.updates for v in s.updates if u.time == v.time)
+        )
+
+    @lemma
+    def clocks_and_copies_are_the_latest(self, s: State) -> bool:
+        """No update that a replica has applied is ahead of its clock, or later than its copy of the key."""
+        # So its next write is later than all its causes, and the order of arrival does not matter.
+        return all(
+            u.time.clock <= s.clocks[r] and not self.is_newer(u, s.copies[r][u.key])
+            for r in s.copies
+            for u in s.updates
+            if self.covers(s, s.vectors[r], u.value)
+        )
+
+    def is_newer(self, update: Update, copy: Copy | None) -> bool:
+        """Whether an update is later than a copy that exists."""
+        return copy is not None and self.is_later(update.time, copy.time)
+
+    @lemma
+    def reads_return_the_latest_that_they_know(self, s: State) -> bool:
+        """A read returns a write, and no write of that key in its past is later."""
+        # So the timestamps are the one order that explains all reads.
+        return all(
+            any(
+                returned.value == o.value
+                and not any(
+                    u.key == o.key and u.value in o.past and self.is_later(u.time, returned.time)
+                    for u in s.updates
+                )
+                for returned in s.updates
+            )
+            for r in s.history
+            for o in s.history[r]
+            if not o.writes and o.value is not None
         )
 
     # -- what can happen --

@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Between, Map, action, always, frozen
+from checker.lang import Between, Map, action, always, frozen, lemma
 from specs.counters.state_based import Replica, Replicas, StateBased
 
 Count = Annotated[int, Between(0, "updates")]
@@ -88,6 +88,26 @@ class GrowOnlyCounter(StateBased[Entries, Increment]):
         """A value that was read is never followed by a lower one at the same replica."""
         return all(
             self.value(before.copies[r].payload) <= self.value(after.copies[r].payload) for r in before.copies
+        )
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def entries_count_without_gaps(self, s: State) -> bool:
+        """A copy has heard of the first increments of each replica, as many as its entry says."""
+        # So the higher of two entries stands for all that either has heard of.
+        return all(
+            (one in copy.heard) == (one.number <= copy.payload[one.by])
+            for copy in self.ever_held(s)
+            for one in self.every(Increment)
+        )
+
+    @lemma
+    def a_replica_knows_its_own_entry_best(self, s: State) -> bool:
+        """What a replica holds is among what it has sent, and no copy has a higher entry for it."""
+        # So its next increment gets the next number.  It rests on the disk of the replica.
+        return all(s.copies[r] in s.sent[r] for r in s.copies) and all(
+            copy.payload[r] <= s.copies[r].payload[r] for copy in self.ever_held(s) for r in s.copies
         )
 
 

@@ -33,12 +33,14 @@ Modelling decisions.
 - A request to prepare that arrives when its client has begun again is left out: nobody waits for the promise.
 - An answer is taken as it is given.  If it is late or lost, that is a client which is slow to go on.
 - An acceptor that fails stays down.  One that comes back with its disk was only slow.
+
+Its state is in `specs.counters.replicated_cas_counter_world`, and why its promises hold in
+`specs.counters.replicated_cas_counter_lemmas`.
 """
 
 from __future__ import annotations
 
-from enum import Enum
-from typing import Annotated, Any, ClassVar
+from typing import Annotated, Any
 
 from checker.lang import (
     Between,
@@ -48,7 +50,6 @@ from checker.lang import (
     Model,
     Relaxed,
     Size,
-    Sort,
     action,
     all_of,
     always,
@@ -57,79 +58,44 @@ from checker.lang import (
     fairness,
     frozen,
     initial,
+    lemma,
     sometimes,
     temporal,
     weakly_fair,
 )
-from specs.counters.linearizable import Client, Linearizable, Way
+from specs.counters.linearizable import Client, Linearizable
+from specs.counters.replicated_cas_counter_lemmas import ReplicatedCasCounterLemmas
+from specs.counters.replicated_cas_counter_world import (
+    Acceptor,
+    Ballot,
+    Copy,
+    Local,
+    Phase,
+    Register,
+    State,
+    Value,
+    Vote,
+)
 
-
-class Acceptor(Sort, label="a"):
-    """Keeps a copy of the register."""
-
-
-class Phase(Enum):
-    """What a client is doing."""
-
-    IDLE = "idle"
-    PREPARING = "preparing"
-    ACCEPTING = "accepting"
-    RETURNED = "returned"
-
-
-Ballot = Annotated[int, Between(0, "max_ballot")]
-Value = Annotated[int, Between(0, "max_ballot")]  # as no ballot adds more than one
-
-
-@frozen
-class Register:
-    """The count, and what each client that was counted is told; 0 for the others."""
-
-    shown_as: ClassVar[str] = "{value} with {told}"
-    value: Value
-    told: Map[Client, Value]
-
-
-@frozen
-class Vote:
-    """What an acceptor has accepted in a ballot; in ballot 0, what was there from the beginning."""
-
-    ballot: Ballot
-    register: Register
+__all__ = [
+    "Acceptor",
+    "Ballot",
+    "Copy",
+    "Local",
+    "Phase",
+    "Register",
+    "ReplicatedCasCounter",
+    "ReplicatedCasCounterCountsAgain",
+    "ReplicatedCasCounterReadsThenWrites",
+    "ReplicatedCasCounterSkipsNoChange",
+    "State",
+    "Value",
+    "Vote",
+]
 
 
 @frozen
-class Copy:
-    """An acceptor: below which ballot it takes part in none, and its last vote."""
-
-    promised: Ballot
-    vote: Vote
-
-
-@frozen
-class Local:
-    """A client: its ballot, who has answered in this phase, and the highest vote among the promises."""
-
-    phase: Phase
-    ballot: Ballot
-    heard: frozenset[Acceptor]
-    best: Vote
-
-
-@frozen
-class State:
-    """The acceptors, the clients, all proposals ever made, and what properties see."""
-
-    copies: Map[Acceptor, Copy]
-    down: frozenset[Acceptor]
-    clients: Map[Client, Local]
-    started: frozenset[Ballot]
-    proposals: Map[Ballot, Register | None]
-    ways: frozenset[Way[Value]]  # all ways in which the calls and returns so far can be explained
-
-
-@frozen
-class ReplicatedCasCounter(Linearizable[Value], Model[State]):
+class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Model[State]):
     """Clients that increment a register by CASPaxos."""
 
     clients: Size[Client] = 2
@@ -316,6 +282,23 @@ class ReplicatedCasCounter(Linearizable[Value], Model[State]):
     def the_failed_do_nothing(self, before: State, after: State) -> bool:
         """An acceptor that has failed neither promises nor accepts."""
         return all(after.copies[a] == before.copies[a] for a in before.down)
+
+    @lemma
+    def the_highest_ballot_can_go_on(self, s: State) -> bool:
+        """A client is in the highest ballot, and has heard all that have joined it; few acceptors have failed."""
+        # So there is always a next step.
+        highest = max(local.ballot for local in s.clients.values())
+        return (
+            len(s.down) <= self.failures
+            and all(b <= highest for b in s.started)
+            and all(copy.promised in s.started for copy in s.copies.values())
+            and all(
+                a in local.heard
+                for local in s.clients.values()
+                for a in s.copies
+                if local.phase is Phase.PREPARING and s.copies[a].promised == local.ballot
+            )
+        )
 
     # -- what happens in the end --
 

@@ -63,6 +63,7 @@ from checker.lang import (
     final,
     frozen,
     initial,
+    lemma,
     sometimes,
     subset_of,
     temporal,
@@ -320,6 +321,58 @@ class CheckAndRecover(Model[State]):
     def a_checkpoint_is_whole(self, s: State) -> bool:
         """There is always a checkpoint to begin with."""
         return s.checkpoint is not None
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def checkpoints_are_of_what_was_done(self, s: State) -> bool:
+        """The checkpoint is forced, and holds the first commands that were executed."""
+        # Recovery begins with it.
+        return s.checkpoint_is_forced and s.checkpoint == s.done[: self.covered(s)]
+
+    def covered(self, s: State) -> int:
+        """How many commands the checkpoint holds."""
+        return 0 if s.checkpoint is None else len(s.checkpoint)
+
+    @lemma
+    def drafts_are_of_what_was_done(self, s: State) -> bool:
+        """A draft holds the first commands that were executed, and no fewer than the checkpoint."""
+        # It replaces the checkpoint, and the log may have lost what that covers.
+        return s.draft is None or (
+            s.up
+            and s.draft.commands == s.done[: len(s.draft.commands)]
+            and len(s.draft.commands) >= self.covered(s)
+        )
+
+    @lemma
+    def records_are_of_what_was_done(self, s: State) -> bool:
+        """The records before the first damage are in order, and recovery gets as far as each, with its command."""
+        # What recovery skips stays in the log, and must not come to life when its number is used again.
+        records = [record for record in self.usable(s.log) if isinstance(record, Record)]
+        found = min(len(self.replayed(s)), len(s.done))
+        return all(
+            record.number <= found
+            and record.command == s.done[record.number - 1]
+            and (place == 0 or records[place - 1].number < record.number)
+            for place, record in enumerate(records)
+        )
+
+    @lemma
+    def memory_is_the_disk_and_what_is_unforced(self, s: State) -> bool:
+        """The unforced records are those of the last commands in memory; recovery would find all earlier ones."""
+        # Forcing them leaves no gap, so the machine may acknowledge all that is forced.
+        forced = len(s.memory) - len(s.unforced)
+        if not s.up:
+            return s.memory == () and s.unforced == ()
+        return (
+            s.memory == s.done
+            and len(s.acknowledged) <= forced <= len(self.replayed(s))
+            and all(isinstance(record, Record) and record.number <= forced for record in s.log)
+            and all(
+                record.number == forced + place + 1 and record.command == s.memory[forced + place]
+                for place, record in enumerate(s.unforced)
+            )
+        )
 
     # -- what happens in the end --
 

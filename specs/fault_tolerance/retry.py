@@ -52,6 +52,7 @@ from checker.lang import (
     final,
     frozen,
     initial,
+    lemma,
     one_of,
     sometimes,
     strongly_fair,
@@ -266,6 +267,56 @@ class Retry(Model[State]):
         """As many calls as are over were answered, but for one with each crash."""
         over = sum(local.number - int(local.waits) for local in s.clients.values())
         return over <= len(s.answered) + s.crashes
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def ids_are_the_true_numbers(self, s: State) -> bool:
+        """The id of a client's last call is its number, and whoever waits has called."""
+        # So no id is used twice.  It rests on the disk of the client.
+        return all(
+            local.id == local.number and (local.number > 0 or not local.waits) for local in s.clients.values()
+        )
+
+    @lemma
+    def messages_are_about_calls_that_were_made(self, s: State) -> bool:
+        """A message has the id of its call, and the client has made that call."""
+        # The server looks at the id, and the promises are about the call.
+        return all(m.id == m.call.number and 0 < m.id <= s.clients[m.call.client].number for m in s.sent)
+
+    @lemma
+    def answers_follow_effects(self, s: State) -> bool:
+        """An answer that is under way is to a call that has had its effect."""
+        # The client that takes it cannot see the effect.
+        return all(s.effects[answer.call] > 0 for answer in self.answers(s))
+
+    @lemma
+    def the_record_is_of_an_effect(self, s: State) -> bool:
+        """The server's record for a client is the answer to a call of that client which has had its effect."""
+        # The server sends it again without looking.
+        return all(
+            last is None or (last.call == Call(c, last.id) and s.effects[last.call] > 0)
+            for c, last in s.record.items()
+        )
+
+    @lemma
+    def no_effect_lies_beyond_the_record(self, s: State) -> bool:
+        """The server takes no call for new that has had its effect."""
+        # This is why it needs only the last id.  It rests on the disk of the server.
+        return all(self.is_covered(call, s.record[call.client]) for call in s.effects)
+
+    def is_covered(self, call: Call, last: Answer | None) -> bool:
+        """Whether a record is of this call, or of a later one."""
+        return last is not None and call.number <= last.id
+
+    @lemma
+    def nobody_waits_for_what_is_answered(self, s: State) -> bool:
+        """A call that was answered is over."""
+        # So an answer that ends a call is to one that had none.
+        return all(
+            call.number <= s.clients[call.client].number - int(s.clients[call.client].waits)
+            for call in s.answered
+        )
 
     # -- what happens in the end --
 

@@ -50,6 +50,7 @@ from checker.lang import (
     frozen,
     initial,
     leads_to,
+    lemma,
     sometimes,
     temporal,
     weakly_fair,
@@ -216,6 +217,38 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
             for t in s.local
             for other in s.local
             if self.waits_for(s, t, other)
+        )
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def timestamps_differ(self, s: State) -> bool:
+        """No two transactions have the same timestamp."""
+        # So a transaction that is not too late is strictly younger than those that it follows.
+        return all(a == b or s.local[a].timestamp != s.local[b].timestamp for a in s.local for b in s.local)
+
+    @lemma
+    def operations_leave_their_timestamps(self, s: State) -> bool:
+        """The latest timestamp of an operation is at least that of each transaction that has done it."""
+        # The scheduler looks at this timestamp, and not at the history.
+        return all(s.latest[done] >= s.local[t].timestamp for t in s.local for done in s.history.done[t])
+
+    @lemma
+    def transactions_know_what_they_have_done(self, s: State) -> bool:
+        """A transaction remembers its operations in the history until it commits, and none after that."""
+        # Others wait for the writes that it remembers.
+        return all(
+            len(local.done) == 0 if local.committed else local.done == s.history.done[t]
+            for t, local in s.local.items()
+        )
+
+    @lemma
+    def requests_are_for_something_new(self, s: State) -> bool:
+        """A transaction that asks has not committed, and has not done or overwritten what it asks for."""
+        # So it does not wait for itself, and a rejection undoes no commit.
+        return all(
+            local.request is None or not (local.committed or local.request.is_settled(local.done))
+            for local in s.local.values()
         )
 
     # -- what happens in the end --

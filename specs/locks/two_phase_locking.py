@@ -52,6 +52,7 @@ from checker.lang import (
     fairness,
     frozen,
     initial,
+    lemma,
     sometimes,
     temporal,
     weakly_fair,
@@ -244,6 +245,47 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         """Where some wait in a circle, one of them can be undone at once, whatever others do."""
         waiting = [t for t in s.local if self.is_deadlocked(s, t)]
         return len(waiting) == 0 or any(self.is_victim(s, t) for t in waiting)
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def only_who_grows_asks(self, s: State) -> bool:
+        """A transaction that waits for a lock has released none, and has not committed."""
+        # The scheduler does not look at the phase when it grants a lock.
+        return all(local.request is None or local.phase is Phase.GROWING for local in s.local.values())
+
+    @lemma
+    def the_committed_hold_no_locks(self, s: State) -> bool:
+        """A commit releases all locks."""
+        # Whoever releases a lock is shrinking, and that would undo a commit.
+        return all(len(s.local[t].locks) == 0 for t in self.committed(s))
+
+    @lemma
+    def what_is_done_stays_locked(self, s: State) -> bool:
+        """A transaction has the lock of each operation while it grows, and of each write until it commits."""
+        # So an operation that conflicts with it has to wait.
+        return all(
+            operation in local.locks
+            for t, local in s.local.items()
+            for operation in s.history.done[t]
+            if local.phase is Phase.GROWING or (local.phase is Phase.SHRINKING and operation.use is Use.WRITE)
+        )
+
+    @lemma
+    def whoever_comes_first_grows_no_more(self, s: State) -> bool:
+        """Of two transactions in a conflict, the first has released a lock."""
+        # Only a transaction that grows comes after others anew, and none comes after it: it closes no circle.
+        return all(
+            s.local[first].phase is not Phase.GROWING
+            for pairs in s.history.order.values()
+            for first, _ in pairs
+        )
+
+    @lemma
+    def all_transactions_are_serialisable(self, s: State) -> bool:
+        """There is no circle of conflicts, also with transactions that have not committed."""
+        # A commit checks nothing.
+        return s.history.is_serialisable(self.every(Transaction))
 
     # -- what happens in the end --
 

@@ -42,6 +42,7 @@ from checker.lang import (
     final,
     frozen,
     initial,
+    lemma,
     sometimes,
 )
 from specs.transactions.atomic_commitment import Decision, Site
@@ -189,6 +190,66 @@ class ForgottenOutcomes(Model[State]):
     def what_is_forgotten_stays_so(self, s: State) -> bool:
         """Whatever arrives late, no record comes back."""
         return all(s.log[n] is None for n in s.log if self.is_over(s, n))
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def whoever_acknowledges_waits_for_nothing(self, s: State) -> bool:
+        """A site that has acknowledged the end neither coordinates nor is uncertain."""
+        # The others may forget as soon as all have acknowledged.
+        return not any(self.refuses(s, n) and isinstance(s.log[n], Record) for n in s.log)
+
+    @lemma
+    def all_have_acknowledged_what_one_forgets(self, s: State) -> bool:
+        """Once a site has forgotten, all have acknowledged the end."""
+        # So nobody begins the transaction again, and nobody believes an abort that is only presumed.
+        return not self.is_forgotten(s) or all(self.refuses(s, n) for n in s.end)
+
+    def is_forgotten(self, s: State) -> bool:
+        """Whether some site has forgotten the transaction."""
+        return any(self.is_over(s, n) for n in s.end)
+
+    @lemma
+    def money_moves_by_a_commit(self, s: State) -> bool:
+        """Where money has moved, a commit was announced, and it is in the log or forgotten."""
+        # Such a site is not uncertain, so it does not commit again.
+        return all(
+            Decision(Outcome.COMMIT) in s.sent and (s.log[n] is Outcome.COMMIT or self.is_over(s, n))
+            for n in s.moved
+            if s.moved[n] > 0 or s.log[n] is Outcome.COMMIT
+        )
+
+    @lemma
+    def a_commit_leaves_nobody_out(self, s: State) -> bool:
+        """After a commit each site has moved its money, or is uncertain."""
+        # A site that is uncertain neither aborts by itself nor acknowledges.
+        return Decision(Outcome.COMMIT) not in s.sent or all(
+            s.moved[n] > 0 or s.log[n] is Record.YES for n in s.log
+        )
+
+    @lemma
+    def a_yes_is_in_the_log(self, s: State) -> bool:
+        """A site that has voted yes is uncertain, has learnt a decision, or has forgotten."""
+        # The coordinator sees the votes, and not the logs.
+        return all(
+            s.log[n] is Record.YES or self.has_learnt(s, n) or self.is_over(s, n)
+            for n in s.log
+            if Prepared(n) in s.sent
+        )
+
+    def has_learnt(self, s: State, n: Site) -> bool:
+        """Whether the log of a site has a decision that was announced."""
+        return any(s.log[n] is outcome and Decision(outcome) in s.sent for outcome in self.every(Outcome))
+
+    @lemma
+    def an_abort_begins_without_a_yes(self, s: State) -> bool:
+        """Until a site forgets, an abort goes back to a site that has not voted yes."""
+        # That vote is missing for ever, so nobody commits.
+        return (
+            Decision(Outcome.ABORT) not in s.sent
+            or self.is_forgotten(s)
+            or any(s.log[n] is Outcome.ABORT and Prepared(n) not in s.sent for n in s.log)
+        )
 
     # -- what can happen --
 

@@ -53,12 +53,13 @@ from checker.lang import (
     final,
     frozen,
     implies,
+    lemma,
     sometimes,
     strongly_fair,
     taken,
     temporal,
 )
-from specs.transactions.atomic_commitment import AtomicCommitment, DecisionReq, Site
+from specs.transactions.atomic_commitment import AtomicCommitment, Decision, DecisionReq, Site
 from specs.transactions.transaction_commit import Outcome
 from specs.transactions.two_phase_commit_site import (
     Local,
@@ -69,6 +70,7 @@ from specs.transactions.two_phase_commit_site import (
     Transaction,
     TwoPhaseCommitSite,
     Vote,
+    VoteReq,
 )
 
 State = World[Site, Local, Message, Timer, Never, None]
@@ -119,6 +121,59 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     def all_that_are_up_are_uncertain(self, w: State) -> bool:
         return all(n in w.down or w.nodes[n].log is Record.YES for n in w.nodes)
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def one_request_makes_one_coordinator(self, w: State) -> bool:
+        """There are no more coordinators than requests, and before the first request nobody is asked or votes."""
+        # So all votes are about the one transaction.
+        return len([n for n in w.nodes if w.nodes[n].log is Record.START]) <= w.requests and (
+            w.requests > 0 or not any(isinstance(p.message, VoteReq | Vote) for p in w.in_flight)
+        )
+
+    @lemma
+    def the_decided_wait_for_nothing(self, w: State) -> bool:
+        """A site that has decided has no timer, and only a coordinator counts votes."""
+        # A timeout would abort.
+        return all(
+            (len(w.timers[n]) == 0 or not self.has_decided(w, n))
+            and (len(local.yes) == 0 or local.log is Record.START)
+            for n, local in w.nodes.items()
+        )
+
+    @lemma
+    def a_yes_is_in_the_log(self, w: State) -> bool:
+        """A site whose yes is counted or under way is uncertain, or has decided."""
+        # So it does not abort by itself.  It rests on a log that is forced before the vote is sent.
+        return all(w.nodes[n].log not in {None, Record.START} for n in w.nodes if self.says_yes(w, n))
+
+    def says_yes(self, w: State, n: Site) -> bool:
+        """Whether the yes of a site is counted, or under way."""
+        return any(n in local.yes for local in w.nodes.values()) or any(
+            p.sender == n and p.message == Vote(yes=True) for p in w.in_flight
+        )
+
+    @lemma
+    def decisions_under_way_are_in_a_log(self, w: State) -> bool:
+        """A decision in a message is in the log of its sender."""
+        # Whoever gets it takes it over without looking.
+        return all(
+            w.nodes[p.sender].log is p.message.outcome for p in w.in_flight if isinstance(p.message, Decision)
+        )
+
+    @lemma
+    def the_coordinator_decides_first_or_lacks_a_yes(self, w: State) -> bool:
+        """While the coordinator is undecided, nobody has committed, and an abort goes back to a site without a yes."""
+        # That vote is missing for ever, so the coordinator does not commit.
+        logs = frozenset(w.nodes[n].log for n in w.nodes)
+        return Record.START not in logs or (
+            Outcome.COMMIT not in logs
+            and (
+                Outcome.ABORT not in logs
+                or any(w.nodes[n].log is Outcome.ABORT and not self.says_yes(w, n) for n in w.nodes)
+            )
+        )
 
     # -- what happens in the end --
 

@@ -1,7 +1,8 @@
-"""The pages of protocols say for which sizes their promises are proved, in the words of `specs/models.toml`.
+"""The pages of protocols say which promises are proved and for which sizes, in the words of `specs/models.toml`.
 
-Under a comment `<!-- proved for any size: SPEC -->` stands a paragraph that follows from the manifest, which
-`tests/specs/test_any_size.py` holds against the prover.  `pytest --rewrite` brings it up to date.
+Under a comment `<!-- proved for any size: SPEC -->`, `<!-- proved: SPEC -->` or `<!-- not proved: SPEC -->` stands a
+paragraph that follows from the manifest and the spec.  `test_any_size.py`, `test_proofs.py` and `test_obstacles.py` in
+`tests/specs` hold the manifest against the prover.  `pytest --rewrite` brings the paragraphs up to date.
 """
 
 from __future__ import annotations
@@ -13,22 +14,56 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from attrs import asdict
 
+from checker.lang.declarations import declare
+from checker.library.finding import find, library
 from checker.report.text import listed
+from checker.result.proof import WELL_DEFINED
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = sorted((ROOT / "docs" / "protocols").glob("*.md"))
-PROOFS: dict[str, dict[str, Any]] = {
-    one["spec"]: one for one in tomllib.loads((ROOT / "specs" / "models.toml").read_text())["any_size"]
-}
+MANIFEST = tomllib.loads((ROOT / "specs" / "models.toml").read_text())
+PROOFS: dict[str, dict[str, Any]] = {one["spec"]: one for one in MANIFEST["any_size"]}
+OF_ONE_SIZE: list[dict[str, Any]] = [one for one in MANIFEST["proof"] if one["spec"] not in PROOFS]
+OBSTACLES: dict[str, dict[str, Any]] = {one["spec"]: one for one in MANIFEST["no_proof"]}
 PARAGRAPH = re.compile(
-    r"^(<!-- proved for any size: ([\w-]+) -->\n\n)(.*?\n)(?=\n)", re.MULTILINE | re.DOTALL
+    r"^(<!-- (proved for any size|proved|not proved): ([\w-]+) -->\n\n)(.*?\n)(?=\n)",
+    re.MULTILINE | re.DOTALL,
 )
 ELSEWHERE = {"consensus", "voting", "transaction-commit", "mutex"}
 """Specs that others refine, and whose promises stand on no page."""
 
 
-def paragraph(spec: str) -> str:
+def promises(spec: str) -> list[str]:
+    """What a spec promises of states and steps."""
+    declaration = declare(find(spec)())
+    safety = [one.name for one in declaration.properties if one.kind != "sometimes"]
+    return [*safety, *(one.name for one in declaration.refinements)]
+
+
+def in_code(names: list[str]) -> str:
+    """Names in a sentence."""
+    return listed([f"`{name}`" for name in names])
+
+
+def command(entry: dict[str, Any]) -> str:
+    """The command for an instance."""
+    constants = "".join(f" -c {name}={str(value).lower()}" for name, value in entry["constants"].items())
+    return (
+        f"`quorate prove {entry['spec']}{constants}{'' if entry.get('deadlock', True) else ' --no-deadlock'}`"
+    )
+
+
+def sizes(entry: dict[str, Any]) -> str:
+    """The numbers among the constants of an instance."""
+    model: Any = find(entry["spec"])(**entry["constants"])
+    return in_code(
+        [f"{name}={value}" for name, value in asdict(model, recurse=False).items() if type(value) is int]
+    )
+
+
+def for_any_size(spec: str) -> str:
     """What is proved of a spec for any size."""
     entry = PROOFS[spec]
     quoted = [f"`{name}`" for name in entry["any"]]
@@ -38,19 +73,101 @@ def paragraph(spec: str) -> str:
     text = f"`quorate prove {spec} --any-size` proves what `{spec}` promises of states and steps, for all values of {listed(quoted)}{conditions}."
     for name, reason in entry.get("not_proved", {}).items():
         text += f" It does not prove `{name}`: {reason}."
-    return textwrap.fill(text, 120, break_long_words=False, break_on_hyphens=False) + "\n"
+    return text
+
+
+def for_one_size(spec: str) -> str:
+    """What is proved of a spec for the constants of its instances."""
+    entry, *others = [one for one in OF_ONE_SIZE if one["spec"] == spec]
+    parts = [name for name in entry.get("not_proved", {}) if name.endswith(".fairness")]
+    assert parts == list(entry.get("not_proved", {})), (
+        "a promise without a proof needs its obstacle on the page"
+    )
+    proved = [f"{name}.steps" if f"{name}.fairness" in parts else name for name in promises(spec)]
+    text = f"{command(entry)} proves {in_code(proved)}, for {sizes(entry)}."
+    if entry["bounds_left"]:
+        text += " The proof is about the states within the bounds of the spec, and the report names the steps that may leave them."
+    if parts:
+        text += f" It does not prove {in_code(parts)}: `quorate check` decides what happens in the end."
+    for other in others:
+        assert other.get("not_proved") == entry.get("not_proved")
+        assert other["bounds_left"] <= entry["bounds_left"]
+    if others:
+        text += f" The same is proved by {listed([command(other) for other in others])}."
+    return f"{text} {entry.get('note', '')}"
+
+
+def harm(conjuncts: list[str], promised: list[str]) -> str:
+    """What the counterexamples to induction do, with the shorter list of names."""
+    rest = [name for name in promised if name not in conjuncts]
+    if conjuncts == [WELL_DEFINED]:
+        return "raise an exception"
+    if len(conjuncts) > len(rest) > 0:
+        return f"violate each of them but {in_code(rest)}"
+    return f"violate {in_code(conjuncts)}"
+
+
+def not_proved(spec: str) -> str:
+    """What stands in the way of a proof."""
+    entry = OBSTACLES[spec]
+    if "like" in entry:
+        return f"`{spec}` has no proof: it derives from `{entry['like']}`, and adds no lemma."
+    lemmas = len(declare(find(spec)()).lemmas)
+    inherited = promises("raft") if lemmas and issubclass(find(spec), find("raft")) else []
+    names = in_code([name for name in promises(spec) if name not in inherited])
+    constants = (
+        in_code([f"{name}={value}" for name, value in entry["constants"].items()])
+        if entry["constants"]
+        else ""
+    )
+    effect = harm(entry["conjuncts"], promises(spec))
+    return (
+        f"`{spec}` has no proof of {'the promises that it inherits from `raft`, nor of ' if inherited else ''}{names}. Lemmas are missing:"
+        f"{f' with {constants},' if constants else ''} `{entry['action']}` can {effect} from a state that satisfies all"
+        f" its promises{' and lemmas' if lemmas else ''}. {entry.get('note', '')}"
+    )
+
+
+WORDS = {"proved for any size": for_any_size, "proved": for_one_size, "not proved": not_proved}
+
+
+def paragraph(kind: str, spec: str) -> str:
+    """What stands under a comment."""
+    return textwrap.fill(WORDS[kind](spec), 120, break_long_words=False, break_on_hyphens=False) + "\n"
+
+
+def shown(kind: str) -> set[str]:
+    """The specs of which some page has such a paragraph."""
+    return {found[3] for page in PAGES for found in PARAGRAPH.finditer(page.read_text()) if found[2] == kind}
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_a_page_says_for_which_sizes_promises_are_proved(page: Path, request: pytest.FixtureRequest) -> None:
     text = page.read_text()
-    expected = PARAGRAPH.sub(lambda found: found[1] + paragraph(found[2]), text)
+    expected = PARAGRAPH.sub(lambda found: found[1] + paragraph(found[2], found[3]), text)
     if request.config.getoption("--rewrite"):
         page.write_text(expected)
     else:
         assert text == expected
 
 
-def test_every_proof_for_any_size_stands_on_a_page() -> None:
-    shown = {found[2] for page in PAGES for found in PARAGRAPH.finditer(page.read_text())}
-    assert shown == PROOFS.keys() - ELSEWHERE
+def test_every_proof_and_every_obstacle_stands_on_a_page() -> None:
+    assert shown("proved for any size") == PROOFS.keys() - ELSEWHERE
+    assert shown("proved") == {one["spec"] for one in OF_ONE_SIZE}
+    assert shown("not proved") == OBSTACLES.keys()
+
+
+def test_whatever_promises_something_has_a_proof_or_an_obstacle() -> None:
+    """Never both.  A new spec fails here until the manifest says which."""
+    proved = PROOFS.keys() | {one["spec"] for one in OF_ONE_SIZE}
+    assert not proved & OBSTACLES.keys()
+    assert proved | OBSTACLES.keys() == {
+        spec.id for spec in library()[0] if not spec.broken and promises(spec.id)
+    }
+
+
+@pytest.mark.parametrize(
+    "page", [page for page in PAGES if page.stem != "README"], ids=lambda page: page.stem
+)
+def test_no_page_is_silent_about_proofs(page: Path) -> None:
+    assert PARAGRAPH.search(page.read_text())

@@ -14,6 +14,7 @@ import pytest
 
 from checker.api import prove
 from checker.compiler.compile_model import compile_model
+from checker.explore.search import DEADLOCK
 from checker.lang import Model, always, frozen
 from checker.lang.declarations import declare
 from checker.library.finding import library
@@ -22,6 +23,7 @@ from checker.proofs.session import Session
 from checker.proofs.theory import Theory
 from checker.result.proof import WELL_DEFINED
 from checker.result.result import Evidence
+from checker.temporal.refinement.step_property import proving
 from specs.availability.failure_detector import PerfectFailureDetector
 from specs.consensus.consensus import Consensus, ConsensusState, Voting, VotingState
 from specs.consensus.paxos import Paxos, PaxosState, TwoA
@@ -33,8 +35,26 @@ from specs.transactions.two_phase_commit import State as CommitState
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
-SOLVED_TOO = {"check-and-recover", "optimistic-lock", "raft-elections"}
+SOLVED_TOO = {"raft-elections"}
 """Originals without a proof whose formulas are small all the same."""
+NOT_UNROLLED = {
+    "causal-store",
+    "failover",
+    "failover-servers",
+    "failure-detector",
+    "forgotten-outcomes",
+    "grow-only-counter",
+    "heartbeat-nodes",
+    "linearizable-store",
+    "replicated-cas-counter",
+    "retry",
+    "sequential-store",
+    "timestamp-ordering",
+    "timestamp-store",
+    "two-phase-commit-sites",
+    "two-phase-locking",
+}
+"""Originals with a proof whose broken variants are put to induction alone: the others test bounded checking."""
 SEEDS = (0, 1, 20_261)
 PROVED = str(Evidence.PROVED.value)
 SLOW = [pytest.mark.slow]
@@ -56,12 +76,13 @@ def original_of(entry: dict[str, Any]) -> str:
     return next(each.id for each in LIBRARY if each.cls is original)
 
 
-BROKEN: list[dict[str, Any]] = [
+UNSAFE: list[dict[str, Any]] = [
+    entry for entry in MANIFEST["model"] if entry["verdict"] == "violated" and "loop" not in entry
+]
+BROKEN = [
     entry
-    for entry in MANIFEST["model"]
-    if entry["verdict"] == "violated"
-    and "loop" not in entry
-    and original_of(entry) in {proof["spec"] for proof in PROOFS} | SOLVED_TOO
+    for entry in UNSAFE
+    if original_of(entry) in ({proof["spec"] for proof in PROOFS} - NOT_UNROLLED) | SOLVED_TOO
 ]
 """What is broken in safety.  Of an original that is only explored, a question may take hours: it is left out."""
 
@@ -103,7 +124,8 @@ def proved_as(entry: dict[str, Any]) -> str:
 @pytest.mark.parametrize(("entry", "seed"), list(seeded()))
 def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) -> None:
     """Every verdict, how many lemmas, and whether steps can leave bounds; whatever chance the solver takes."""
-    result = prove(model_of(entry), method=entry["method"], find_lemmas=False, seed=seed)
+    deadlock = entry.get("deadlock", True)
+    result = prove(model_of(entry), method=entry["method"], find_lemmas=False, seed=seed, deadlock=deadlock)
     proof = result.proof
     assert proof is not None
     instead = entry.get("not_proved", {})
@@ -120,12 +142,12 @@ def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) 
 
 
 def test_whatever_has_lemmas_is_proved() -> None:
-    """An original that has some, or a variant that has more than its original, is in the manifest with a proof."""
-    lemmas = {spec.cls: len(declare(spec.cls()).lemmas) for spec in LIBRARY}
+    """An original that has some, or a variant that has some of its own, is in the manifest with a proof."""
+    lemmas = {spec.id: {one.function for one in declare(spec.cls()).lemmas} for spec in LIBRARY}
     proved = {entry["spec"] for entry in PROOFS}
     for spec in LIBRARY:
-        fewer = 0 if spec.variant_of is None else lemmas.get(spec.variant_of, 0)
-        assert lemmas[spec.cls] == fewer or spec.id in proved, spec.id
+        inherits = spec.variant_of is not None and any(lemmas[spec.id] <= lemmas[other] for other in proved)
+        assert not lemmas[spec.id] or inherits or spec.id in proved, spec.id
 
 
 # -- lemmas are needed ----------------------------------------------------------------------------
@@ -267,6 +289,19 @@ def test_nothing_violated_is_proved(entry: dict[str, Any]) -> None:
     assert (prop.verdict.evidence, result.exit_code) == (Evidence.VIOLATED, 1)
     assert prop.trace is not None
     assert len(prop.trace.steps) - 1 == entry["steps"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("entry", [one for one in UNSAFE if original_of(one) in NOT_UNROLLED], ids=name_of)
+def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any]) -> None:
+    """What it violates is no part of the largest inductive invariant, or an action raises."""
+    declaration = declare(model_of(entry))
+    theory = Theory(compile_model(proving(declaration, declaration.refinements).declaration))
+    name = proved_as(entry)
+    assert name in {*theory.invariants, *theory.of_steps, DEADLOCK}
+    with Inductor(theory, Session(timeout_s=300)) as inductor:
+        found = inductor.largest(list(dict.fromkeys([*theory.invariants, name, WELL_DEFINED])))
+    assert not {name, WELL_DEFINED} <= set(found.invariant)
 
 
 # -- what is subtly false -------------------------------------------------------------------------

@@ -1,0 +1,185 @@
+"""The proof of the replicated counter: why its promises hold.
+
+A lemma is an auxiliary invariant: no promise of the protocol, but what must be known of a state to see that no step
+leads out of the promises.  The first lemmas are the proof of Paxos, for proposals that extend each other; the last
+two say how a proposal explains the results.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+
+from checker.lang import (
+    Map,
+    frozen,
+    lemma,
+)
+from checker.lang.model import Universe
+from specs.counters.linearizable import Client, Way
+from specs.counters.replicated_cas_counter_world import (
+    Acceptor,
+    Ballot,
+    Local,
+    Phase,
+    Register,
+    State,
+    Value,
+    Vote,
+)
+
+
+@frozen
+class ReplicatedCasCounterLemmas(Universe, ABC):
+    """Auxiliary invariants, and the words that they are said in; no model."""
+
+    # -- words of the model --
+
+    @abstractmethod
+    def zero(self) -> Vote:
+        """What was there from the beginning, as if all had voted for it."""
+
+    @abstractmethod
+    def is_majority(self, acceptors: frozenset[Acceptor]) -> bool:
+        """As the model defines it."""
+
+    @abstractmethod
+    def has_returned(self, s: State, c: Client) -> bool:
+        """As the model defines it."""
+
+    @abstractmethod
+    def contains(self, proposal: Register | None, c: Client) -> bool:
+        """Whether a proposal, if there is one, has counted a client."""
+
+    # -- why it is guaranteed --
+
+    @lemma
+    def each_ballot_has_one_client(self, s: State) -> bool:
+        """A client that has called is in a ballot of its own, and has proposed there unless it prepares."""
+        # So a proposal is never replaced.
+        return all(s.proposals[b] is None or (b > 0 and b in s.started) for b in s.proposals) and all(
+            local.ballot in s.started
+            and (local.ballot == 0) == (local.phase is Phase.IDLE)
+            and (s.proposals[local.ballot] is None) == (local.phase in {Phase.IDLE, Phase.PREPARING})
+            and all(d == c or local.ballot == 0 or s.clients[d].ballot != local.ballot for d in s.clients)
+            for c, local in s.clients.items()
+        )
+
+    @lemma
+    def votes_are_for_proposals(self, s: State) -> bool:
+        """A vote that an acceptor holds, or that a client has heard of, is for the proposal of an earlier ballot."""
+        # So votes inherit what is known of proposals.
+        return all(
+            self.was_proposed(s, copy.vote) and copy.vote.ballot <= copy.promised
+            for copy in s.copies.values()
+        ) and all(
+            self.was_proposed(s, local.best) and local.best.ballot <= local.ballot
+            for local in s.clients.values()
+        )
+
+    def was_proposed(self, s: State, vote: Vote) -> bool:
+        """Whether a vote is for the proposal of its ballot, or is the one that all begin with."""
+        return vote == self.zero() or s.proposals[vote.ballot] == vote.register
+
+    @lemma
+    def answers_are_true(self, s: State) -> bool:
+        """Whom a client has heard has joined its ballot, or has accepted there, as the client thinks."""
+        # An acceptor that has joined accepts nothing earlier; one that has accepted reports it to later ballots.
+        return all(
+            s.copies[a].promised >= local.ballot
+            if local.phase is Phase.PREPARING
+            else local.phase is Phase.ACCEPTING and self.passes_on(s, a, local.ballot)
+            for local in s.clients.values()
+            for a in local.heard
+        )
+
+    def passes_on(self, s: State, a: Acceptor, b: Ballot) -> bool:
+        """Whether an acceptor has a vote of this ballot or a later one, and has told all later ballots that it joined."""
+        return s.copies[a].vote.ballot >= b and all(
+            local.best.ballot >= b
+            for local in s.clients.values()
+            if local.phase is Phase.PREPARING and local.ballot > b and a in local.heard
+        )
+
+    @lemma
+    def a_majority_passes_on_what_has_returned(self, s: State) -> bool:
+        """A majority tells every later ballot of the ballot in which a client has returned, or of a later one."""
+        # The client has forgotten who answered.  Every later client hears one of them.
+        return all(
+            self.is_majority(frozenset(a for a in s.copies if self.passes_on(s, a, s.clients[c].ballot)))
+            for c in s.clients
+            if self.has_returned(s, c)
+        )
+
+    @lemma
+    def a_majority_has_joined_each_proposal(self, s: State) -> bool:
+        """Where something is proposed, a majority has joined that ballot or a later one."""
+        # So a client that proposes late, in an earlier ballot, cannot return there.
+        return all(
+            self.is_majority(frozenset(a for a in s.copies if s.copies[a].promised >= b))
+            for b in s.proposals
+            if s.proposals[b] is not None
+        )
+
+    @lemma
+    def later_proposals_extend_what_may_return(self, s: State) -> bool:
+        """If a client has returned in its ballot, or still can, all later proposals keep the answers of its proposal."""
+        # This is the invariant of Paxos, with "extends" in place of "equals".
+        return all(
+            self.extends(s.proposals[b], s.proposals[local.ballot])
+            for c, local in s.clients.items()
+            for b in s.proposals
+            if b > local.ballot and (self.has_returned(s, c) or self.can_return(s, local))
+        )
+
+    def can_return(self, s: State, local: Local) -> bool:
+        """Whether a majority has accepted in the ballot of a client, or has not joined a later one."""
+        return self.is_majority(
+            local.heard | frozenset(a for a in s.copies if s.copies[a].promised <= local.ballot)
+        )
+
+    def extends(self, later: Register | None, earlier: Register | None) -> bool:
+        """Whether a proposal has all answers of another one, if both exist."""
+        return (
+            later is None
+            or earlier is None
+            or all(earlier.told[c] in {0, later.told[c]} for c in earlier.told)
+        )
+
+    @lemma
+    def proposals_put_calls_in_a_row(self, s: State) -> bool:
+        """A proposal answers its own client, and only clients that have called, with different numbers up to its value."""
+        # This row is the order in which the increments take effect.
+        return all(self.contains(s.proposals[s.clients[c].ballot], c) for c in s.clients) and all(
+            s.clients[c].phase is not Phase.IDLE
+            and proposal.told[c] <= proposal.value
+            and all(d == c or proposal.told[d] != proposal.told[c] for d in s.clients)
+            for proposal in s.proposals.values()
+            for c in s.clients
+            if proposal is not None and proposal.told[c] > 0
+        )
+
+    @lemma
+    def the_row_explains_what_has_returned(self, s: State) -> bool:
+        """One explanation of the results is the row of a proposal, up to the highest result that has returned."""
+        # That there is some explanation does not say that it can go on with the next result.
+        return self.explanation(s) in s.ways
+
+    def explanation(self, s: State) -> Way[Value]:
+        """The highest result that has returned, and the lower results of those that still wait."""
+        highest, row = 0, self.zero().register
+        for b, proposal in s.proposals.items():
+            for c in s.clients:
+                if (
+                    proposal is not None
+                    and self.has_returned(s, c)
+                    and s.clients[c].ballot == b
+                    and proposal.told[c] > highest
+                ):
+                    highest, row = proposal.told[c], proposal
+        results: Map[Client, Value | None] = Map(
+            {
+                c: row.told[c] if 0 < row.told[c] < highest and not self.has_returned(s, c) else None
+                for c in s.clients
+            }
+        )
+        return Way(highest, results)

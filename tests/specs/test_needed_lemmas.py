@@ -1,0 +1,67 @@
+"""Promises and lemmas are inductive together, and without any one lemma they are not.
+
+`test_proofs.py` and `test_any_size.py` do this for the specs that they name; here are all others that have lemmas.
+"""
+
+from __future__ import annotations
+
+import tomllib
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from checker.compiler.compile_model import compile_model
+from checker.explore.search import DEADLOCK
+from checker.lang.declarations import declare
+from checker.library.finding import find
+from checker.proofs.induction import Inductor
+from checker.proofs.session import Session
+from checker.proofs.theory import Theory
+from checker.result.proof import WELL_DEFINED
+
+MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
+ELSEWHERE = {"raft", "perfect-failure-detector", "cas-counter", "tagged-counter", "linearizable-store"} | {
+    one["spec"] for one in MANIFEST["any_size"]
+}
+"""Specs whose lemmas another test drops; those of `linearizable-store` are those of `sequential-store`."""
+FIRST = {
+    one["spec"]: one for one in reversed(MANIFEST["proof"]) if one["lemmas"] and one["spec"] not in ELSEWHERE
+}
+"""The first instance of each spec."""
+
+
+def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
+    """Whether a claim has a counterexample where all but one lemma is assumed."""
+    claim = theory.no_deadlock() if name == DEADLOCK else theory.preserved(name, action)
+    rest = [theory.here(other) for other in theory.invariants if other != lemma]
+    with Session().solver(theory.circuit) as solver:
+        return solver.check([*rest, *claim.context, claim.wrong]).status == "sat"
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        pytest.param(one, id=spec, marks=[pytest.mark.slow] if one.get("slow") else [])
+        for spec, one in FIRST.items()
+    ],
+)
+def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
+    """Only the claims whose proofs have used a lemma are asked again without it, those with the fewest premises first."""
+    declaration = declare(find(entry["spec"])(**entry["constants"]))
+    theory = Theory(compile_model(declaration))
+    names = [*theory.invariants, *theory.of_steps, WELL_DEFINED, *[DEADLOCK] * entry.get("deadlock", True)]
+    with Inductor(theory, Session()) as inductor:
+        assert inductor.largest(names).invariant == names
+        assert bool(inductor.bounds_left(names)) == entry["bounds_left"]
+        claims = sorted(inductor.rests_on().items(), key=lambda claim: len(claim[1]))
+    superfluous = [
+        lemma
+        for lemma in (one.name for one in declaration.lemmas)
+        if not any(
+            fails_without(theory, lemma, name, action)
+            for (name, action), premises in claims
+            if lemma in premises and name != lemma
+        )
+    ]
+    assert superfluous == []

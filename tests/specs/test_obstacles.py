@@ -1,0 +1,44 @@
+"""What stands in the way of a proof, as the manifest says: the prover finds that very counterexample to induction.
+
+When lemmas exclude it, its test fails, and the manifest and the page have to say what holds now.
+"""
+
+from __future__ import annotations
+
+import tomllib
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from checker.compiler.compile_model import compile_model
+from checker.lang.declarations import declare
+from checker.library.finding import find
+from checker.proofs.session import Session
+from checker.proofs.theory import Theory
+
+MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
+OBSTACLES: list[dict[str, Any]] = MANIFEST["no_proof"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "entry", [one for one in OBSTACLES if "like" not in one], ids=lambda one: one["spec"]
+)
+def test_an_action_does_not_preserve_what_the_manifest_says(entry: dict[str, Any]) -> None:
+    """Although all promises and lemmas are assumed before the step."""
+    theory = Theory(compile_model(declare(find(entry["spec"])(**entry["constants"]))))
+    with Session().solver(theory.circuit) as solver:
+        for name in entry["conjuncts"]:
+            claim = theory.preserved(name, entry["action"])
+            answer = solver.check([*map(theory.here, theory.invariants), *claim.context, claim.wrong])
+            assert (name, answer.status, claim.inexact) == (name, "sat", "")
+
+
+@pytest.mark.parametrize("entry", [one for one in OBSTACLES if "like" in one], ids=lambda one: one["spec"])
+def test_a_spec_inherits_its_obstacle(entry: dict[str, Any]) -> None:
+    """It derives from a spec that has one, and adds no lemma."""
+    spec, other = find(entry["spec"]), find(entry["like"])
+    assert issubclass(spec, other)
+    assert any(one["spec"] == entry["like"] and "conjuncts" in one for one in OBSTACLES)
+    assert [one.name for one in declare(spec()).lemmas] == [one.name for one in declare(other()).lemmas]
