@@ -67,6 +67,7 @@ def _work(models: Iterator[Model[Any]]) -> NoReturn:
         nothing = os.open(os.devnull, os.O_RDWR)
         for stream in (0, 1, 2):
             os.dup2(nothing, stream)
+        sys.stdout = sys.stderr = os.fdopen(nothing, "w")  # a notebook or pytest has put other files there
         watchdog.alive.clear()
         with quickly():
             for number, model in enumerate(models):

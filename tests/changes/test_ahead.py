@@ -43,16 +43,18 @@ def test_the_second_process_does_not_outlast_the_comparison(
 
 
 def test_a_mistake_in_the_second_process_is_not_heard(
-    monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     """The comparison comes to the same mistake, and tells of it."""
     monkeypatch.setattr(ahead, "_is_possible", lambda: True)
 
     def failing() -> Iterator[Model[Any]]:
-        print("heard")
+        print("heard", flush=True)
+        (tmp_path / "printed").touch()
         raise ValueError
         yield
 
     with ahead.compiling(failing()):
-        pass
+        while not (tmp_path / "printed").exists():
+            time.sleep(0.01)
     assert capfd.readouterr() == ("", "")
