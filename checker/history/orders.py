@@ -32,11 +32,11 @@ class _Free:
             self.before.append(last.get(group, -1))
             last[group] = place
 
-    def left(self, taken: int, upto: int) -> list[int]:
-        """Those of the first `upto` that may come next."""
+    def left(self, taken: int, upto: int, among: Sequence[int] | None) -> list[int]:
+        """Those of the first `upto` that may come next; of all, or `among` some places in their order."""
         return [
             place
-            for place in range(upto)
+            for place in (range(upto) if among is None else among[: bisect_left(among, upto)])
             if not taken >> place & 1 and ((one := self.before[place]) < 0 or taken >> one & 1)
         ]
 
@@ -87,9 +87,9 @@ class RealTime:
             found += parts[left : left + 1]
         return sorted(found)
 
-    def free(self, done: Taken) -> list[int]:
+    def free(self, done: Taken, among: Sequence[int] | None = None) -> list[int]:
         """Those that were called before it returned."""
-        return self._free.left(done[2], self._upto[done[0]])
+        return self._free.left(done[2], self._upto[done[0]], among)
 
     def after(self, done: Taken, place: int) -> Taken:
         """One more in order."""
@@ -217,10 +217,10 @@ class EachProcess:
         )
         return heads if first is None else [one for one in heads if all(map(le, first[one], steps))]
 
-    def free(self, done: Any) -> list[int]:
+    def free(self, done: Any, among: Sequence[int] | None = None) -> list[int]:
         """Those whose process has come that far."""
         steps = done[0]
-        left = self._free.left(done[1], len(self._needs))
+        left = self._free.left(done[1], len(self._needs), among)
         return [place for place in left if (need := self._needs[place])[1] == 0 or steps[need[0]] >= need[1]]
 
     def after(self, done: Any, place: int) -> Any:
@@ -288,9 +288,9 @@ class AnyOrder:
             if not taken >> place & 1 and (one < 0 or taken >> one & 1)
         ]
 
-    def free(self, done: tuple[int, int]) -> list[int]:
+    def free(self, done: tuple[int, int], among: Sequence[int] | None = None) -> list[int]:
         """All that are left."""
-        return self._free.left(done[1], len(self._free.before))
+        return self._free.left(done[1], len(self._free.before), among)
 
     def after(self, done: tuple[int, int], place: int) -> tuple[int, int]:
         """One more in order."""

@@ -16,7 +16,7 @@ What may come next is the business of an `Order`: real time, the order of each p
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any, Protocol
 
 from attrs import field, frozen
@@ -46,8 +46,8 @@ class Order(Protocol):
     def bound(self, done: Done) -> Sequence[int]:
         """The bound operations that may come next, those that returned first in front."""
 
-    def free(self, done: Done) -> Sequence[int]:
-        """The free operations that may come next; of those alike only the first."""
+    def free(self, done: Done, among: Sequence[int] | None = None) -> Sequence[int]:
+        """The free operations that may come next, of all or `among` some in their order; of those alike only the first."""
 
     def after(self, done: Done, place: int) -> Done:
         """After one more bound operation."""
@@ -142,6 +142,9 @@ class _Moves:
         self.order = order
         self.meter = meter
         self.pending = given.object.pending
+        self.needing: dict[Hashable, list[int]] = {}
+        for place, each in enumerate(given.free):
+            self.needing.setdefault(given.object.needs(each), []).append(place)
         self.chances: Chances | Turns | Beginnings = Chances(given.object, given.bound, given.free)
         if order.in_real_time and given.object.name == "queue" and not given.object.start:
             self.chances = Turns(given.bound, given.free)
@@ -176,6 +179,11 @@ class _Moves:
             elif blocked or settling:
                 yield from self._just_in_time(done, state, blocked + settling)
 
+    def _not_ruled_out(self, state: State) -> list[int]:
+        """The free operations that need no fact, or one of this state.  Those that never took effect are many in the end."""
+        facts = (None, *self.given.object.facts(state))
+        return sorted(place for fact in facts for place in self.needing.get(fact, ()))
+
     def _any_time(self, done: Done, state: State) -> Iterator[Move]:
         """Free operations like others."""
         for place in self.order.free(done):
@@ -197,7 +205,7 @@ class _Moves:
         known: set[tuple[Done, State, int]] = set()
         while waiting:
             here, now, before, taken = waiting.pop()
-            for place in order.free(here):
+            for place in order.free(here, self._not_ruled_out(now)):
                 self.meter.tick()
                 one = given.free[place]
                 if taken and free_steps[place](before) is not NO:

@@ -11,6 +11,7 @@ import pytest
 from attrs import evolve
 
 from checker.history import Operation, Outcome, Verdict, judge
+from checker.history.budget import Meter
 from checker.history.wording import label
 from checker.lang.errors import CallError
 from tests.history.brute import before, chosen
@@ -216,3 +217,19 @@ def test_an_answer_to_something_else_is_refused(result: Any) -> None:
     """A place without a condition, a key that was not read."""
     with pytest.raises(CallError, match="answers"):
         judge([one(0, 0, "txn", {"if": [{"key": "a", "value": 1}], "get": ["a"]}, result)], object="store")
+
+
+def test_swaps_that_never_took_effect_do_not_slow_later_steps_down(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each value may expire, and every other one does.  Twice the history takes twice the steps of the search."""
+
+    def steps(count: int) -> int:
+        operations, ticks = [], []
+        for at in range(count):
+            operations.append(one(0, 3 * at, "put", at, key="a"))
+            operations.append(Operation(at + 1, "cas", [at, None], key="a", called=3 * at, outcome="info"))
+            operations.append(one(0, 3 * at + 1, "get", result=None if at % 2 else at, key="a"))
+        monkeypatch.setattr(Meter, "tick", lambda self: ticks.append(1))
+        assert judge(operations, object="store").holds
+        return len(ticks)
+
+    assert steps(100) == 2 * steps(50)

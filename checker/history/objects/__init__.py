@@ -7,7 +7,7 @@ not have answered like that.  States are hashable.  Nothing here knows how opera
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from enum import Enum
 from typing import TYPE_CHECKING, Any, ClassVar, Final
 
@@ -120,6 +120,14 @@ class SequentialObject(ABC):
     def swaps(self, one: Operation, other: Operation) -> bool:
         """Whether one could as well come after another one, which is possible without it."""
         return False
+
+    def needs(self, operation: Operation) -> Hashable:
+        """One of the `facts` without which an operation that has no answer cannot take effect; None if there is no such fact."""
+        return None
+
+    def facts(self, state: State) -> Iterable[Hashable]:
+        """Each fact of a state that an operation `needs`, once."""
+        return ()
 
     def related(self, one: Operation, other: Operation) -> bool:
         """Whether the two are likely to be in each other's way: they see or leave the same value."""

@@ -138,6 +138,16 @@ class Store(SequentialObject):
         first = keys_of(one)
         return not (first.written | first.seen) & keys_of(other).written
 
+    def needs(self, operation: Operation) -> Hashable:
+        """A compare-and-swap needs its key with the old value."""
+        if operation.f != "cas" or denied(operation):
+            return None
+        return self._places[same(operation.key)], same(operation.value[0])
+
+    def facts(self, state: State) -> Iterable[Hashable]:
+        """Each key with its value."""
+        return ((place, value) for place, (value, _) in enumerate(state))
+
     def related(self, one: Operation, other: Operation) -> bool:
         """Whether they have a key in common."""
         first, second = keys_of(one), keys_of(other)
