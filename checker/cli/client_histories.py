@@ -6,15 +6,27 @@ from typing import Any
 
 
 def violation_seen(history: list[dict[str, Any]], model: str = "linearizable") -> str | None:
-    """The violation that clients saw, in words; None if the history is correct."""
-    from checker.history import judge as verdict_on
+    """The violation that clients saw, or why that is unknown, in words; None if the history is correct."""
+    return judged(history, model)[0]
+
+
+def judged(history: list[dict[str, Any]], model: str, seconds: float = 60.0) -> tuple[str | None, int]:
+    """The same with the exit code, after at most so many seconds for each object."""
+    from checker.history import Budget, judge
     from checker.history.events import event, pair
     from checker.lang.errors import Location
     from impl.store.histories import apart, wrong_token, wrong_watch
 
+    unknown = None
     for name, events in apart(history).items():
         told = [event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)]
-        found = verdict_on(pair(told).operations, object=name, model=model)
-        if not found.holds and not found.says_nothing:
-            return f"what clients saw of the {name}: {found.words}"
-    return wrong_token(history) or wrong_watch(history)
+        found = judge(pair(told).operations, object=name, model=model, budget=Budget(seconds))
+        if found.holds or found.says_nothing:
+            continue
+        words = f"what clients saw of the {name}: {found.words}"
+        if found.exit_code == 1:
+            return words, 1
+        unknown = words
+    if wrong := wrong_token(history) or wrong_watch(history):
+        return wrong, 1
+    return unknown, 3 if unknown else 0

@@ -12,11 +12,14 @@ from typing import Any
 import click
 
 from checker.cli import options
-from checker.cli.client_histories import violation_seen
+from checker.cli.client_histories import judged
 from checker.cli.streams import Command, reports
 
 LISTED = 30
 """So many strikes are named one by one."""
+JUDGES_S = 60.0
+"""The history may be judged for as long as the run has lasted, and so many seconds more."""
+NOTHING = "nothing was answered: there is nothing to judge"
 
 
 @click.command("torture", cls=Command, short_help="Run a cluster of real processes under faults.")
@@ -73,7 +76,7 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         f"{counted(len(run.strikes), 'strike')}: {listed(run.strikes)}\nanswered: {counted(done, 'operation')}",
         file=reports(),
     )
-    wrong = violation_seen(run.history) if done else "nothing was answered: there is nothing to judge"
+    wrong, seen = judged(run.history, "linearizable", JUDGES_S + given["seconds"]) if done else (NOTHING, 1)
     click.echo(wrong or f"what clients saw is linearizable; the history is in {folder}", file=reports())
     text, code = explain([*run.journals], None)
     click.echo(text, file=reports())
@@ -85,7 +88,7 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         last = f" from `{run.strikes[-1]}`" if run.strikes else ""
         click.echo(f"the cluster did not recover{last}: {run.failure}", file=reports())
         code = code or 3
-    ctx.exit(1 if wrong or run.unnoticed else code)
+    ctx.exit(1 if seen == 1 or run.unnoticed else code or seen)
 
 
 def listed(strikes: Sequence[str]) -> str:

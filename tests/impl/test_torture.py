@@ -16,11 +16,15 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
+from checker.cli.client_histories import judged
 from checker.cli.torture import LISTED, listed
+from checker.history.budget import Meter, RanOut
 from checker.lang.errors import CallError
 from impl.cluster import local
 from impl.cluster.membership import Unchanged
+from impl.store import operations as op
 from impl.store.client import StoreClient
+from impl.store.histories import answered, called
 from impl.torture import recovery, run
 from impl.torture.clients import Clients
 from impl.torture.nemesis import Nemesis
@@ -153,3 +157,14 @@ def test_a_cluster_that_does_not_recover_is_judged_and_does_not_pass(
 def test_many_strikes_are_counted_by_their_kinds() -> None:
     assert listed(["kills n1", "cuts off n2"]) == "kills n1, cuts off n2"
     assert listed(["kills n1", *["cuts off n2"] * LISTED]) == "cuts off a node (30), kills a node (1)"
+
+
+def test_a_history_that_is_not_decided_in_time_is_no_violation(monkeypatch: pytest.MonkeyPatch) -> None:
+    def look(self: Meter) -> None:
+        raise RanOut("the time ran out")
+
+    both = op.Transact((), (op.Write("a", b"1"),), ("b",))
+    events = [called(0, 0, both), answered(0, 1, both, op.Committed(1, (None,)))]
+    assert judged(events, "linearizable") == (None, 0)
+    monkeypatch.setattr(Meter, "look", look)
+    assert judged(events, "linearizable") == ("what clients saw of the store: unknown: the time ran out", 3)
