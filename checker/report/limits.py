@@ -13,6 +13,7 @@ _RAISES = {
     "memory budget": "--memory",
     "memory: more than": "--memory",
     "states ran out": "--max-states",
+    "disk budget": "--disk-limit",
     "depth budget": "--max-depth",
 }
 """What a reason says, and the option that allows more."""

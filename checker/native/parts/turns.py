@@ -101,6 +101,7 @@ class Turns:
     def begin(self) -> Reason:
         """Search from the initial states on, and say why it ends."""
         self._given = True
+        self.running.call("ask_save", 0)  # so there is something to resume, whatever ends the search
         self.running.must("start")
         reason = self._ended(self.loaded.group, self._while_all_fits())
         return self.go_on() if reason is Reason.LEVEL else reason

@@ -20,6 +20,7 @@ from checker.native.parts.loaded_parts import LoadedParts
 from checker.native.parts.parcel_filter import ParcelFilter
 from checker.native.parts.part_files import PartFiles
 from checker.native.parts.turns import Turns
+from checker.report.unfinished import outlook
 from checker.result.result import Evidence, Result
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitDecidesEarly
@@ -274,6 +275,17 @@ def test_another_search_is_refused(tmp_path: Path) -> None:
         native(Paxos(), disk=Shelter(folder, resume=True))
     with pytest.raises(CallError, match="has the states of another search"):
         native(Paxos(), disk=folder)
+
+
+def test_a_disk_that_is_full_at_the_first_write_leaves_a_search_to_resume(tmp_path: Path) -> None:
+    """The report says how far the saved search has come, and which option allows more."""
+    model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
+    limited = native(model, symmetry=False, max_depth=12, disk=Shelter(folder, limit_bytes=30_000))
+    remarks = dict(outlook(limited))
+    assert remarks["so far"] == "all states to depth 1."
+    assert "more --disk-limit" in remarks["to try"]
+    resumed = native(model, symmetry=False, disk=Shelter(folder, resume=True))
+    assert told(resumed) == told(native(model, symmetry=False))
 
 
 def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
