@@ -84,6 +84,8 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         lost = len(run.noticed) + len(run.unnoticed)
         click.echo(f"{len(run.noticed)} of {counted(lost, 'node')} without memory refused", file=reports())
         code = code or (3 if not lost else 0)
+    if given["members"] and not any(strike.startswith(("replaces", "adds")) for strike in run.strikes):
+        click.echo("no member was changed: the run was too short", file=reports())
     if run.failure is not None:
         last = f" from `{run.strikes[-1]}`" if run.strikes else ""
         click.echo(f"the cluster did not recover{last}: {run.failure}", file=reports())
