@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import linecache
+import sys
 from pathlib import Path
 
 import pytest
@@ -263,7 +264,12 @@ def test_a_function_of_very_many_statements_is_told(tmp_path: Path) -> None:
     """It is no crash."""
     lines = "    x = x + s.n\n" * 400
     text = f"def tried(self, s: State) -> int:\n    x = 0\n{lines}    return x\n"
-    assert problem(text, tmp_path) == ("subset/too-long", "tried")
+    limit = sys.getrecursionlimit()
+    sys.setrecursionlimit(1000)  # Python's own: a test that has run mypy in this process has raised it
+    try:
+        assert problem(text, tmp_path) == ("subset/too-long", "tried")
+    finally:
+        sys.setrecursionlimit(limit)
 
 
 def test_a_file_that_changed_since_it_was_imported_is_not_compiled(tmp_path: Path) -> None:
