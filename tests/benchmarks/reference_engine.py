@@ -23,6 +23,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script,
 
 from checker import check
 from checker.lang import Map
+from checker.lang.declarations import declare
 from checker.lang.model import Model
 from specs.consensus.paxos import Paxos
 from specs.consensus.raft import Raft
@@ -74,9 +75,13 @@ def by_hand(size: int) -> tuple[int, float]:
 
 
 def by_checker(model: Model[Any]) -> tuple[int, float]:
-    """Distinct states, and generated states a second, of the reference engine without symmetry."""
+    """Distinct states, and generated states a second, of the reference engine without symmetry.
+
+    Refinements and temporal properties are left out: they cost several searches.
+    """
+    properties = [*(one.name for one in declare(model).properties), "deadlock_freedom"]
     began = time.perf_counter()
-    result = check(model, engine="python", symmetry=False)
+    result = check(model, properties=properties, engine="python", symmetry=False)
     return result.states.distinct, result.states.generated / (time.perf_counter() - began)
 
 
