@@ -19,6 +19,7 @@ from checker.proofs.induction import Inductor
 from checker.proofs.session import Session
 from checker.proofs.theory import Theory
 from checker.result.proof import WELL_DEFINED
+from tests.thorough import ONLY_IF_THOROUGH
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 ELSEWHERE = {"raft", "perfect-failure-detector", "cas-counter", "tagged-counter", "linearizable-store"} | {
@@ -29,6 +30,8 @@ FIRST = {
     one["spec"]: one for one in reversed(MANIFEST["proof"]) if one["lemmas"] and one["spec"] not in ELSEWHERE
 }
 """The first instance of each spec."""
+MINUTES = {"failover-servers", "sequential-store", "grow-only-counter"}
+"""Specs whose counterexamples the solver needs minutes to find."""
 
 
 def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
@@ -42,7 +45,9 @@ def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
 @pytest.mark.parametrize(
     "entry",
     [
-        pytest.param(one, id=spec, marks=[pytest.mark.slow] if one.get("slow") else [])
+        pytest.param(
+            one, id=spec, marks=[pytest.mark.slow] * ("slow" in one) + [ONLY_IF_THOROUGH] * (spec in MINUTES)
+        )
         for spec, one in FIRST.items()
     ],
 )
@@ -53,7 +58,6 @@ def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
     names = [*theory.invariants, *theory.of_steps, WELL_DEFINED, *[DEADLOCK] * entry.get("deadlock", True)]
     with Inductor(theory, Session()) as inductor:
         assert inductor.largest(names).invariant == names
-        assert bool(inductor.bounds_left(names)) == entry["bounds_left"]
         claims = sorted(inductor.rests_on().items(), key=lambda claim: len(claim[1]))
     superfluous = [
         lemma

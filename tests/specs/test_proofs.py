@@ -32,6 +32,7 @@ from specs.counters.cas_counter import CasCounter
 from specs.counters.tagged_counter import TaggedCounter
 from specs.transactions.two_phase_commit import RM, Prepared, TwoPhaseCommit
 from specs.transactions.two_phase_commit import State as CommitState
+from tests.thorough import ONLY_IF_THOROUGH
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
@@ -104,8 +105,9 @@ def seeded() -> Iterator[Any]:
     """Proofs with seeds: several, where they are quick."""
     for entry in PROOFS:
         slow = entry.get("slow", False)
+        marks = [pytest.mark.slow] * slow + [ONLY_IF_THOROUGH] * entry.get("thorough", False)
         for seed in SEEDS[:1] if slow else SEEDS:
-            yield pytest.param(entry, seed, id=f"{name_of(entry)} seed {seed}", marks=SLOW if slow else [])
+            yield pytest.param(entry, seed, id=f"{name_of(entry)} seed {seed}", marks=marks)
 
 
 PARTS = {"as_transaction_commit": "as_transaction_commit.steps"}
