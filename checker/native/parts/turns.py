@@ -298,9 +298,11 @@ class Turns:
     def _while_all_fits(self) -> Reason:
         """Go from level to level until there is a reason to stop; save now and then."""
         while (reason := self.run()) is Reason.SAVE and self._at_level_end():
+            began = time.monotonic()
             self.counted = self._tally()
             self.write()
             self.save()
+            self._save_s = self.saved_at - began  # here only the checkpoint needs the states written
             self._give()
             self.running.must("resume")
         self.told = reason in FINISHED
