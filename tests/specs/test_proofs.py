@@ -23,7 +23,6 @@ from checker.proofs.session import Session
 from checker.proofs.theory import Theory
 from checker.result.proof import WELL_DEFINED
 from checker.result.result import Evidence
-from checker.temporal.refinement.step_property import proving
 from specs.availability.failure_detector import PerfectFailureDetector
 from specs.consensus.consensus import Consensus, ConsensusState, Voting, VotingState
 from specs.consensus.paxos import Paxos, PaxosState, TwoA
@@ -297,11 +296,10 @@ def test_nothing_violated_is_proved(entry: dict[str, Any]) -> None:
 @pytest.mark.parametrize("entry", [one for one in UNSAFE if original_of(one) in NOT_UNROLLED], ids=name_of)
 def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any]) -> None:
     """What it violates is no part of the largest inductive invariant, or an action raises."""
-    declaration = declare(model_of(entry))
-    theory = Theory(compile_model(proving(declaration, declaration.refinements).declaration))
+    theory = Theory(compile_model(declare(model_of(entry))))
     name = proved_as(entry)
     assert name in {*theory.invariants, *theory.of_steps, DEADLOCK}
-    with Inductor(theory, Session(timeout_s=300)) as inductor:
+    with Inductor(theory, Session(timeout_s=120)) as inductor:
         found = inductor.largest(list(dict.fromkeys([*theory.invariants, name, WELL_DEFINED])))
     assert not {name, WELL_DEFINED} <= set(found.invariant)
 
