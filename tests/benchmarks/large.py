@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import shutil
-import subprocess
 import sys
 from collections.abc import Sequence
 from importlib.util import find_spec
@@ -15,10 +14,9 @@ from attrs import frozen
 from tests.benchmarks.expected import two_phase
 from tests.benchmarks.measure import Run, WrongResult, measured, run_that_told, told, warm_memory
 from tests.benchmarks.table import NOTHING, head, row
+from tests.own_network import ALONE, namespaces
 
 SCRIPT = Path(__file__).with_name("divided_search.py")
-ALONE = ("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
-"""Begins a command whose network is a loopback of its own: Ray looks for its address by way of a public one."""
 TENTH_GIB = 0.12
 """A tenth of what the search of ten participants takes in memory."""
 
@@ -66,7 +64,7 @@ def why_no_ray() -> str | None:
     """What this machine lacks to measure Ray, with the remedy."""
     if find_spec("ray") is None:
         return "Ray is not installed: pip install 'quorate[ray]'"
-    if not shutil.which("unshare") or subprocess.run([*ALONE, "true"], capture_output=True).returncode:
+    if not namespaces():
         return "this user cannot have a network namespace: install iproute2, and run the command as root"
     return None
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 import subprocess
 import sys
 from importlib.util import find_spec
@@ -12,15 +11,7 @@ from pathlib import Path
 
 import pytest
 
-ALONE = ("unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
-
-
-def namespaces() -> bool:
-    """Whether this user may have a network of his own."""
-    if not shutil.which("unshare") or not shutil.which("ip"):
-        return False
-    return subprocess.run([*ALONE, "true"], capture_output=True).returncode == 0
-
+from tests.own_network import ALONE, namespaces
 
 pytestmark = [
     pytest.mark.slow,
