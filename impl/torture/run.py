@@ -87,14 +87,8 @@ def torture(
         local.start(folder, cluster, names, tied=True)
         work.start()
         watcher.start()
-        began = told = time.monotonic()
         try:
-            while (now := time.monotonic()) < began + seconds and not stopped():
-                if now >= told + TELLS_S:
-                    told, done = now, f"{len(nemesis.done):,} strikes, {answers(work.history):,} operations"
-                    tell(f"{now - began:.0f} of {seconds:.0f} s: {done}")
-                nemesis.strike()
-                must_run(folder)
+            _strike_for(seconds, nemesis, folder, work.history, stopped, tell)
             must_answer(partial(answers, work.history), clients)
             time.sleep(CALM_S)
         except (CallError, Unanswered, Unchanged, NoRecovery) as error:  # the run is judged all the same
@@ -107,6 +101,24 @@ def torture(
     journals = tuple(sorted(folder.glob(f"*/{FILE}")))
     noticed, unnoticed = tuple(nemesis.disks.noticed), tuple(nemesis.disks.unnoticed)
     return Ordeal(tuple(nemesis.done), work.history, journals, noticed, unnoticed, failure)
+
+
+def _strike_for(
+    seconds: float,
+    nemesis: Nemesis,
+    folder: Path,
+    history: Sequence[Event],
+    stopped: Callable[[], bool],
+    tell: Callable[[str], None],
+) -> None:
+    """Inject one fault after the other; NoRecovery if a node does not run after one."""
+    began = told = time.monotonic()
+    while (now := time.monotonic()) < began + seconds and not stopped():
+        if now >= told + TELLS_S:
+            told, done = now, f"{len(nemesis.done):,} strikes, {answers(history):,} operations"
+            tell(f"{now - began:.0f} of {seconds:.0f} s: {done}")
+        nemesis.strike()
+        must_run(folder)
 
 
 def answers(history: Sequence[Event]) -> int:
