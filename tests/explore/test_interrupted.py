@@ -147,6 +147,10 @@ def test_a_function_that_never_returns_is_a_mistake_with_its_line(model: type[Mo
     assert problem.at is not None
     assert (problem.at.file, "value" in " ".join(problem.notes)) == (__file__, True)
     assert "value" in Path(__file__).read_text().splitlines()[problem.at.line - 1]
+    for thread in threading.enumerate():
+        if thread.name == "quorate-follower":
+            thread.join(60)
+            assert not thread.is_alive(), "the call goes on after the check"
 
 
 @frozen

@@ -47,8 +47,8 @@ class Round:
     frame: FrameType
 
 
-class _Told(Exception):
-    """Ends a call that is followed."""
+class _Told(BaseException):
+    """Ends a call that is followed.  A spec must not catch this: Python stops tracing, and the thread would run for ever."""
 
 
 class _Unclear(Exception):
@@ -186,8 +186,11 @@ def _tree(file: str) -> ast.Module:
 @cache
 def _catches_everything(file: str) -> bool:
     """Whether something in a file would not let go of a call that is followed."""
-    handlers = [node.type for node in ast.walk(_tree(file)) if isinstance(node, ast.ExceptHandler)]
-    return any(kind is None or "BaseException" in ast.unparse(kind) for kind in handlers)
+    return any(
+        (isinstance(node, ast.ExceptHandler) and node.type is None)
+        or (isinstance(node, ast.Name) and node.id == "BaseException")  # also in `suppress`
+        for node in ast.walk(_tree(file))
+    )
 
 
 @cache
