@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 from attrs import frozen
 
+from checker.compiler.ir.passes.changed_keys import try_changed_keys
 from checker.compiler.ir.passes.later import wait_for_domains
 from checker.compiler.ir.program import ASKED, Predicate, Program
 from checker.lang.errors import SpecError
@@ -52,7 +53,7 @@ def generated(program: Program, sorts: Sequence[SortType] = ()) -> Generated:
     """
     for kind in ASKED:
         _few_enough(program.asked(kind))
-    program = wait_for_domains(program)
+    program = try_changed_keys(wait_for_domains(program))
     layouts = Layouts(program)
     mirrored = [library.STATIC_ASSERTS, *([] if program.marks is None else [graph.STATIC_ASSERTS])]
     return Generated(

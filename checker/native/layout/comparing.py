@@ -92,6 +92,8 @@ return difference == 0;"""
 
 
 def _equal_map(layouts: Layouts, kind: MapType) -> Definition:
+    if layouts.keys(kind) and layouts.is_scalar(kind.value):  # no padding, and no branch for each key
+        return _equal(layouts, kind, "return memcmp(a->at, b->at, sizeof a->at) == 0;")
     test = equality(layouts, kind.value, "a->at[i]", "b->at[i]")
     body = f"""
 for (int i = 0; i < {layouts.keys(kind)}; i++)

@@ -1,0 +1,81 @@
+"""Tries only the key at which two maps differ, where a quantifier asks whether a change at some key makes one of the other.
+
+A refinement asks of each step `any(guard(k) and before.set(k, value) == after for k in every(Key))`.  If the maps differ, only
+a key at which they differ can be the witness.  That test comes first, and rules out all keys but one.  A solver would gain
+nothing by it, so this is not among the passes that every engine runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from attrs import evolve
+
+from checker.compiler.ir.nodes import (
+    BOOL,
+    And,
+    Equal,
+    Expr,
+    Field,
+    For,
+    Get,
+    Let,
+    Local,
+    Not,
+    Or,
+    Put,
+    Quantifier,
+    Where,
+)
+from checker.compiler.ir.passes.facts import Facts
+from checker.compiler.ir.program import Program
+from checker.compiler.ir.scopes import free
+from checker.compiler.ir.walk import binders, transformed
+from checker.lang.types import MapType
+
+
+def try_changed_keys(program: Program) -> Program:
+    """The program with such quantifiers of its functions narrowed."""
+    facts = Facts(program)
+
+    def change(node: Expr) -> Expr:
+        if not (isinstance(node, Quantifier) and node.kind == "any"):
+            return node
+        narrowed = next(_narrowed(node), None)
+        return node if narrowed is None or facts.may_be_stuck(node, frozenset()) else narrowed
+
+    functions = tuple(evolve(one, body=transformed(one.body, change)) for one in program.functions)
+    return evolve(program, functions=functions)
+
+
+def _narrowed(node: Quantifier) -> Iterator[Expr]:
+    """The quantifier with one more condition, for each comparison in its body that allows this."""
+    loops = {one.name: place for place, one in enumerate(node.qualifiers) if isinstance(one, For)}
+    for test in _conjuncts(node.body):
+        match test:
+            case Equal(left=Put(map=before, key=Local(name=name) as key), right=after) if name in loops:
+                if not (_is_fixed(before, node) and _is_fixed(after, node) and before.type == after.type):
+                    continue
+                assert isinstance(before.type, MapType)
+                old, new = (Get(one, key, type=before.type.value) for one in (before, after))
+                same = Local(f"{name}__same", type=BOOL)
+                differs = Where(Or((same, Not(Equal(old, new, type=BOOL), type=BOOL)), type=BOOL))
+                qualifiers = [*node.qualifiers]
+                qualifiers.insert(loops[name] + 1, differs)
+                inner = evolve(node, qualifiers=tuple(qualifiers))
+                yield Let(same.name, Equal(before, after, type=BOOL), inner, type=BOOL)
+
+
+def _conjuncts(node: Expr) -> Iterator[Expr]:
+    if isinstance(node, And):
+        for operand in node.operands:
+            yield from _conjuncts(operand)
+    else:
+        yield node
+
+
+def _is_fixed(node: Expr, quantifier: Quantifier) -> bool:
+    """Whether an expression is a variable from outside of a quantifier, or a field of such a variable."""
+    while isinstance(node, Field):
+        node = node.record
+    return isinstance(node, Local) and not free(node) & {*binders(quantifier)}

@@ -1,0 +1,54 @@
+"""Quantifiers that try only the key at which two maps differ: the same answers, and no error is lost."""
+
+from __future__ import annotations
+
+from itertools import product
+
+import pytest
+from attrs import evolve
+
+from checker.compiler.interpreter.machine import Machine
+from checker.compiler.ir.nodes import BOOL, And, Equal, Every, Expr, For, Local, Put, Quantifier, Stuck
+from checker.compiler.ir.passes.changed_keys import try_changed_keys
+from checker.compiler.ir.program import Function, Program, Variable
+from checker.compiler.ir.verify import verify
+from checker.lang import Map
+from checker.lang.types import SetType
+from tests.compiler.ir.samples import FIELDS, PROGRAM, READY, RM, RM_, RMS, Phase
+
+PHASES = FIELDS["phase"]
+BEFORE, AFTER = Local("before", type=PHASES), Local("after", type=PHASES)
+EACH = For("rm", Every(type=SetType(RMS)))
+LEADS = Equal(Put(BEFORE, RM_, READY, type=PHASES), AFTER, type=BOOL)
+
+
+def asking(question: Expr) -> Program:
+    function = Function("asks", (Variable("before", PHASES), Variable("after", PHASES)), question, "asks")
+    return evolve(PROGRAM, functions=(*PROGRAM.functions, function))
+
+
+def test_the_answers_stay() -> None:
+    """For all pairs of maps: equal ones, and those that differ at one key or at both."""
+    program = asking(Quantifier("any", (EACH,), LEADS, type=BOOL))
+    narrowed = try_changed_keys(program)
+    verify(narrowed)
+    assert narrowed != program
+    maps = [Map(dict(zip((RM(1), RM(2)), phases, strict=True))) for phases in product(Phase, repeat=2)]
+    answers = [
+        [Machine(one).function("asks")(*pair) for pair in product(maps, maps)] for one in (program, narrowed)
+    ]
+    assert answers[0] == answers[1]
+    assert sum(answers[0]) == 7
+
+
+@pytest.mark.parametrize(
+    "question",
+    [
+        Quantifier("all", (EACH,), LEADS, type=BOOL),
+        Quantifier("any", (EACH,), And((Stuck("an error", type=BOOL), LEADS), type=BOOL), type=BOOL),
+        Quantifier("any", (EACH, For("before", Every(type=SetType(PHASES)))), LEADS, type=BOOL),
+    ],
+    ids=["all keys", "an error at another key", "a map of the quantifier"],
+)
+def test_other_quantifiers_stay(question: Expr) -> None:
+    assert try_changed_keys(asking(question)) == asking(question)
