@@ -118,7 +118,7 @@ class NativeGraph:
     def answer(self, questions: Sequence[Question]) -> bool:
         """Answer questions without making the graph; whether that could be done.
 
-        It can where every step leads to a state that the search met later, so that no behaviour goes round.
+        It can where every step leads to a state of the next level, so that no behaviour goes round.
         """
         asked = numbered(questions, self.widths) if questions else None
         if asked is None:

@@ -80,10 +80,14 @@ def test_answers_are_those_of_the_graph(case: str, workers: int) -> None:
     assert 10 < shares[0] < 95
 
 
-def test_a_part_of_the_states_answers_for_itself() -> None:
-    """Where a budget has ended the search, steps to states that are not stored enable, and lead nowhere."""
-    budget = Budget(max_states=300)
-    compared(find("two-phase-commit")(rms=4), budget=budget, work=lambda search: agree(search) and None)
+def test_a_part_of_the_states_is_left_to_the_graph() -> None:
+    """Where a budget has ended the search, a state that the next level lacks may be an earlier one."""
+
+    def work(search: FinishedSearch) -> None:
+        with native_graph(search, [Question(ANYTHING, ())]) as graph:
+            assert (graph.is_made, graph.answers) == (True, {})
+
+    compared(find("two-phase-commit")(rms=4), budget=Budget(max_states=300), work=work)
 
 
 def anything(model: Any, letters: Letters) -> None:

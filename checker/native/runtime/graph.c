@@ -84,7 +84,8 @@ static void graph_tidy(Graph *g)
     graph_drop_array(g, g->block, g->blocks, sizeof *g->block);
     graph_drop_array(g, g->crew, g->crews, sizeof *g->crew);
     graph_drop_pages(g, g->number, 8 * g->table.line_count * sizeof *g->number);
-    graph_table_close(g);
+    graph_table_close(g, &g->table);
+    graph_table_close(g, &g->level_table);
     free(g->escapes);
     free(g->patches);
     free(g->offers);
@@ -133,7 +134,7 @@ static bool graph_make(Graph *g)
 {
     if (graph_ended(g)) return false;
     g->place = graph_new_array(g, g->states, sizeof *g->place);
-    if (graph_table_open(g))
+    if (graph_table_open(g, &g->table, g->states / SLOTS_FILLED + 1))
         g->number = graph_new_pages(g, 8 * g->table.line_count * sizeof *g->number);
     g->offsets = graph_new_array(g, g->states + 1, sizeof *g->offsets);
     g->state_label = graph_new_array(g, g->states, sizeof *g->state_label);

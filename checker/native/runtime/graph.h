@@ -89,7 +89,7 @@ typedef struct GraphBatch {
 /* From states to slots: graph_table.c. */
 typedef struct GraphTable {
     const Search *search;
-    uint64_t *slots, line_count;
+    uint64_t *slots, line_count, mapped_lines;
 } GraphTable;
 
 /* What a block of states has given: edges one state after the other, with labels of one crew. */
@@ -157,6 +157,7 @@ struct Graph {
     const GraphQuestions *questions;              /* of a retrograde search */
     GraphSeen seen;
     uint64_t level_from, level_to;                /* the states that it has in hand */
+    GraphTable level_table;                       /* their values; `table` has the next level */
     void (*share)(GraphCrew *c);                  /* what the threads do now */
     GraphView view;
 

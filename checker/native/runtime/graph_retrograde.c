@@ -1,23 +1,25 @@
-/* Answers without a graph, for models that only go forwards: where each step leads to a state that
- * the search met later.
+/* Answers without a graph, for models that only go forwards: where each step leads to a state of
+ * the next level.
  *
  * No behaviour of such a model goes round, so the value of a state (graph_questions.c) follows from
- * those of later levels. Levels are taken from the last one back, which for endgames is called
+ * those of the next level. Levels are taken from the last one back, which for endgames is called
  * retrograde analysis. Each state is expanded once more, and no step is kept. The first step that
- * leads back or leaves the bounds, and the first action that generated code cannot run, end all
+ * leads elsewhere or leaves the bounds, and the first action that generated code cannot run, end all
  * this; then the host makes the graph.
  *
- * The slot of a state in graph_table.c has its value in the high bits, and in the highest one whether
- * it is known. Only the thread that expands a state writes there.
+ * Two tables of graph_table.c suffice: values are read from that of the next level, and written to
+ * that of the level in hand. They are much smaller than a table of all states, and so mostly in the
+ * cache of the processor.
  */
 
-enum { WORTH_THREADS = 4 * GRAPH_BLOCK };         /* states of a level */
-
-#define VALUE_KNOWN ((uint64_t)1 << 63)
+enum {
+    WORTH_THREADS = 4 * GRAPH_BLOCK,              /* states of a level */
+    LEVEL_SLOTS_FILLED = 4                        /* of a line: few states lie beyond their first line */
+};
 
 static inline uint64_t slot_value(uint64_t seen)
 {
-    return (seen & ~VALUE_KNOWN) >> SLOT_KEY_BITS;
+    return seen >> SLOT_KEY_BITS;
 }
 
 #if SYMMETRY
@@ -35,7 +37,7 @@ static uint64_t edges_again(GraphStep *steps, size_t count)
     uint64_t again = 0;
     qsort(steps, count, sizeof *steps, steps_compare);
     for (size_t i = 1; i < count; i++)
-        again += steps[i].slot != NO_SLOT && !steps_compare(&steps[i - 1], &steps[i]);
+        again += !steps_compare(&steps[i - 1], &steps[i]);
     return again;
 }
 #endif
@@ -46,11 +48,10 @@ static inline bool step_add(GraphCrew *c, GraphStep *step, uint64_t *through)
     const Graph *g = c->graph;
     if (!step->inside) return false;
     step->slot = table_slot(&g->table, step_stored(step), step->hash);
-    if (step->slot == NO_SLOT) return true;       /* a budget has kept the state out */
-    uint64_t seen = LOAD(g->table.slots[step->slot]);
-    value_add(g->questions, step->marks, slot_value(seen), through);
+    if (step->slot == NO_SLOT) return false;
+    value_add(g->questions, step->marks, slot_value(g->table.slots[step->slot]), through);
     c->seen.edges++;
-    return seen & VALUE_KNOWN;
+    return true;
 }
 
 /* Finds the value of a state, after its steps; false if it cannot be known. */
@@ -65,9 +66,8 @@ static inline bool state_settle(GraphCrew *c, const GraphExpanded *state, GraphS
 #if SYMMETRY
     if (g->symmetry) c->seen.edges -= edges_again(steps, count);
 #endif
-    uint64_t *slot = &g->table.slots[table_slot(&g->table, state->words, state->hash)];
     uint64_t value = value_of(g->questions, state->letter, through);
-    STORE(*slot, *slot | VALUE_KNOWN | value << SLOT_KEY_BITS);
+    table_enter(&g->level_table, state->words, state->hash, value);
     for (int word = 0; word < ATOM_WORDS; word++) {
         c->seen.some[word] |= state->letter[word];
         c->seen.not_all[word] |= ~state->letter[word];
@@ -102,21 +102,6 @@ static bool level_claim(Graph *g, uint64_t *from, uint64_t *to)
     return *from < g->level_to && !graph_ended(g);
 }
 
-static void entering_share(GraphCrew *c)
-{
-    Graph *g = c->graph;
-    uint64_t from, to, hashes[GRAPH_BLOCK];
-    while (level_claim(g, &from, &to)) {
-        size_t segment = segment_of(g->search, from), again = segment;
-        for (uint64_t i = from; i < to; i++) {
-            hashes[i - from] = words_hash(state_numbered(g->search, i, &segment));
-            table_ask_for(&g->table, hashes[i - from]);
-        }
-        for (uint64_t i = from; i < to; i++)
-            table_enter(&g->table, state_numbered(g->search, i, &again), hashes[i - from]);
-    }
-}
-
 static void values_share(GraphCrew *c)
 {
     Graph *g = c->graph;
@@ -126,7 +111,7 @@ static void values_share(GraphCrew *c)
         for (uint64_t i = from; i < to && !graph_ended(g); i++) {
             GraphExpanded *state = batch_expand(c, i, state_numbered(g->search, i, &segment));
             state->hash = words_hash(state->words);
-            table_ask_for(&g->table, state->hash);
+            table_ask_for(&g->level_table, state->hash);
             if (batch_is_full(&c->batch)) values_settle(c);
         }
         values_settle(c);
@@ -134,14 +119,31 @@ static void values_share(GraphCrew *c)
     }
 }
 
-/* Lets the threads share some states, if these are many. */
-static void level_run(Graph *g, uint64_t from, uint64_t to, void (*share)(GraphCrew *c))
+static uint64_t level_lines(const Search *s, size_t level)
 {
-    g->level_from = from;
-    g->level_to = to;
+    return (level_end_of(s, level) - s->levels[level]) / LEVEL_SLOTS_FILLED + 1;
+}
+
+static bool level_tables_open(Graph *g)
+{
+    uint64_t most = 1;
+    for (size_t level = 0; level < g->search->level_count; level++)
+        if (level_lines(g->search, level) > most) most = level_lines(g->search, level);
+    return graph_table_open(g, &g->table, most) && graph_table_open(g, &g->level_table, most);
+}
+
+/* Finds the values of a level, which is the next one afterwards. Threads share many states. */
+static void level_settle(Graph *g, size_t level)
+{
+    graph_table_clear(&g->level_table, level_lines(g->search, level));
+    g->level_from = g->search->levels[level];
+    g->level_to = level_end_of(g->search, level);
     STORE(g->cursor, 0);
-    if (to - from >= WORTH_THREADS) graph_run(g, share);
-    else share(&g->crew[0]);
+    if (g->level_to - g->level_from >= WORTH_THREADS) graph_run(g, values_share);
+    else values_share(&g->crew[0]);
+    GraphTable later = g->table;
+    g->table = g->level_table;
+    g->level_table = later;
 }
 
 static void value_begun(Worker *w, const State *t, Entry *e, int bound)
@@ -152,16 +154,15 @@ static void value_begun(Worker *w, const State *t, Entry *e, int bound)
     if (!successor_inside(t, bound)) return;
     words_stored(w->symmetry, e->words, stored);
     uint64_t slot = table_slot(table, stored, words_hash(stored));
-    if (slot != NO_SLOT) c->seen.begun |= slot_value(table->slots[slot]);
+    if (slot == NO_SLOT) graph_end(c->graph, GRAPH_NOT_FORWARDS);
+    else c->seen.begun |= slot_value(table->slots[slot]);
 }
 
 /* Finds the values of all states, and joins those of the initial ones. */
 static void values_find(Graph *g)
 {
-    const Search *s = g->search;
-    level_run(g, 0, g->states, entering_share);
-    for (size_t level = s->level_count; level-- > 0 && !graph_ended(g);)
-        level_run(g, s->levels[level], level_end_of(s, level), values_share);
+    for (size_t level = g->search->level_count; level-- > 0 && !graph_ended(g);)
+        level_settle(g, level);
     if (graph_ended(g)) return;
     g->crew[0].worker->visit = value_begun;
     if (!initial_find(g->crew[0].worker)) graph_end(g, GRAPH_NOT_FORWARDS);
@@ -191,7 +192,7 @@ EXPORT int quorate_graph_retrograde(Graph *g, uint64_t bytes, const GraphQuestio
     if (graph_ended(g)) return LOAD(g->why);
     g->budget = bytes;
     g->questions = questions;
-    if (crews_make(g) && graph_table_open(g)) values_find(g);
+    if (crews_make(g) && level_tables_open(g)) values_find(g);
     seen_join(g);
     graph_tidy(g);
     *begun = g->seen.begun;
@@ -211,7 +212,7 @@ EXPORT int64_t quorate_graph_sample(Graph *g, uint64_t number, uint64_t *words, 
     GraphCrew *c = graph_new_array(g, 1, sizeof *c);
     int64_t count = ERROR_MEMORY;
     uint64_t line[8] = { 0 };                     /* nothing is looked up */
-    g->table = (GraphTable){ g->search, line, 1 };
+    g->table = (GraphTable){ g->search, line, 1, 0 };
     if (c && crew_make(g, c)) {
         size_t segment = segment_of(g->search, number);
         GraphExpanded *state = batch_expand(c, number, state_numbered(g->search, number, &segment));

@@ -1,4 +1,5 @@
-/* From a state to what is known of it: a table that is filled once, with all stored states.
+/* From a state to what is known of it: a table that is filled once, with all stored states or with
+ * those of one level.
  *
  * It is made of cache lines, as the table in table.c. A slot's low bits say which state it holds: the
  * state + 1 where that fits, or else bits of its hash, and its index in the arena + 1. Above there
@@ -7,7 +8,7 @@
  */
 
 enum {
-    SLOT_VALUE_BITS = 17,
+    SLOT_VALUE_BITS = 16,
     SLOT_KEY_BITS = 64 - SLOT_VALUE_BITS,
     SLOT_IS_STATE = STATE_WORDS == 1 && STATE_BITS < SLOT_KEY_BITS,
     SLOTS_FILLED = 6                              /* of the eight of a line, on average */
@@ -26,12 +27,14 @@ static inline void table_ask_for(const GraphTable *table, uint64_t hash)
     __builtin_prefetch(table->slots + 8 * table_line(table, hash), 1, 0);
 }
 
-/* Enters a state of the arena, which differs from all others; its slot. Other threads may enter
- * states at the same time. */
-static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint64_t hash)
+/* Enters a state of the arena, which differs from all others, with a value; its slot. Other threads
+ * may enter states at the same time. */
+static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint64_t hash,
+                            uint64_t value)
 {
     uint64_t index = (uint64_t)(words - table->search->arena.words) / STATE_WORDS;
     uint64_t key = SLOT_IS_STATE ? words[0] + 1 : (hash << 32 | (index + 1)) & SLOT_KEY;
+    key |= value << SLOT_KEY_BITS;
     for (uint64_t at = table_line(table, hash);; at = line_after(at, table->line_count))
         for (uint64_t slot = 8 * at; slot < 8 * at + 8; slot++) {
             uint64_t seen = LOAD(table->slots[slot]);
@@ -80,17 +83,22 @@ static inline uint64_t table_slot(const GraphTable *table, const uint64_t *words
     }
 }
 
-static bool graph_table_open(Graph *g)
+static bool graph_table_open(Graph *g, GraphTable *table, uint64_t lines)
 {
-    GraphTable *table = &g->table;
-    table->search = g->search;
-    table->line_count = g->states / SLOTS_FILLED + 1;
-    table->slots = graph_new_pages(g, table->line_count * CACHE_LINE);
+    *table = (GraphTable){ g->search, graph_new_pages(g, lines * CACHE_LINE), lines, lines };
     return table->slots != NULL;
 }
 
-static void graph_table_close(Graph *g)
+/* Empties a table, and uses only so many of its lines from now on. */
+static void graph_table_clear(GraphTable *table, uint64_t lines)
 {
-    graph_drop_pages(g, g->table.slots, g->table.line_count * CACHE_LINE);
-    g->table = (GraphTable){ 0 };
+    RULE(lines <= table->mapped_lines);
+    memset(table->slots, 0, lines * CACHE_LINE);
+    table->line_count = lines;
+}
+
+static void graph_table_close(Graph *g, GraphTable *table)
+{
+    graph_drop_pages(g, table->slots, table->mapped_lines * CACHE_LINE);
+    *table = (GraphTable){ 0 };
 }
