@@ -19,6 +19,8 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+from attrs import frozen
+
 from checker.native.compiler import WAIT_S, Compiler
 
 RUNTIME = Path(__file__).with_name("runtime")
@@ -32,6 +34,15 @@ UNUSED_DAYS = 30
 
 BUILDING_DAYS = 1
 """What was killed in the midst of a build has left a folder: removed after so long."""
+
+
+@frozen
+class Source:
+    """Generated code, from which every machine can make its own library; `identity` covers the runtime too."""
+
+    text: str
+    name: str
+    identity: str
 
 
 def folder() -> Path:

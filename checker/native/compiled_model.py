@@ -26,15 +26,6 @@ from checker.temporal.refinement.program import with_refinements
 
 
 @frozen
-class Source:
-    """Generated code, from which every machine can make its own library; `identity` covers the runtime too."""
-
-    text: str
-    name: str
-    identity: str
-
-
-@frozen
 class NativeModel:
     """A loaded library; `bounds` gives the number of each bound by its text, and the tuples of names
     the number of each property by its place."""
@@ -45,7 +36,7 @@ class NativeModel:
     always: tuple[str, ...]
     steps: tuple[str, ...]
     sometimes: tuple[str, ...]
-    source: Source
+    source: cache.Source
 
 
 def compiled(
@@ -108,7 +99,7 @@ def native_model(
     for name, _, value in program.constants:
         if name == RUNNING:
             loaded.give(name, value)
-    source = Source(made.text, program.name, cache.content(made.text))
+    source = cache.Source(made.text, program.name, cache.content(made.text))
     return NativeModel(loaded, made.codec, bounds, made.always, made.steps, made.sometimes, source)
 
 

@@ -27,15 +27,21 @@ from tests.benchmarks.cases import TWO_PHASE_SAFETY
 
 
 def time_checkpoints() -> list[float]:
-    """The seconds of each checkpoint from now on."""
-    took, save = list[float](), Turns.save
+    """The seconds for which checkpoints hold up a search from now on; a call within another counts once."""
+    took: list[float] = []
 
-    def timed(turns: Turns) -> None:
-        began = time.perf_counter()
-        save(turns)
-        took.append(time.perf_counter() - began)
+    def timed(name: str) -> None:
+        method = getattr(Turns, name)
 
-    cast(Any, Turns).save = timed
+        def replaced(turns: Turns) -> None:
+            began, before = time.perf_counter(), len(took)
+            method(turns)
+            took[before:] = [time.perf_counter() - began]
+
+        setattr(Turns, name, replaced)
+
+    for name in ("begin_save", "finish_save", "save_from_memory"):
+        timed(name)
     return took
 
 

@@ -7,6 +7,7 @@
         PartFiles         states and parcels in files: `part_files`
         ParcelFilter      which stored states a turn needs: `parcel_filter`
         Checkpoint        what a folder says of its search: `checkpoint`
+        CheckpointWriter  brings it to the disk while the search goes on: `checkpoint_writer`
 
 A level is expanded everywhere before the next one begins.  So counts, verdicts and traces do not depend on the number of
 parts, nor on where a search was interrupted.

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import time
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from types import TracebackType
 
 from attrs import define, evolve, field
@@ -112,12 +112,19 @@ class DiskSearch(NativeSearch):
         """Remove the files of a search that has a result; of another one they stay, to be resumed."""
         turns, folder = self._turns, self.shelter.folder
         if found.stopped is None and not turns.saved.kept:
+            turns.writer.abandon()
             part_files.remove(folder, made=turns.saved.made_folder)
             return found
+        self._finish_save()
         ended = turns.told or turns.decided
         if turns.regular and (not self.saved or (ended and found.stopped is None)):
             turns.save_end()
         return evolve(found, saved_in=str(folder) if self.saved else "")
+
+    def _finish_save(self) -> None:
+        """Wait for a checkpoint that the end of the search has overtaken; if it fails, the earlier one counts."""
+        with suppress(OSError):
+            self._turns.finish_save()
 
     @property
     def saved(self) -> bool:
@@ -205,7 +212,7 @@ class DiskSearch(NativeSearch):
         """What is on the disk, and how the levels grow, as far as they are there."""
         turns = self._turns
         levels, complete = turns.saved.levels(settled=True)
-        return remark(levels[:complete], turns.files.bytes, turns.saved_at if self.saved else None)
+        return remark(levels[:complete], turns.files.bytes, turns.writer.written_at if self.saved else None)
 
     def _tell_all(self) -> None:
         """Let the search tell of all that was counted, though only a part of the states is in memory."""
@@ -213,6 +220,7 @@ class DiskSearch(NativeSearch):
         assert isinstance(running, WholeSearch)
         saved, tally = turns.saved, turns.settled if turns.decided else turns.counted
         if not turns.regular:  # something has failed in the midst of a turn: what was saved before is certain
+            self._finish_save()
             if not self.saved:
                 running.whole = Whole(tally, (), 0, Unreachable(self._stopped_for or "nothing was saved"))
                 return
@@ -229,5 +237,6 @@ class DiskSearch(NativeSearch):
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         super().__exit__(kind, error, trace)
+        self._turns.writer.abandon()
         self._turns.files.close()
         self._held.close()

@@ -6,7 +6,6 @@ search.  All that goes in and out are numbers, texts and bytes.
 
 from __future__ import annotations
 
-import ctypes
 import os
 from collections.abc import Callable
 from functools import wraps
@@ -20,13 +19,13 @@ from attrs import field, frozen
 
 from checker.lang.errors import CallError, InternalError
 from checker.native import cache
-from checker.native.compiled_model import Source
 from checker.native.compiler import needed_compiler
 from checker.native.library import Kind, Library, Options, Reason, Status, Words
 from checker.native.parts.checkpoint import Checkpoint, Part
 from checker.native.parts.divided import Divided, Recalled, Tally
 from checker.native.parts.loaded_parts import LoadedParts
 from checker.native.parts.part_files import PartFiles
+from checker.native.parts.records import RecordRoom, Records
 
 AT_ONCE = 1 << 18
 """States that are copied between memory and files at a time."""
@@ -39,7 +38,7 @@ class Job:
     `groups` are the parts that each of them keeps, and `neighbours` is how many keepers share a machine.
     """
 
-    source: Source
+    source: cache.Source
     options: dict[str, int]
     parts: int
     groups: tuple[range, ...]
@@ -87,7 +86,8 @@ class Keeper:
         self._job, self._group = job, job.groups[number]
         self._reason = Reason.NONE
         self._offered = False
-        self._parcel = b""  # the runtime reads it until the level is closed
+        self._arrived = RecordRoom()  # the runtime reads it until the level is closed
+        self._leaving = [RecordRoom() for _ in job.groups]
         self.at_work = Lock()
         if cache.content(job.source.text) != job.source.identity:
             raise CallError(
@@ -123,16 +123,15 @@ class Keeper:
         return self._aside()
 
     @working
-    def take(self, depth: int, *parcels: bytes) -> Asked:
+    def take(self, depth: int, *parcels: Records) -> Asked:
         """Take in what others have found at a depth.  If that raises questions, their `answer` goes on with it."""
-        self._parcel = b"".join([parcel for parcel in parcels if parcel])  # a single one is not copied
-        self._running.must("take", depth, self._parcel, len(self._parcel) // self._running.record_bytes)
+        count = self._arrived.gather(parcels) // self._running.record_bytes
+        self._running.must("take", depth, self._arrived.address, count)
         return self._aside()
 
     def close(self) -> tuple[int, bytes]:
         """Close the level: how many states it has here, and all that was counted since the last time."""
         self._running.call("taken")
-        self._parcel = b""
         before = int(self._running.place().numbered)
         self._running.must("close")
         return int(self._running.place().numbered) - before, self._running.tally().content
@@ -143,19 +142,19 @@ class Keeper:
         self._running.must("expand", depth, 0)
         return self._aside()
 
-    def collect(self) -> tuple[bytes, ...]:
-        """What was found for each group of parts."""
-        return tuple(self._collected(group) for group in self._job.groups)
+    def collect(self) -> tuple[Records, ...]:
+        """What was found for each group of parts; it lasts until the next call."""
+        return tuple(map(self._collected, self._job.groups, self._leaving))
 
-    def _collected(self, group: range) -> bytes:
+    def _collected(self, group: range, room: RecordRoom) -> Records:
         counts = [int(self._running.call("collect", part, None)) for part in group]
-        room = ctypes.create_string_buffer(max(1, sum(counts) * self._running.record_bytes))
-        place = ctypes.addressof(room)
+        content = room.of_size(sum(counts) * self._running.record_bytes)
+        place = room.address
         for part, count in zip(group, counts, strict=True):
             if count:
                 self._running.call("collect", part, place)
                 place += count * self._running.record_bytes
-        return room.raw[: sum(counts) * self._running.record_bytes]
+        return Records(content)
 
     @working
     def answer(self, answers: Answers) -> Asked:
@@ -253,7 +252,7 @@ class Keeper:
         assert self._loaded is not None
         self._loaded.saved.depth = depth
         self._loaded.write()
-        self._loaded.files.sync()
+        self._loaded.files.sync(self._loaded.files.take_unsynced())
         return self._loaded.parts
 
 

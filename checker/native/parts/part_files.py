@@ -12,7 +12,7 @@ import ctypes
 import os
 import re
 import shutil
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from io import FileIO
 from pathlib import Path
@@ -151,15 +151,18 @@ class PartFiles:
 
     # -- the folder --
 
-    def sync(self) -> None:
-        """Let all that was written reach the disk."""
-        for handle in (*(self._states[part] for part in self._changed), *self._parcels):
-            os.fsync(handle)
+    def take_unsynced(self) -> list[Path]:
+        """The files that were written to since the last call."""
+        paths = [*map(self.states_path, self._changed), *self._open_parcels, *self._not_synced]
         self._changed.clear()
-        for path in self._not_synced:
+        self._not_synced.clear()
+        return [*dict.fromkeys(paths)]
+
+    def sync(self, paths: Iterable[Path]) -> None:
+        """Let what was written to some files reach the disk.  Another thread may append meanwhile."""
+        for path in paths:
             with suppress(FileNotFoundError), path.open("rb") as file:
                 os.fsync(file.fileno())
-        self._not_synced.clear()
         sync_folder(self.folder)
 
     @property
@@ -201,7 +204,11 @@ def size_text(size: int) -> str:
 
 def used(folder: Path) -> int:
     """What the files of a search take on the disk."""
-    return sum(path.stat().st_size for path in ours(folder))
+    size = 0
+    for path in ours(folder):
+        with suppress(FileNotFoundError):  # a checkpoint is renamed when it is complete
+            size += path.stat().st_size
+    return size
 
 
 OURS = re.compile(rf"{re.escape(NAME)}(\.new)?|{re.escape(LOCK)}|states-\d{{3,4}}|parcel-\d+-\d{{3,4}}")

@@ -20,6 +20,7 @@ from attrs import define, field
 from checker.native.library import Reason
 from checker.native.parts import checkpoint
 from checker.native.parts.checkpoint import Checkpoint, Parcel, Part, damaged, no_parcels
+from checker.native.parts.checkpoint_writer import CheckpointWriter
 from checker.native.parts.divided import Divided, Tally, Totals
 from checker.native.parts.limits import Limits
 from checker.native.parts.loaded_parts import LoadedParts
@@ -74,14 +75,19 @@ class Turns:
     regular: bool = False
     """Nothing has interrupted the last turn: what is known of the search can be saved."""
     saved_at: float = field(factory=time.monotonic)
+    """When the last checkpoint was begun."""
     loaded: LoadedParts = field(init=False)
+    writer: CheckpointWriter = field(init=False)
     _parcels: Parcels = field(init=False)
     _most: int = field(init=False)
     _written_bytes: int = 0
     _room_bytes: int = 0
     _spent_bytes: int = 0
     """Of parcels that were taken in since the last checkpoint, which still needs them."""
+    _freed_bytes: int = 0
+    """Of these, what the checkpoint frees that is being written."""
     _save_s: float = 0.0
+    """How long the last checkpoint has held up the search."""
     _given: bool = False
     """The runtime has the counts of all that was searched."""
 
@@ -90,6 +96,7 @@ class Turns:
         everything = range(self._most)
         self.loaded = LoadedParts(self.running, self.files, self.saved, self.run, everything)
         self._parcels = Parcels(self.running, self.files, self.saved)
+        self.writer = CheckpointWriter(self.files)
 
     @property
     def in_memory(self) -> bool:
@@ -246,9 +253,12 @@ class Turns:
         if reason is Reason.MEMORY:
             return self._with_fewer(group)
         if reason in (Reason.LEVEL, Reason.SAVE):
-            crowded = CROWDED * self._spent_bytes > self._room_bytes
-            if crowded or time.monotonic() >= self.saved_at + self.pause_s:
+            if not self.writer.is_busy:
+                self.finish_save()
+            if CROWDED * self._spent_bytes > self._room_bytes:
                 self.save()
+            elif time.monotonic() >= self.saved_at + self.pause_s:
+                self.begin_save()
             return Reason.LEVEL
         self.save()
         return reason
@@ -298,12 +308,7 @@ class Turns:
     def _while_all_fits(self) -> Reason:
         """Go from level to level until there is a reason to stop; save now and then."""
         while (reason := self.run()) is Reason.SAVE and self._at_level_end():
-            began = time.monotonic()
-            self.counted = self._tally()
-            self.write()
-            self.save()
-            self._save_s = self.saved_at - began  # here only the checkpoint needs the states written
-            self._give()
+            self.save_from_memory()
             self.running.must("resume")
         self.told = reason in FINISHED
         if not self.told:
@@ -327,7 +332,7 @@ class Turns:
     @property
     def pause_s(self) -> float:
         """How long no checkpoint is needed after the last one."""
-        return pause_after(self._save_s)
+        return pause_after(self._save_s + self.writer.took_s)
 
     def save_end(self) -> None:
         """Save a search that has a result: whoever resumes it comes to the same one."""
@@ -349,15 +354,36 @@ class Turns:
         self.loaded.write()
         self._written_bytes = self.files.bytes - size
 
+    def save_from_memory(self) -> None:
+        """Begin a checkpoint of a search whose states are written for this purpose only."""
+        began = time.monotonic()
+        self.counted = self._tally()
+        self.write()
+        self.begin_save()
+        self._save_s = self.saved_at - began
+        self._give()
+
     def save(self) -> None:
         """Let all that was written count: a search that is resumed goes on from here."""
+        self.begin_save()
+        self.finish_save()
+
+    def begin_save(self) -> None:
+        """The same, but the search goes on while the disk works; only the first checkpoint is waited for."""
         began, saved = time.monotonic(), self.saved
+        self.finish_save()
         saved.counted, saved.settled = self.counted.content, self.settled.content
         saved.offered = self.running.offered()
         self.describe(saved)
-        self.files.sync()
-        checkpoint.write(self.files.folder, saved)
+        is_first = not checkpoint.exists(self.files.folder)
+        self.writer.begin(saved)
+        self._freed_bytes = self._spent_bytes
         self.saved_at = time.monotonic()
         self._save_s = self.saved_at - began
-        self.files.remove_parcels(saved.depth, saved.taken)
-        self._spent_bytes = 0
+        if is_first:
+            self.finish_save()
+
+    def finish_save(self) -> None:
+        """Wait for the checkpoint that was begun, if any; OSError if it could not be written."""
+        if self.writer.finish():
+            self._spent_bytes -= self._freed_bytes
