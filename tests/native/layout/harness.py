@@ -37,6 +37,7 @@ PRELUDE = """
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 typedef struct Worker { void *landing[5]; } Worker;
 static __attribute__((noreturn, noinline, unused)) void escape(Worker *w)
 {
