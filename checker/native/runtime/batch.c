@@ -96,5 +96,7 @@ static void __attribute__((noinline)) batch_flush(Worker *w)
         else if (UNLIKELY(result == FULL)) batch[waiting++] = *e;
     }
     w->batched = waiting;
-    if (UNLIKELY(2 * (uint64_t)waiting > w->batch_limit)) batch_widen(w);
+    /* In a batch that stayed wide, lines would leave the cache before they are looked at. */
+    if (!waiting && w->batch_limit > BATCH) w->batch_limit = BATCH;
+    else if (2 * (uint64_t)waiting > w->batch_limit) batch_widen(w);
 }
