@@ -114,12 +114,15 @@ class Keeper:
 
     @working
     def begin(self, initial: bool) -> Asked:
-        """Find the initial states, or have none."""
+        """Find the initial states, or have none.
+
+        All keepers begin with the smallest table.  So their tables grow in the same level, and none waits for that alone.
+        """
         if initial:
             self._running.must("begin")
         else:
             self._running.clear(0)
-            self._running.recall(Recalled(depth=0, states=0, numbered=0, expanded=0, expected=1 << 16))
+            self._running.recall(Recalled(depth=0, states=0, numbered=0, expanded=0, expected=0))
         return self._aside()
 
     @working

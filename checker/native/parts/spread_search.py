@@ -7,6 +7,7 @@ machine needs the spec.
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -39,6 +40,9 @@ from checker.native.parts.whole import Whole, WholeSearch
 MOST_LOSSES = 10
 """So often keepers may die and be replaced before a search gives up."""
 
+ASK_EVERY_S = 1.0
+"""Between two questions how far the keepers are.  All keepers wait for one that is disturbed."""
+
 
 @frozen
 class Team:
@@ -70,6 +74,8 @@ class SpreadSearch(NativeSearch):
     _began: float = field(init=False, default=0.0)
     _no_trace: str = field(init=False, default="")
     """Why the states cannot be asked for traces."""
+    _seen: tuple[int, int, int, int] = field(init=False, default=(0, 0, 0, 0))
+    _seen_at: float = field(init=False, default=-math.inf)
     _saved_at: float = field(init=False, factory=time.monotonic)
     _save_s: float = field(init=False, default=0.0)
     _held: ExitStack = field(init=False, factory=ExitStack)
@@ -232,14 +238,20 @@ class SpreadSearch(NativeSearch):
         self._audit.go_on(now + 0.02, now - self._began)
         if not self.meter.due():
             return
-        seen = crew.call("progress", [()] * self.team.keepers) if crew.ready else [(0, 0, 0, 0)]
-        states, generated, expanded, level = (sum(column) for column in zip(*seen, strict=True))
-        generated += int(self._counted.totals.generated)
-        queue = states - int(self._counted.totals.expanded)
-        self.meter.level_done = expanded / level if level else None
-        reason = self.meter.look(states, generated, len(self._levels), max(0, queue))
+        if crew.ready and now >= self._seen_at + ASK_EVERY_S:
+            self._seen, self._seen_at = self._how_far(crew), now
+        reason = self.meter.look(*self._seen)
         if reason is not None:
             raise OutOfBudget(reason)
+
+    def _how_far(self, crew: Crew) -> tuple[int, int, int, int]:
+        """The states, the generated ones, the depth and the queue of all keepers."""
+        seen = crew.call("progress", [()] * self.team.keepers)
+        states, generated, expanded, level = (sum(column) for column in zip(*seen, strict=True))
+        self.meter.level_done = expanded / level if level else None
+        counted = self._counted.totals
+        queue = max(0, states - int(counted.expanded))
+        return states, generated + int(counted.generated), len(self._levels), queue
 
     def _remark(self) -> str:
         if self.shelter is None:

@@ -5,7 +5,7 @@
  */
 
 /* LISTS_BYTES: what short lists take before anybody counts them. */
-enum { FEWEST_LINES = 1024, MOST_WORKERS = 1024, LISTS_BYTES = 4096 };
+enum { MOST_WORKERS = 1024, LISTS_BYTES = 4096 };
 
 /* Whether results may be read: see the head of this file. */
 static MAYBE_UNUSED bool is_at_rest(const Search *s)

@@ -173,6 +173,7 @@ struct Search {
 enum {
     BATCH = 256,                                  /* entries between prefetch and probe */
     CHUNK = 4096,                                 /* states that a worker claims of the arena */
+    FEWEST_LINES = 1024,                          /* of a table that memory does not limit */
     LIST_LIMIT = 4096                             /* escapes that wait before the host is asked */
 };
 

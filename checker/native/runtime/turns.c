@@ -162,7 +162,7 @@ static const Strategy recalling = { recall_share, recall_decide };
 static bool table_make(Search *s, uint64_t expected)
 {
     uint64_t stored = stored_states(s), slots = s->table.slots_per_line;
-    uint64_t wanted = (stored > expected ? stored : expected) * 100 / 70 / slots + 1024 / 4;
+    uint64_t wanted = (stored > expected ? stored : expected) * 100 / 70 / slots + FEWEST_LINES;
     uint64_t affordable = bytes_left(s) / (CACHE_LINE + slots * 8 / 10 * s->state_bytes);
     uint64_t lines = wanted < affordable ? wanted : affordable;
     if (lines * slots * 75 / 100 <= stored) return false;
