@@ -1,7 +1,8 @@
-"""One search of two-phase commit whose states are divided, as a process of its own.
+"""One search whose states are divided, as a process of its own.
 
-    python tests/benchmarks/divided_search.py RMS WORKERS [--disk DIR] [--memory GB] [--keepers N [--ray]]
+    python tests/benchmarks/divided_search.py SIZE WORKERS [--raft] [--disk DIR] [--memory GB] [--keepers N [--ray]]
 
+SIZE is the number of participants of two-phase commit, or with `--raft` the number of crashes.
 Prints one line of `name=value` words.  `seconds` is the search, and `saving` the part of it that went into checkpoints.
 Without `--ray` the keepers take turns in this process.
 """
@@ -22,8 +23,9 @@ from checker.explore.storage import Spread
 from checker.native.parts.crew import LocalCrew
 from checker.native.parts.spread_search import Team
 from checker.native.parts.turns import Turns
+from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.benchmarks.cases import TWO_PHASE_SAFETY
+from tests.benchmarks.cases import RAFT_SAFETY, TWO_PHASE_SAFETY
 
 
 def time_checkpoints() -> list[float]:
@@ -48,8 +50,9 @@ def time_checkpoints() -> list[float]:
 def main() -> None:
     """Search once, and tell."""
     parser = argparse.ArgumentParser()
-    parser.add_argument("rms", type=int)
+    parser.add_argument("size", type=int)
     parser.add_argument("workers", type=int)
+    parser.add_argument("--raft", action="store_true")
     parser.add_argument("--disk", type=Path)
     parser.add_argument("--memory", type=float)
     parser.add_argument("--keepers", type=int)
@@ -59,8 +62,8 @@ def main() -> None:
         cast(Any, native_search).team_of = lambda *_: Team(given.keepers, lambda job, _: LocalCrew(job))
     checkpoints = time_checkpoints()
     result = check(
-        TwoPhaseCommit(rms=given.rms),
-        properties=TWO_PHASE_SAFETY,
+        Raft(commands=2, crashes=given.size) if given.raft else TwoPhaseCommit(rms=given.size),
+        properties=RAFT_SAFETY if given.raft else TWO_PHASE_SAFETY,
         engine="native",
         symmetry=False,
         workers=given.workers,

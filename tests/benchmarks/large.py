@@ -11,7 +11,7 @@ from statistics import median
 
 from attrs import frozen
 
-from tests.benchmarks.expected import two_phase
+from tests.benchmarks.expected import Counts, two_phase
 from tests.benchmarks.measure import Run, WrongResult, measured, run_that_told, told, warm_memory
 from tests.benchmarks.table import NOTHING, head, row
 from tests.own_network import ALONE, namespaces
@@ -19,6 +19,8 @@ from tests.own_network import ALONE, namespaces
 SCRIPT = Path(__file__).with_name("divided_search.py")
 TENTH_GIB = 0.12
 """A tenth of what the search of ten participants takes in memory."""
+RAFT_CRASHES, RAFT_COUNTS = 3, Counts(distinct=17_137_631, generated=246_781_018)
+"""With two commands, without symmetry: a model whose steps cost more than those of two-phase commit."""
 
 
 @frozen
@@ -34,12 +36,13 @@ class Way:
         """The search, and the seconds of its checkpoints; WrongResult unless it counts what the model has."""
         folder = cache / "states"
         shutil.rmtree(folder, ignore_errors=True)
-        command = [sys.executable, str(SCRIPT), str(rms), str(self.workers), *self.options]
+        size, counts = (RAFT_CRASHES, RAFT_COUNTS) if "--raft" in self.options else (rms, two_phase(rms))
+        command = [sys.executable, str(SCRIPT), str(size), str(self.workers), *self.options]
         command = [*(ALONE if "--ray" in self.options else ()), *command]
         done = measured(command, cwd=cache, env={"QUORATE_CACHE": str(cache / "compiled")})
         run = run_that_told(done)
-        if run.counts != two_phase(rms):
-            raise WrongResult(f"{self.name}: {run.counts}, where {two_phase(rms)} is right")
+        if run.counts != counts:
+            raise WrongResult(f"{self.name}: {run.counts}, where {counts} is right")
         return run, float(told(done)["saving"])
 
 
@@ -56,6 +59,8 @@ def ways(*, with_ray: bool) -> list[Way]:
     on_ray = [
         Way(one_actor, 1, ("--keepers", "1", "--ray"), "one thread"),
         Way("two Ray actors", 1, ("--keepers", "2", "--ray"), one_actor),
+        Way(f"Raft, {one_actor}", 1, ("--raft", "--keepers", "1", "--ray")),
+        Way("Raft, two Ray actors", 1, ("--raft", "--keepers", "2", "--ray"), f"Raft, {one_actor}"),
     ]
     return found + on_ray * with_ray
 
@@ -81,7 +86,13 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     by_name = {way.name: [run for run, _ in past] for way, past in found.items()}
     columns = ["search", "threads each", "seconds", "command, s", "compared with", "ratio of seconds"]
     return [
-        f"Two-phase commit with {rms} participants, {two_phase(rms).distinct:,} states:",
+        f"Two-phase commit with {rms} participants, {two_phase(rms).distinct:,} states"
+        + (
+            ""
+            if reason
+            else f"; Raft with `commands=2 crashes={RAFT_CRASHES}`, {RAFT_COUNTS.distinct:,} states"
+        )
+        + ":",
         "",
         *head([*columns, "checkpoints", "peak, MB"]),
         *(_row(way, past, by_name.get(way.beside or "")) for way, past in found.items()),
