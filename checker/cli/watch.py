@@ -211,5 +211,5 @@ def describe(progress: Progress) -> str:
     remark = f"   {progress.remark}" if progress.remark else ""
     return (
         f"{about}{progress.states:,} states   {rate:,.0f} generated/s   depth {progress.depth}{level}   "
-        f"queue {progress.queue:,}   memory {progress.memory_bytes / GIB:.2f} GB   {progress.seconds:.0f} s{remark}"
+        f"queue {progress.queue:,}   memory {progress.memory_bytes / GIB:.2f} GiB   {progress.seconds:.0f} s{remark}"
     )

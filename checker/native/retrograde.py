@@ -1,6 +1,6 @@
 """Questions about behaviours for a search that goes back from the last level: automata as numbered places.
 
-What such a search is, `runtime/graph_retrograde.c` tells; `graph_questions.c` has the structures that are mirrored here.
+What such a search is, `runtime/graph_retrograde.c` tells; `graph_questions.h` has the structures that are mirrored here.
 The search knows only behaviours that come to an end.  So for each letter that an automaton tells apart, it is told where the
 automaton accepts that nothing happens any more.
 """

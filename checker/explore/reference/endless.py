@@ -189,6 +189,7 @@ def _catches_everything(file: str) -> bool:
     return any(
         (isinstance(node, ast.ExceptHandler) and node.type is None)
         or (isinstance(node, ast.Name) and node.id == "BaseException")  # also in `suppress`
+        or (isinstance(node, ast.Attribute) and node.attr == "BaseException")
         for node in ast.walk(_tree(file))
     )
 

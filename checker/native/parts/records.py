@@ -36,7 +36,10 @@ class RecordRoom:
     def of_size(self, size: int) -> memoryview:
         """The first bytes of the room, which grows if it must."""
         if size > len(self._memory):  # pages that are never written take no memory
-            self._memory = memoryview(mmap.mmap(-1, 4 * size, mmap.MAP_PRIVATE))
+            try:
+                self._memory = memoryview(mmap.mmap(-1, 2 * size, mmap.MAP_PRIVATE))
+            except OSError as error:
+                raise MemoryError(f"there is no memory for a parcel of {size:,} bytes") from error
         return self._memory[:size]
 
     def gather(self, parcels: Sequence[Records]) -> int:

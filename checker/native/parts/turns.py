@@ -385,5 +385,9 @@ class Turns:
 
     def finish_save(self) -> None:
         """Wait for the checkpoint that was begun, if any; OSError if it could not be written."""
-        if self.writer.finish():
-            self._spent_bytes -= self._freed_bytes
+        try:
+            if self.writer.finish():
+                self._spent_bytes -= self._freed_bytes
+        except OSError:
+            self.regular = False  # a second sync would succeed, though the system has dropped the data
+            raise

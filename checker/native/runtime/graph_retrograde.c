@@ -1,15 +1,15 @@
 /* Answers without a graph, for models that only go forwards: where each step leads to a state of
  * the next level.
  *
- * No behaviour of such a model goes round, so the value of a state (graph_questions.c) follows from
+ * No behaviour of such a model goes round, so the value of a state (graph_questions.h) follows from
  * those of the next level. Levels are taken from the last one back, which for endgames is called
  * retrograde analysis. Each state is expanded once more, and no step is kept. The first step that
  * leads elsewhere or leaves the bounds, and the first action that generated code cannot run, end all
  * this; then the host makes the graph.
  *
  * Two tables of graph_table.c suffice: values are read from that of the next level, and written to
- * that of the level in hand. They are much smaller than a table of all states, and so mostly in the
- * cache of the processor.
+ * that of the level in hand. Where there are many levels, they are much smaller than a table of all
+ * states, and the cache of the processor holds more of them.
  */
 
 enum {

@@ -8,7 +8,20 @@ import pytest
 from attrs import evolve
 
 from checker.compiler.interpreter.machine import Machine
-from checker.compiler.ir.nodes import BOOL, And, Equal, Every, Expr, For, Local, Put, Quantifier, Stuck
+from checker.compiler.ir.nodes import (
+    BOOL,
+    And,
+    Equal,
+    Every,
+    Expr,
+    For,
+    Let,
+    Literal,
+    Local,
+    Put,
+    Quantifier,
+    Stuck,
+)
 from checker.compiler.ir.passes.changed_keys import try_changed_keys
 from checker.compiler.ir.program import Function, Program, Variable
 from checker.compiler.ir.verify import verify
@@ -39,6 +52,15 @@ def test_the_answers_stay() -> None:
     ]
     assert answers[0] == answers[1]
     assert sum(answers[0]) == 7
+
+
+def test_no_variable_of_the_spec_is_hidden() -> None:
+    guard = Local("same_map_1", type=BOOL)
+    guarded = Quantifier("any", (EACH,), And((guard, LEADS), type=BOOL), type=BOOL)
+    program = asking(Let(guard.name, Literal(False, type=BOOL), guarded, type=BOOL))
+    ready = Map.fill((RM(1), RM(2)), Phase.PREPARED)
+    assert try_changed_keys(program) != program
+    assert Machine(try_changed_keys(program)).function("asks")(ready, ready) is False
 
 
 @pytest.mark.parametrize(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import random
 import shutil
 from collections.abc import Callable
@@ -193,7 +194,7 @@ def test_others_do_not_resume_what_runs(tmp_path: Path) -> None:
 
 
 class Crash(BaseException):
-    """In place of `kill -9`: nothing that follows in the process writes anything."""
+    """In place of `kill -9`: it ends the search, or the checkpoint that is being written."""
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -235,6 +236,32 @@ def test_a_search_that_is_killed_anywhere_goes_on(
             killed += 1
     assert killed > 3
     assert told(found) == expected
+
+
+def test_no_checkpoint_follows_one_that_the_disk_has_refused(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The end of the search overtakes that checkpoint, and the files are to be kept."""
+    model, folder, ended = TwoPhaseCommit(rms=5), tmp_path / "states", Turns._ended
+    native(model, symmetry=False, max_depth=3, disk=Shelter(folder, parts=5))
+    before, errors = checkpoint.read(folder), [OSError(errno.EIO, "Input/output error")]
+
+    def failing_once(files: PartFiles, paths: Any) -> None:
+        if errors:
+            raise errors.pop()
+
+    def saving_at_the_end(self: Turns, *given: Any) -> Any:
+        reason, known = ended(self, *given), self.saved
+        if all(known.taken) and not any(part.in_level(known.depth) for part in known.parts):
+            self.begin_save()
+        return reason
+
+    monkeypatch.setattr(turns, "SAVE_EVERY_S", 1e9)
+    monkeypatch.setattr(Turns, "_fits", in_turns(1))
+    monkeypatch.setattr(Turns, "_ended", saving_at_the_end)
+    monkeypatch.setattr(PartFiles, "sync", failing_once)
+    found = native(model, symmetry=False, disk=Shelter(folder, resume=True, keep=True))
+    assert (found.stopped, errors, checkpoint.read(folder)) == (None, [], before)
 
 
 def saved(folder: Path) -> Path:

@@ -8,6 +8,7 @@ nothing by it, so this is not among the passes that every engine runs.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import count
 
 from attrs import evolve
 
@@ -30,7 +31,7 @@ from checker.compiler.ir.nodes import (
 from checker.compiler.ir.passes.facts import Facts
 from checker.compiler.ir.program import Program
 from checker.compiler.ir.scopes import free
-from checker.compiler.ir.walk import binders, transformed
+from checker.compiler.ir.walk import binders, everything, transformed
 from checker.lang.types import MapType
 
 
@@ -58,12 +59,17 @@ def _narrowed(node: Quantifier) -> Iterator[Expr]:
                     continue
                 assert isinstance(before.type, MapType)
                 old, new = (Get(one, key, type=before.type.value) for one in (before, after))
-                same = Local(f"{name}__same", type=BOOL)
+                same = Local(_unused_name(node), type=BOOL)
                 differs = Where(Or((same, Not(Equal(old, new, type=BOOL), type=BOOL)), type=BOOL))
                 qualifiers = [*node.qualifiers]
                 qualifiers.insert(loops[name] + 1, differs)
                 inner = evolve(node, qualifiers=tuple(qualifiers))
                 yield Let(same.name, Equal(before, after, type=BOOL), inner, type=BOOL)
+
+
+def _unused_name(node: Expr) -> str:
+    taken = free(node).union(*map(binders, everything(node)))
+    return next(name for number in count(1) if (name := f"same_map_{number}") not in taken)
 
 
 def _conjuncts(node: Expr) -> Iterator[Expr]:
