@@ -11,6 +11,7 @@ from checker.checking import native_search
 from checker.cli.watch import describe
 from checker.explore.budget import Meter, Progress
 from checker.explore.storage import Shelter, Spread
+from checker.native.parts import spread_search
 from checker.native.parts.crew import LocalCrew
 from checker.native.parts.disk_search import DiskSearch
 from checker.native.parts.spread_search import Team
@@ -62,6 +63,7 @@ def test_keepers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.
         return Watched(job)
 
     monkeypatch.setattr(native_search, "team_of", lambda *_: Team(2, muster))
+    monkeypatch.setattr(spread_search, "ASK_EVERY_S", 0.0)
     native(MODEL, symmetry=False, ray=Spread("local", 2), progress=seen.append)
     (line,) = {describe(one).split("   ")[2] for one in seen if one.depth == 5}
     assert line == "depth 5 (100%)"
