@@ -1,28 +1,34 @@
-"""Measures what tests cost, and writes `tests/costs.txt`: `pytest --quick` leaves these tests out, and the dearest are `slow`.
+"""Measures what tests cost, and writes `tests/costs.txt`, whose tests are marked `slow`.
 
     python tests/costs.py               all tests of the default run
     python tests/costs.py tests/lang    those of a folder; the rest of the list stays
 
-Processor time is measured, with that of child processes, so that a busy machine changes little.
+Processor time is measured, with that of child processes, so that a busy machine changes little.  As a plugin, `-p tests.costs`,
+this module writes the costs of all tests and files to the file `QUORATE_COSTS`.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import sys
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import groupby
 from pathlib import Path
-from statistics import mean
+from resource import RUSAGE_CHILDREN, RUSAGE_SELF, getrusage
 from typing import Any
 
 import pytest
 
-CHEAP_S = 0.25
-"""Processor time up to which a test is quick."""
-CASE_S = 0.05
-"""Processor time up to which a quick run has all cases of a test."""
+SLOW_S = 2
+"""Processor time from which on a test is marked `slow`."""
+MEASURED = "QUORATE_COSTS"
 LIST = Path(__file__).with_name("costs.txt")
+
+
+def spent_s() -> float:
+    """Processor time so far."""
+    return sum(sum(getrusage(who)[:2]) for who in (RUSAGE_SELF, RUSAGE_CHILDREN))
 
 
 class Costs:
@@ -31,7 +37,28 @@ class Costs:
     def __init__(self) -> None:
         self.of: dict[str, float] = {}
         self.left_out: set[str] = set()
+        self.of_file: dict[str, float] = defaultdict(float)
+        """The import of a file, and what its tests share."""
+        self.failed: set[str] = set()
         self._shared = 0.0
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_make_collect_report(self, collector: pytest.Collector) -> Iterator[None]:
+        """The import of a file."""
+        before = spent_s()
+        yield
+        self.of_file[collector.nodeid] += spent_s() - before
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        """A test that fails has not done its work."""
+        if report.failed:
+            self.failed.add(report.nodeid)
+
+    def pytest_sessionfinish(self) -> None:
+        """Write all costs, where they are asked for."""
+        if MEASURED in os.environ:
+            passed = {test: cost for test, cost in self.of.items() if test not in self.failed}
+            Path(os.environ[MEASURED]).write_text(json.dumps(passed | self.of_file), encoding="utf-8")
 
     def pytest_deselected(self, items: Sequence[pytest.Item]) -> None:
         """Slow tests are not run, and their costs stay."""
@@ -40,46 +67,40 @@ class Costs:
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Iterator[None]:
         """From the first fixture to the last."""
-        self._shared, before = 0, sum(os.times()[:4])
+        self._shared, before = 0, spent_s()
         yield
-        self.of[item.nodeid] = sum(os.times()[:4]) - before - self._shared
+        self.of[item.nodeid] = spent_s() - before - self._shared
+        self.of_file[file_of(item.nodeid)] += self._shared
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_fixture_setup(self, fixturedef: pytest.FixtureDef[Any]) -> Iterator[None]:
         """What a module or a run shares, such as a compiled library."""
-        before = sum(os.times()[:4])
+        before = spent_s()
         yield
         if fixturedef.scope != "function":
-            self._shared += sum(os.times()[:4]) - before
+            self._shared += spent_s() - before
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_teardown(self, item: pytest.Item, nextitem: pytest.Item | None) -> Iterator[None]:
         """The last test of a module also ends the processes that the module has shared."""
-        before = sum(os.times()[:4])
+        before = spent_s()
         yield
         if nextitem is None or nextitem.path != item.path:
-            self._shared += sum(os.times()[:4]) - before
+            self._shared += spent_s() - before
 
 
 def listed(
     measured: Mapping[str, float], before: Mapping[str, float], left_out: Collection[str] = ()
 ) -> dict[str, float]:
-    """The list anew.  What was not measured stays: other files, and tests that were left out.
-
-    A file without a cheap test stands there too, and a test of which a quick run has one case: with what that takes.
-    """
+    """The list anew.  What was not measured stays: other files, and tests that were left out."""
     files = {file_of(test) for test in measured}
     found = {test: cost for test, cost in before.items() if file_of(test) not in files or test in left_out}
-    for file, tests in groupby(sorted(measured), file_of):
-        of_file = {test: measured[test] for test in tests}
-        found |= {test: cost for test, cost in of_file.items() if cost > CHEAP_S}
-        if min(of_file.values()) > CHEAP_S:
-            found[file] = sum(of_file.values())
-        for name, cases in groupby(of_file, function_of):
-            cheap = [of_file[case] for case in cases if of_file[case] <= CHEAP_S]
-            if len(cheap) > 1 and mean(cheap) > CASE_S:
-                found[name] = mean(cheap)
-    return found
+    return found | {test: cost for test, cost in measured.items() if cost > SLOW_S}
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """As a plugin."""
+    config.pluginmanager.register(Costs())
 
 
 def file_of(test: str) -> str:

@@ -10,8 +10,10 @@ from __future__ import annotations
 import ast
 import builtins
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import cache
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
 from types import CodeType
@@ -45,16 +47,22 @@ def blocks(tree: ast.AST) -> Iterator[list[ast.stmt]]:
 
 def block_of(file: str, line: int) -> str | None:
     """The innermost block that has a line, as tests name it; the head of a function belongs to the body."""
+    found = max((first for lines, first in _spans(file) if line in lines), default=None)
+    return None if found is None else f"{file}:{found}"
+
+
+@cache
+def _spans(file: str) -> list[tuple[range, int]]:
+    """The lines of each block, and the line of its first statement."""
     tree = ast.parse((ROOT / file).read_bytes())
-    around = [block for block in blocks(tree) if block[0].lineno <= line <= (block[-1].end_lineno or 0)]
-    heads = [
-        node.body
-        for node in ast.walk(tree)
-        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)
-        and node.lineno <= line < node.body[0].lineno
+    functions = [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)]
+    return [
+        *(
+            (range(block[0].lineno, (block[-1].end_lineno or 0) + 1), block[0].lineno)
+            for block in blocks(tree)
+        ),
+        *((range(node.lineno, node.body[0].lineno), node.body[0].lineno) for node in functions),
     ]
-    found = max([*around, *heads], key=lambda block: block[0].lineno, default=None)
-    return found and f"{file}:{found[0].lineno}"
 
 
 def _with_probes(self: SourceFileLoader, data: Any, path: Any, **options: Any) -> CodeType:
@@ -88,6 +96,9 @@ def _begin(test: str) -> None:
 
 def install() -> None:
     """Let each module that is imported from here on have probes."""
+    sys.pycache_prefix = str(
+        ROOT / ".outside/compiled"
+    )  # a process without probes must not find this bytecode
     vars(builtins).update(__seen__=_seen, __ran__=_ran)
     setattr(SourceFileLoader, "source_to_code", _with_probes)  # noqa: B010 - a method, for a type checker
     _begin(os.environ.get(TEST, COLLECTION))

@@ -26,16 +26,9 @@ Case = tuple[Operation, Model]
 
 
 @pytest.fixture(scope="module")
-def library(
-    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
-) -> tuple[Library, dict[str, list[Case]]]:
-    """One library of all operations on all types, and the same operations in Python, by their names.
-
-    In a quick run it has fewer types, and still each operation.
-    """
-    quick = request.config.getoption("--quick")
-    few = [*dict.fromkeys([*CHOSEN[::3], *(kind for _, kind in BRIM)])]
-    return built(few if quick else [*CHOSEN, *random_kinds(1, 8)], tmp_path_factory.mktemp("layout"))
+def library(tmp_path_factory: pytest.TempPathFactory) -> tuple[Library, dict[str, list[Case]]]:
+    """One library of all operations on all types, and the same operations in Python, by their names."""
+    return built([*CHOSEN, *random_kinds(1, 8)], tmp_path_factory.mktemp("layout"))
 
 
 def built(kinds: list[FiniteType], folder: Path) -> tuple[Library, dict[str, list[Case]]]:
