@@ -48,6 +48,8 @@ UNTIL = "QUORATE_TESTS_UNTIL"
 
 def pytest_configure(config: pytest.Config) -> None:
     """Look at the clock once, before there are other processes."""
+    if config.getoption("--quick") and config.getoption("--rest"):
+        raise pytest.UsageError("--quick and --rest exclude each other: without both, all these tests run")
     searches_for_long = re.search(r"(?<!not )\b(slow|library)\b", config.option.markexpr)
     os.environ.setdefault("CFLAGS", "-O1" if searches_for_long else "-O0")  # hundreds of models are compiled
     if config.getoption("--draw") is None:
@@ -124,7 +126,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         elif item.nodeid in slow():
             item.add_marker(pytest.mark.slow)
     if config.getoption("--quick") or config.getoption("--rest"):
-        items[:] = [item for item in items if (item.nodeid in quick()) is config.getoption("--quick")]
+        wanted = config.getoption("--quick")
+        config.hook.pytest_deselected(
+            items=[item for item in items if (item.nodeid in quick()) is not wanted]
+        )
+        items[:] = [item for item in items if (item.nodeid in quick()) is wanted]
     if UNTIL in os.environ:
         Random(config.option.draw).shuffle(items)
 
