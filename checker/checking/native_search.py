@@ -56,7 +56,7 @@ def search_by_native_code(task: Task) -> Explored:
                 if search.has_all_states():
                     graph = native_graph(_finished(task, search), task.liveness.questions())
                 else:
-                    graph = _NoGraph(found.distinct)
+                    graph = _NoGraph(found.distinct, "without --ray" if task.spread else "with more --memory")
                 found = look_for_lassos(found, task.liveness, source, graph)
             found = search.leave(found)
     except CannotStart:
@@ -109,13 +109,13 @@ def team_of(spread: Spread, workers: int | None, memory_gib: float | None) -> Te
 class _NoGraph(AbstractContextManager[StateGraph]):
     """In place of the graph of a search whose states lie on disk."""
 
-    def __init__(self, states: int) -> None:
-        self._states = states
+    def __init__(self, states: int, remedy: str) -> None:
+        self._states, self._remedy = states, remedy
 
     def __enter__(self) -> StateGraph:
         raise OutOfBudget(
-            f"the graph of {self._states:,} states needs all of them in the memory of one process; without --ray or with more "
-            "--memory it may fit, and --no-temporal leaves these properties out"
+            f"the graph of {self._states:,} states needs all of them in the memory of one process; "
+            f"{self._remedy} it may fit, and a new search with --no-temporal leaves these properties out"
         )
 
     def __exit__(self, *_: object) -> None:

@@ -57,7 +57,8 @@ from checker.cli.streams import Command
     "--compact",
     type=click.IntRange(32, 64),
     metavar="BITS",
-    help="Store hashes instead of states. This saves memory, and the report gives the probability of a missed state.",
+    help="Store hashes instead of states. This saves memory, and the report gives the probability of a missed state. "
+    "Temporal properties are left out.",
 )
 @click.option(
     "--disk",

@@ -53,7 +53,10 @@ def sheltered(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapp
     changed = [name for name in named if _listed(given[name]) != known[name]]
     if changed:
         params = click.get_current_context().command.params
-        option = next(param.opts[0] for param in params if param.name == changed[0])
+        param = next(param for param in params if param.name == changed[0])
+        option = (
+            param.secondary_opts if given[changed[0]] is False and param.secondary_opts else param.opts
+        )[0]
         raise CallError(
             "disk/other-options",
             f"the search in {folder} was begun without this value of {option}",

@@ -13,6 +13,8 @@ def reservations(result: Result) -> list[tuple[str, str]]:
     if result.limits:
         named = "; ".join(result.limits)
         remarks.append(("bounds reached", f"{named}. What lies beyond them was not explored."))
+    if result.compaction is not None:  # the user has not asked to leave these properties out
+        remarks += [("note", note) for note in result.notes if note.startswith("left out: ")]
     remarks += beyond(result)
     remarks += outlook(result)
     if result.not_native is not None:

@@ -225,6 +225,8 @@ class DiskSearch(NativeSearch):
                 running.whole = Whole(tally, (), 0, Unreachable(self._stopped_for or "nothing was saved"))
                 return
             saved = checkpoint.read(self.shelter.folder)
+            if self._stopped_for is not None:
+                self._stopped_for += " (the last checkpoint counts)"
             tally = Tally(self.model.library, saved.counted)
         running.tally()  # what was counted since the last level
         running.give(tally)

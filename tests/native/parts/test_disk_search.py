@@ -371,3 +371,17 @@ def test_old_parcels_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytes
     monkeypatch.setattr(turns, "SAVE_EVERY_S", 1e9)
     found = native(model, symmetry=False, disk=Shelter(folder, resume=True, limit_bytes=700_000))
     assert told(found) == told(native(model, symmetry=False))
+
+
+def test_a_search_that_could_not_write_says_whose_counts_it_has(tmp_path: Path) -> None:
+    """The budget has room for the first checkpoint, and not for the states up to the depth at which the search ends."""
+    found = native(
+        TwoPhaseCommit(rms=6),
+        symmetry=False,
+        max_depth=12,
+        disk=Shelter(tmp_path / "states", limit_bytes=50_000),
+    )
+    assert (found.stopped, found.states.depth) == (
+        "the disk budget of 48.8 KiB ran out (the last checkpoint counts)",
+        1,
+    )

@@ -1,0 +1,17 @@
+"""The options for large models say what they leave out, and what a search that is resumed cannot change."""
+
+from __future__ import annotations
+
+
+def test_a_brief_report_says_what_compact_leaves_out(quorate) -> None:
+    """Otherwise a model that violates a temporal property would pass without a word."""
+    found = quorate("check", "two-phase-commit", "--compact", "64", "--brief")
+    assert (found.exit_code, "note: left out: `everyone_decides`" in found.stdout) == (0, True)
+
+
+def test_an_option_that_a_resumed_search_refuses_is_named_as_it_was_typed(quorate, tmp_path) -> None:
+    assert (
+        quorate("check", "two-phase-commit", "--disk", tmp_path / "states", "--max-depth", 3).exit_code == 3
+    )
+    found = quorate("check", "--resume", tmp_path / "states", "--no-temporal")
+    assert (found.exit_code, "Leave --no-temporal out" in found.stderr) == (2, True)
