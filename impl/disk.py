@@ -17,6 +17,7 @@ import weakref
 import zlib
 from collections.abc import Iterable
 from contextlib import ExitStack, suppress
+from itertools import islice
 from pathlib import Path
 from typing import Protocol
 
@@ -55,6 +56,8 @@ MAX_LOG = 8 << 20
 """Bytes in the log, roughly, at which it is copied into the database.  The disk has to synchronise four times for that."""
 PAGES = 5
 """Pages that a short write changes."""
+KEYS_AT_ONCE = 64
+"""Keys in one question.  After each statement the thread of the disk has to wait for the interpreter's lock."""
 
 
 class DiskError(Exception):
@@ -202,8 +205,11 @@ class SQLiteDisk:
 
     def _checksums(self, keys: Iterable[str]) -> int:
         """The sum of the checksums that some records have now."""
-        found = (self._db.execute("select checksum from record where key = ?", (key,)) for key in keys)
-        return sum(checksum for rows in found for (checksum,) in rows)
+        total, left = 0, iter(keys)
+        while some := [*islice(left, KEYS_AT_ONCE)]:
+            question = f"select sum(checksum) from record where key in ({','.join('?' * len(some))})"  # noqa: S608 - no data
+            total += self._db.execute(question, some).fetchone()[0] or 0
+        return total
 
     def _count(self, length: int) -> None:
         """Count a write of so many bytes that is on the disk, and copy the log into the database if the log is long.

@@ -125,6 +125,16 @@ def test_records_are_there_again(tmp_path: Path) -> None:
     assert SQLiteDisk(tmp_path).load() == {"b": b"3", "c": b""}
 
 
+def test_the_sum_of_checksums_follows_a_write_of_many_records(tmp_path: Path) -> None:
+    """They are replaced, deleted and new, and more than one question names.  With a wrong sum the files would be refused."""
+    disk = SQLiteDisk(tmp_path)
+    disk.write({str(number): b"old" for number in range(150)})
+    changes = {str(number): b"new" if number % 2 else None for number in range(200)}
+    disk.write(changes)
+    disk.close()
+    assert SQLiteDisk(tmp_path).load() == {key: value for key, value in changes.items() if value}
+
+
 def test_a_directory_belongs_to_one_process(tmp_path: Path) -> None:
     """A second one would overwrite what the first has promised."""
     first = SQLiteDisk(tmp_path)
