@@ -173,7 +173,7 @@ def _sequence(layouts: Layouts, kind: SeqType) -> Definition:
     number = len(sites(layouts, kind.item)) + 1
     items = _loop("value->length", check(layouts, kind.item, "value->item[i]", 0))
     end = f"if (value->length > {kind.limit}) return {number};" if kind.limit is not None else ""
-    return _bound(layouts, kind, [items, end])
+    return _bound(layouts, kind, [items if layouts.capacity(kind) else "", end])
 
 
 def _set(layouts: Layouts, kind: SetType) -> Definition:

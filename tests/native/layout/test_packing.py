@@ -102,7 +102,7 @@ def near(layouts: Layouts, kind: FiniteType) -> FiniteType:
             more = None if capacity is None else capacity + 1
             if layouts.representation(kind) != "array":
                 return SetType(item, more)
-            return SetType(near(layouts, item), more)
+            return SetType(near(layouts, item), more and min(more, layouts.capacity(kind)))
         case MapType(key=key, value=value):
             return MapType(key, near(layouts, value))
         case BagType(item=item, capacity=None, max_count=int(most)):
