@@ -14,7 +14,6 @@ from attrs import evolve
 
 from checker.compiler.ir.nodes import (
     BOOL,
-    And,
     Equal,
     Expr,
     Field,
@@ -28,6 +27,7 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Where,
 )
+from checker.compiler.ir.passes.conditions import conjuncts
 from checker.compiler.ir.passes.facts import Facts
 from checker.compiler.ir.program import Program
 from checker.compiler.ir.scopes import free
@@ -52,7 +52,7 @@ def try_changed_keys(program: Program) -> Program:
 def _narrowed(node: Quantifier) -> Iterator[Expr]:
     """The quantifier with one more condition, for each comparison in its body that allows this."""
     loops = {one.name: place for place, one in enumerate(node.qualifiers) if isinstance(one, For)}
-    for test in _conjuncts(node.body):
+    for test in conjuncts(node.body):
         match test:
             case Equal(left=Put(map=before, key=Local(name=name) as key), right=after) if name in loops:
                 if not (_is_fixed(before, node) and _is_fixed(after, node) and before.type == after.type):
@@ -70,14 +70,6 @@ def _narrowed(node: Quantifier) -> Iterator[Expr]:
 def _unused_name(node: Expr) -> str:
     taken = free(node).union(*map(binders, everything(node)))
     return next(name for number in count(1) if (name := f"same_map_{number}") not in taken)
-
-
-def _conjuncts(node: Expr) -> Iterator[Expr]:
-    if isinstance(node, And):
-        for operand in node.operands:
-            yield from _conjuncts(operand)
-    else:
-        yield node
 
 
 def _is_fixed(node: Expr, quantifier: Quantifier) -> bool:
