@@ -18,7 +18,15 @@ def test_no_module_of_the_checker_counts_as_a_spec() -> None:
     assert [file for file in ours if is_spec_file(str(file))] == []
 
 
-@pytest.mark.parametrize("file", [json.__file__, attrs.__file__, "<string>", "<attrs generated init x.Y>"])
+@pytest.mark.parametrize(
+    "file",
+    [
+        pytest.param(json.__file__, id="json"),
+        pytest.param(attrs.__file__, id="attrs"),
+        "<string>",
+        "<attrs generated init x.Y>",
+    ],
+)
 def test_libraries_and_generated_code_are_no_specs(file: str) -> None:
     """Nobody can mend these."""
     assert not is_spec_file(file)
