@@ -16,7 +16,7 @@ from checker.library.finding import find
 from checker.proofs.any_size import ONE_SIZE, claims_of
 from checker.proofs.api import ProofRequest, attempted_proof
 from checker.proofs.first_order.claims import Claims
-from checker.proofs.first_order.efforts import FIRST, QUICK
+from checker.proofs.first_order.efforts import QUICK
 from checker.proofs.first_order.induction import Inductor
 from checker.proofs.first_order.logic import Quantified
 from checker.proofs.first_order.tidying import tidied
@@ -78,11 +78,11 @@ def goals_of(claims: Claims, names: tuple[str, ...]) -> list[str]:
 
 @pytest.mark.parametrize("entry", specs(quick=False))
 def test_ten_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
-    """And each question is answered with little effort."""
+    """With the efforts of `quorate prove`, which bound the steps of each question."""
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)
     for seed in SEEDS:
-        found = Inductor(claims, Session(seed=seed), (FIRST,), guesses).largest(names, goals)
+        found = Inductor(claims, Session(seed=seed), guesses=guesses).largest(names, goals)
         assert set(goals) - set(found.invariant) == set(), seed
 
 
@@ -94,7 +94,7 @@ def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) ->
     """Of the lemmas that the proof rests on."""
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)
-    found = Inductor(claims, Session(), (FIRST,), guesses).largest(names, goals)
+    found = Inductor(claims, Session(), guesses=guesses).largest(names, goals)
     superfluous = set()
     for lemma in set(found.invariant) - set(goals):
         rest = [one for one in names if one != lemma]

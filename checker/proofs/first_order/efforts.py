@@ -29,8 +29,8 @@ SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
 QUICK = (Effort("repeated", SHORT), Effort("relations", SOON), Effort("relations", SOON, 1))
 """What is tried where nothing hangs on the answer, and of the assumptions that are most likely to be enough."""
 
-FIRST = (*QUICK, Effort("functions", SOON), *(Effort("relations", SOON, seed) for seed in range(2, 6)))
-"""What is tried of everything."""
+FIRST = (*QUICK, Effort("functions", SOON), Effort("relations", LATER, 2), Effort("relations", LATER, 3))
+"""What is tried of everything.  The hardest claim of the library takes 200,000 to 750,000 steps, depending on the seed."""
 
 MORE = (
     *FIRST,
