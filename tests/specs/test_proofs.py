@@ -193,12 +193,6 @@ def test_without_any_one_lemma_the_proof_fails(model: Model[Any]) -> None:
     assert follows == FOLLOWS[type(model).__name__]
 
 
-MORE_IN_FLIGHT = {
-    "only_the_elected_append": ("later_messages_agree_with_what_is_settled", "network_delivers"),
-}
-"""Lemmas of raft that one message in flight makes superfluous: what fails without them where there are two."""
-
-
 @pytest.mark.slow
 def test_without_any_one_lemma_the_proof_of_raft_fails() -> None:
     """For each lemma there is a conjunct that some action does not preserve without it."""
@@ -209,16 +203,7 @@ def test_without_any_one_lemma_the_proof_of_raft_fails() -> None:
         with Session().solver(theory.circuit) as solver:
             for name in [*theory.invariants, *theory.of_steps, WELL_DEFINED]:
                 unneeded -= needed_for(theory, solver, name, action, unneeded)
-    assert unneeded == set(MORE_IN_FLIGHT)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("lemma", MORE_IN_FLIGHT)
-def test_a_lemma_of_raft_is_needed_where_more_messages_are_in_flight(lemma: str) -> None:
-    """The one claim that fails without it."""
-    theory = Theory(compile_model(declare(Raft(max_in_flight=2))))
-    with Session().solver(theory.circuit) as solver:
-        assert needed_for(theory, solver, *MORE_IN_FLIGHT[lemma], {lemma}) == {lemma}
+    assert unneeded == set()
 
 
 def needed_for(theory: Theory, solver: Any, name: str, action: str, lemmas: set[str]) -> set[str]:
