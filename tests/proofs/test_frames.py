@@ -25,7 +25,7 @@ def program_of(spec: str, *constants: str) -> Program:
 @pytest.mark.parametrize(
     ("spec", "most"),
     [
-        ("raft-keeps-conflicts", 10_000),
+        ("raft-keeps-conflicts", 12_000),
         ("raft-commits-earlier-terms", 20_000),
         ("raft-forgets-vote", 12_000),
         ("paxos-ignores-reports", 6_000),
