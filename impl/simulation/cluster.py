@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from random import Random
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar
 
 from attrs import frozen
 
@@ -21,6 +21,8 @@ from impl.simulation.clockwork import Clockwork, pause
 from impl.simulation.faults import Crash, Fault, Faults, LostDisk, Partition, Pause
 from impl.simulation.memories import Memory
 from impl.timers import Delays, Timers
+
+T = TypeVar("T")
 
 PACKED = 0.1
 """The share of messages that are packed and unpacked, as between real nodes: that takes longer than the rest of a simulation."""
@@ -223,8 +225,16 @@ class Host:
         self.cluster.clockwork.after(seconds, go_on)
 
     def _go_on(self) -> None:
+        self.compute(partial(self._life.send, None))
+
+    def compute(self, work: Callable[[], T]) -> T:
+        """Run code of this node.
+
+        Raises:
+            NodeFailed: if that code raises.
+        """
         try:
-            self._life.send(None)
+            return work()
         except Exception as error:
             raise NodeFailed(f"{self.me} fails by itself: {type(error).__name__}: {error}") from error
 

@@ -57,14 +57,17 @@ def ask(cluster: Cluster, change: Change) -> None:
     for host in [*cluster.hosts.values()]:
         if host.up and (server := host.parts.node.states.get("")) is not None and server.role is Role.LEADER:
             protocol = cast(RunningMembership, host.parts.node.protocol)
-            now = protocol.configuration(server)
-            options = [new for new in possible(now) if protocol.may_follow(server, new)]
-            if options:
+            if options := host.compute(partial(allowed, protocol, server)):
                 new = options[int(change.choice * len(options))]
                 make_room(cluster, new)
                 host.hear(Input("", Request(new), Nobody()))
                 return
     cluster.clockwork.after(AGAIN_S, partial(ask, cluster, change))
+
+
+def allowed(protocol: RunningMembership, leader: Any) -> list[Members]:
+    """The configurations that a leader would take now."""
+    return [new for new in possible(protocol.configuration(leader)) if protocol.may_follow(leader, new)]
 
 
 def possible(now: Members) -> list[Members]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from attrs import evolve
+from attrs import evolve, frozen
 
 from checker.cli.client_histories import violation_seen
 from checker.cli.simulate_cluster import judge
@@ -24,7 +24,7 @@ from impl.store.simulated import SimulatedStore
 from impl.store.simulated_changes import Change
 from specs.consensus.paxos_nodes import PaxosNodes
 from specs.consensus.raft_reads import RaftReadsLed
-from specs.consensus.raft_snapshots import RaftSnapshotsOfUncommitted
+from specs.consensus.raft_snapshots import SnapshotServer
 from tests.thorough import many, some
 
 ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, partitions=2)
@@ -148,11 +148,36 @@ def test_without_faults_everybody_is_served() -> None:
     assert isinstance(validate(store.protocol, run.notes.logs), Explained)
 
 
+@frozen
+class RaisesUponChanges(SnapshotServer):
+    """A leader cannot say which members it would take."""
+
+    def may_follow(self, leader: Any, new: Any) -> bool:
+        raise IndexError("no such entry")
+
+
+def test_a_rule_that_raises_for_the_operator_is_a_failure_of_the_node() -> None:
+    """The operator asks a leader's rules before the leader has a request."""
+    store = SimulatedStore(RaisesUponChanges)
+    what = schedule(store, 1, NONE, 4)
+    run = play(store, evolve(what, work=(*what.work, Change(0, 0))))
+    assert run.failed is not None
+    assert run.failed.endswith("fails by itself: IndexError: no such entry")
+
+
+@frozen
+class CommitsAlone(SnapshotServer):
+    """A leader takes every entry of its own log for replicated."""
+
+    def is_replicated(self, leader: Any, index: int) -> bool:
+        return True
+
+
 def test_clients_notice_what_is_not_committed() -> None:
     """A state machine that applies entries too early; the schedule that shows it is made small."""
-    store = SimulatedStore(RaftSnapshotsOfUncommitted)
+    store = SimulatedStore(CommitsAlone)
     fails = lambda what: violation_seen(play(store, what).history) is not None  # noqa: E731
-    first = next(what for seed in range(600, 1000) if fails(what := schedule(store, seed, Faults(), 4)))
+    first = next(what for seed in range(100) if fails(what := schedule(store, seed, Faults(), 4)))
     small, _ = smallest(first, fails, tries=60)
     assert fails(small)
     assert len(small.work) + len(small.strikes) < len(first.work) + len(first.strikes)
