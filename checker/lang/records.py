@@ -169,13 +169,23 @@ def _evolver(cls: type[Any]) -> Callable[..., Any]:
     """The function that `evolve` would be for this class alone; searches call it at every step."""
     fields = [(a.name, a.alias or a.name) for a in attrs.fields(cls)]
     parameters = "".join(f", {given}=__same__" for _, given in fields)
+    in_order = _takes_in_order(
+        cls, [given for _, given in fields]
+    )  # a call with keywords takes a third longer
     values = ", ".join(
-        f"{given}=__record__.{name} if {given} is __same__ else {given}" for name, given in fields
+        f"{'' if in_order else f'{given}='}__record__.{name} if {given} is __same__ else {given}"
+        for name, given in fields
     )
     scope: dict[str, Any] = {"__cls__": cls, "__same__": object()}
     code = f"def evolver(__record__, /{parameters}): return __cls__({values})"
     exec(code, scope)  # noqa: S102 - names of fields
     return cast(Callable[..., Any], scope["evolver"])
+
+
+def _takes_in_order(cls: type[Any], names: list[str]) -> bool:
+    """Whether a class is made of these arguments, in this order, without keywords."""
+    code = getattr(cls.__init__, "__code__", None)
+    return code is not None and [*code.co_varnames[1 : code.co_argcount]] == names
 
 
 def is_frozen(cls: type[Any]) -> bool:

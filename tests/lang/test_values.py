@@ -10,6 +10,7 @@ from collections import Counter
 from enum import Enum
 from typing import Any
 
+import attrs
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -320,6 +321,17 @@ def test_evolve_knows_any_field_by_the_name_that_the_constructor_takes() -> None
     assert evolve(odd, record=5) == Odd(5, 2, 3, 4)
     assert evolve(odd, cls=5, same=6) == Odd(1, 5, 6, 4)
     assert evolve(odd, hidden=5) == Odd(1, 2, 3, 5)
+
+
+def test_evolve_knows_fields_that_are_given_by_keyword() -> None:
+    """The constructor takes them after the others, and so in another order."""
+
+    @attrs.frozen
+    class Mixed:
+        first: int = attrs.field(kw_only=True)
+        second: int
+
+    assert evolve(Mixed(2, first=1), second=3) == Mixed(3, first=1)
 
 
 def test_subsets_majorities_and_maps() -> None:
