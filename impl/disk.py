@@ -15,17 +15,19 @@ import os
 import sqlite3
 import weakref
 import zlib
-from collections.abc import Iterable
+from collections.abc import Sequence
 from contextlib import ExitStack, suppress
-from itertools import islice
+from itertools import chain
 from pathlib import Path
-from typing import Protocol
+from typing import Protocol, TypeVar
 
 from impl.file_errors import reason
 from impl.integrity import ANYBODY, INSTEAD, VERSION, Files, Owner, has_content, objection
 from impl.node import Changes, Records
 from impl.whole_files import synchronise
 from impl.write_count import WriteCount
+
+T = TypeVar("T")
 
 SCHEMA = (
     "create table if not exists record (key text primary key, checksum integer not null, value blob not null)",
@@ -48,6 +50,14 @@ Earlier versions keep the sum in the table `total`, which is a view for them.  W
 less, and the number of writes always fits the sum.
 """
 
+COUNT = (
+    "update node set writes = writes + ?, "
+    "checksums = checksums + ? - (select coalesce(sum(checksum), 0) from record where key in ({}))"
+)
+"""Adds a write and the checksums of its new records, and subtracts those of the records that it replaces or deletes."""
+DELETE = "delete from record where key in ({})"
+INSERT = "insert or replace into record (key, value, checksum) values {}"
+
 PAGE = 1 << 12
 """Bytes of a page.  With longer pages a large write takes less time, and a short write takes more."""
 CACHE = 64 << 20
@@ -56,8 +66,8 @@ MAX_LOG = 8 << 20
 """Bytes in the log, roughly, at which it is copied into the database.  The disk has to synchronise four times for that."""
 PAGES = 5
 """Pages that a short write changes."""
-KEYS_AT_ONCE = 64
-"""Keys in one question.  After each statement the thread of the disk has to wait for the interpreter's lock."""
+ROWS_AT_ONCE = 64
+"""Records in one statement.  After each statement the thread of the disk has to wait for the interpreter's lock."""
 
 
 class DiskError(Exception):
@@ -101,7 +111,11 @@ class SQLiteDisk:
                     raise DiskError(wrong)
                 self.path.touch(mode=0o600)  # SQLite gives its other files the same mode
                 self._db = sqlite3.connect(
-                    self.path, timeout=0, isolation_level=None, check_same_thread=False
+                    self.path,
+                    timeout=0,
+                    isolation_level=None,
+                    check_same_thread=False,
+                    cached_statements=4 * ROWS_AT_ONCE,
                 )
                 ends.callback(close, self._db, self.files, self._write_count)
                 self._open(owner)
@@ -117,6 +131,7 @@ class SQLiteDisk:
         self._db.execute(
             "pragma secure_delete = off"
         )  # otherwise SQLite overwrites deleted records with zeros
+        self._db.execute("pragma temp_store = memory")  # no record is ever outside the folder
         self._db.execute("pragma journal_mode = wal")
         self._db.execute("pragma synchronous = full")
         self._db.execute("pragma fullfsync = on")  # for macOS, as in `impl.system`
@@ -188,28 +203,21 @@ class SQLiteDisk:
         written = [
             (key, value, checksum_of(key, value)) for key, value in changes.items() if value is not None
         ]
-        deleted = [(key,) for key, value in changes.items() if value is None]
+        deleted = [key for key, value in changes.items() if value is None]
         try:
             self._db.execute("begin immediate")
-            more = sum(checksum for _, _, checksum in written) - self._checksums(changes)
-            self._db.execute("update node set writes = writes + 1, checksums = checksums + ?", (more,))
-            self._db.executemany("delete from record where key = ?", deleted)
-            self._db.executemany(
-                "insert or replace into record (key, value, checksum) values (?, ?, ?)", written
-            )
+            more = sum(checksum for _, _, checksum in written)
+            for number, keys in enumerate(in_groups([*changes])):
+                self._db.execute(filled(COUNT, "?", keys), (0, 0, *keys) if number else (1, more, *keys))
+            for keys in in_groups(deleted):
+                self._db.execute(filled(DELETE, "?", keys), keys)
+            for rows in in_groups(written):
+                self._db.execute(filled(INSERT, "(?,?,?)", rows), [*chain.from_iterable(rows)])
             self._db.execute("commit")
             self._count(sum(map(len, (value for _, value, _ in written))))
         except (OSError, sqlite3.Error) as error:
             self._failed = True  # the log may have any part of it
             raise DiskError(self._told(error)) from error
-
-    def _checksums(self, keys: Iterable[str]) -> int:
-        """The sum of the checksums that some records have now."""
-        total, left = 0, iter(keys)
-        while some := [*islice(left, KEYS_AT_ONCE)]:
-            question = f"select sum(checksum) from record where key in ({','.join('?' * len(some))})"  # noqa: S608 - no data
-            total += self._db.execute(question, some).fetchone()[0] or 0
-        return total
 
     def _count(self, length: int) -> None:
         """Count a write of so many bytes that is on the disk, and copy the log into the database if the log is long.
@@ -247,6 +255,16 @@ class SQLiteDisk:
         if type(error) is sqlite3.DatabaseError:
             return f"cannot use {self.path}: {error}.  {INSTEAD}"
         return f"cannot use {self.path}: {reason(error, self.path)}"
+
+
+def in_groups(items: Sequence[T]) -> list[Sequence[T]]:
+    """Some items in groups that fit into one statement."""
+    return [items[start : start + ROWS_AT_ONCE] for start in range(0, len(items), ROWS_AT_ONCE)]
+
+
+def filled(statement: str, place: str, items: Sequence[object]) -> str:
+    """A statement with a place for each item."""
+    return statement.format(",".join([place] * len(items)))
 
 
 def close(database: sqlite3.Connection, files: Files, write_count: WriteCount) -> None:
