@@ -70,8 +70,8 @@ class Patient:
     def answer(self, answer: Any) -> None:
         """Pass the answer on, and count how long it took."""
         if caller := self.leave():
-            self._figures.answers.took(time.perf_counter() - self._began)
             caller.answer(answer)
+            self._figures.answers.took(time.perf_counter() - self._began)
 
     def refuse(self, *, done: bool | None) -> None:
         """Tell the client that there is no answer."""

@@ -7,6 +7,7 @@ node from running, such as a port that is in use.  The log then says why.
 from __future__ import annotations
 
 import asyncio
+import gc
 import os
 import signal
 import sys
@@ -52,6 +53,8 @@ OTHERS_S = 2.0
 """Seconds for which a node that starts waits for the other nodes, which may start as well."""
 SWITCHES_S = 0.0002
 """Seconds after which a thread lets another one run: the disk must not wait for clients to be answered, nor clients for a snapshot."""
+COLLECTS_AFTER = 20_000
+"""New objects after which Python looks for garbage.  With its usual 700 it would look through the steps of each batch."""
 MEGABYTE = 1_000_000
 DISK_FAILS = "the disk cannot be used: this node stops"
 
@@ -235,6 +238,7 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
     log = logger(name)
     allow_files()
     sys.setswitchinterval(SWITCHES_S)
+    gc.set_threshold(COLLECTS_AFTER)
     try:
         with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
             runner.run(live(folder, settings.read(folder), name, log))

@@ -116,7 +116,9 @@ def at_time_of(state: State, request: op.Request) -> State:
     """The state, after the time that the clock of a request has counted since its last reading."""
     if request.clock != state.clock:
         return evolve(state, clock=request.clock, read_ms=request.read_ms)
-    passed = max(0, request.read_ms - state.read_ms)
+    passed = request.read_ms - state.read_ms
+    if passed <= 0:
+        return state
     before_ms = state.now_ms
     state = evolve(state, now_ms=before_ms + passed, read_ms=state.read_ms + passed)
     return without_expired(state, before_ms) if state.due else state
