@@ -15,7 +15,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Mapping, Sequence
 from random import SystemRandom
 from typing import Any
 
@@ -27,6 +27,7 @@ from impl.journal import Journal, Silence
 from impl.lasting import lasting_values
 from impl.metrics import Figures
 from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
+from impl.pacing import Pacing
 from impl.timers import Delays, Timers
 
 MAX_WAITING = 10_000
@@ -72,7 +73,6 @@ class Host:
         self._disk = disk
         self._names = names
         self._members = {name: member for member, name in names.items()}
-        self._send = send
         self._inbox: list[Input] = []
         self._bytes = 0
         self._some = asyncio.Event()
@@ -84,6 +84,7 @@ class Host:
         self._thread = DiskThread()
         self._loop = loop = asyncio.get_running_loop()
         self._timers = Timers(delays, SystemRandom(), loop.time, loop.call_later, self._happens)
+        self._pacing = Pacing(send, loop.time, loop.call_later)
         self._heartbeat = heartbeat
         _, self._pause = delays.get(heartbeat, (0, 0))
         self._heartbeats: dict[Instance, Sequence[Send[Any, Any]]] = {}
@@ -103,6 +104,7 @@ class Host:
             await run(self.node, self.service, records, self)
         finally:
             self._timers.stop()
+            self._pacing.stop()
             self._thread.close()
             self._disk.close()
 
@@ -120,6 +122,7 @@ class Host:
     def halt(self) -> None:
         """Send and answer nothing any more, and refuse all requests: another node has to take the place of this one."""
         self.halted = True
+        self._pacing.stop()
         self._takes_part.clear()
 
     async def keep(self, records: Changes) -> None:
@@ -188,14 +191,14 @@ class Host:
         has_written = await writing
         self.figures.write_began = None
         if has_written:
-            self.figures.writes.took(time.perf_counter() - began)
+            self._loop.call_soon(self.figures.writes.took, time.perf_counter() - began)  # messages go first
 
     def _send_early(self, steps: Sequence[Step]) -> None:
         """Send the messages that need not wait for the write, if this node takes part."""
         if self._takes_part.is_set():
             self._early = [*steps]
             for step in steps:
-                self._send_all(step.instance, sent_in(step))
+                self._send_all(step.instance, sent_in(step), self.service.unhurried(step))
 
     def _store(self, batch: Batch, records: Changes) -> bool:
         """Write the changes; returns whether there were any."""
@@ -214,9 +217,12 @@ class Host:
                 self._send_all(instance, sent)
             self._repeat_later(writing, until)
 
-    def _send_all(self, instance: Instance, sent: Sequence[Send[Any, Any]]) -> None:
+    def _send_all(
+        self, instance: Instance, sent: Sequence[Send[Any, Any]], unhurried: Container[Any] = ()
+    ) -> None:
         for effect in () if self.halted else sent:
-            self._send(self._names[effect.to], instance, effect.message)
+            send = self._pacing.send_paced if effect.to in unhurried else self._pacing.send
+            send(self._names[effect.to], instance, effect.message)
 
     async def inputs(self) -> Sequence[Input]:
         """Wait for inputs, and return all of them."""
@@ -227,14 +233,14 @@ class Host:
         return taken
 
     def perform(self, step: Step) -> None:
-        """Set timers and send messages, as the effects say."""
+        """Send messages and set timers, as the effects say."""
         instance = step.instance
-        self._timers.follow(instance, step.effects)
         sent = sent_in(step)
         if self._early and self._early[0] is step:
             del self._early[0]
-        else:
-            self._send_all(instance, sent)
+        elif sent:
+            self._send_all(instance, sent, self.service.unhurried(step))
+        self._timers.follow(instance, step.effects)
         for effect in step.effects:
             match effect:
                 case SetTimer(timer) if timer is self._heartbeat and sent:

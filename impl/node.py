@@ -168,6 +168,10 @@ class Service:
         """The node has taken steps, and has written nothing yet.  Returns inputs that join the same batch."""
         return ()
 
+    def waits_for_more(self, batch: Batch) -> bool:
+        """Returns whether the next inputs join the batch before it is written.  Some timer has to end the wait."""
+        return False
+
     def records(self, batch: Batch) -> Changes:
         """Returns the service's own records, which are written together with the states.
 
@@ -177,6 +181,10 @@ class Service:
 
     def early(self, batch: Batch) -> Sequence[Step]:
         """Returns the steps whose messages may leave before the batch is written: others may get them though a crash loses the batch."""
+        return ()
+
+    def unhurried(self, step: Step) -> Container[Any]:
+        """Returns the nodes for which the message of a step may wait a moment, and be replaced by the next such message."""
         return ()
 
     def during_write(self, batch: Batch) -> None:
@@ -206,6 +214,9 @@ async def run(node: Node, service: Service, records: Records, environment: Envir
     while True:
         batch = node.handle(due, service.timers_before)
         node.handle(service.before_write(batch), batch=batch)
+        while service.waits_for_more(batch):
+            node.handle(await environment.inputs(), service.timers_before, batch)
+            node.handle(service.before_write(batch), batch=batch)
         batch.early = service.early(batch)
         await environment.write(batch, service.records(batch))
         for step in batch.steps:

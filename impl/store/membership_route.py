@@ -23,13 +23,12 @@ from impl.cluster.settings import address_of, check_host, check_name
 from impl.http_requests import fields, given, named
 from impl.store.members import Joined, Members, members
 from impl.store.server import StoreNode, hand_over
+from impl.store.spare_followers import NEARLY
 from impl.web import Exactly, Resource
 from specs.consensus.raft_server import Node, Role
 
 ANSWERS_S = 1.0
 """Seconds within which a node has to answer the leader to count as alive."""
-NEARLY = 1000
-"""Entries that a node may lack, and soon have: clients may add entries all the time."""
 LOOKS_S = 0.02
 """Seconds between two looks."""
 

@@ -78,6 +78,16 @@ def storing(
             """A read, which changes nothing, so that a new leader soon knows what is committed."""
             return (Entry(leader.current_term, cast(Any, NOTHING_TO_DO)),)
 
+        def follower_of(self, follower: StoreState, leader: Node) -> Any:
+            """A usual server that hears a leader is such a follower already, unless its members have changed."""
+            if (
+                server is StoreServer
+                and follower.hears_leader
+                and self.members(follower) == follower.next_index.keys()
+            ):
+                return follower
+            return super().follower_of(follower, leader)
+
         def append_to(self, leader: StoreState, peer: Node) -> Any:
             """A follower that lags behind and has not answered lately gets a probe: the first entry that it lacks.
 

@@ -7,19 +7,29 @@ committed.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from itertools import count
-from typing import Any
+from typing import Any, cast
 
 from checker.lang import Receive, Request, Timeout
 from impl.calls import Caller
 from impl.node import Batch, Input, Node, Records, Service, Step
 from impl.store.changes import Changes
-from impl.store.early_entries import early_steps
+from impl.store.early_entries import HEARTBEAT, early_steps
 from impl.store.members import size_of
 from impl.store.roster import Roster
 from impl.store.snapshot import Applied
-from impl.store.timing import MAX_LOG, MOST_KEPT, PATIENCE, compactions, heartbeats, is_better_candidate
+from impl.store.spare_followers import spare_followers
+from impl.store.timing import (
+    MAX_LOG,
+    MOST_KEPT,
+    PATIENCE,
+    compactions,
+    compacts_soon,
+    heartbeats,
+    is_better_candidate,
+    only_gathers,
+)
 from impl.store.waiting import Waiting
 from impl.store.watching import Watchers
 from specs.consensus.raft_reads import Read
@@ -75,9 +85,22 @@ class Replicated(Service):
                     self._roster.expect(step.after.log.configuration)
         return heartbeats(self._node.states[""], self._sent) if batch.steps else []
 
+    def waits_for_more(self, batch: Batch) -> bool:
+        """A leader writes new entries when it can send them, and so once in each round.  Its next heartbeat ends the wait."""
+        return not batch.refused and only_gathers(batch.steps, self._sent)
+
     def early(self, batch: Batch) -> Sequence[Step]:
         """A leader sends new entries while it writes them."""
         return early_steps(batch)
+
+    def unhurried(self, step: Step) -> Container[Any]:
+        """Followers that the next commit does not need.  Reads ask all of them, and a compaction waits for all."""
+        leader, protocol = step.after, cast(Any, self._node.protocol)
+        if step.event != HEARTBEAT or leader.role is not Role.LEADER:
+            return ()
+        if leader.read_index is not None or compacts_soon(self._node.me, leader, *self._limits(leader)):
+            return ()
+        return spare_followers(self._node.me, leader, protocol.configuration(leader))
 
     def during_write(self, batch: Batch) -> None:
         """A leader answers the clients whose requests are committed: all of these are on its disk if it sends early."""
@@ -96,16 +119,16 @@ class Replicated(Service):
                 self.leader = None
             if step.after.role is not Role.LEADER:
                 self.waiting.drop_reads()
-            if step.event == Request(Read()):
+            if isinstance(step.event, Request) and isinstance(step.event.command, Read):
                 self.waiting.read(step.after.reads, step.caller)
             elif isinstance(step.event, Request):
                 log = step.after.log
                 size = size_of(log[-1].command)
                 self.waiting.request(len(log), step.after.current_term, size, step.caller)
-            elif step.event == Timeout(Timer.HEARTBEAT):
-                self._sent = len(step.after.log)
             elif isinstance(step.event, Receive):
                 self._notice(step)
+            elif step.event == HEARTBEAT:
+                self._sent = len(step.after.log)
             reads += self.waiting.confirmed(step.effects)
         server = self._node.states[""]
         self._apply(server)
@@ -119,15 +142,12 @@ class Replicated(Service):
         return [
             *elections,
             *heartbeats(server, self._sent),
-            *compactions(
-                self._node.me,
-                server,
-                self._bytes,
-                self.max_log,
-                self.patience,
-                self._worth_of_snapshot(server),
-            ),
+            *compactions(self._node.me, server, *self._limits(server)),
         ]
+
+    def _limits(self, server: Any) -> tuple[int, int, int, int]:
+        """What `compactions` needs to know besides the server."""
+        return self._bytes, self.max_log, self.patience, self._worth_of_snapshot(server)
 
     def _worth_of_snapshot(self, server: Any) -> int:
         """How many entries a leader should rather keep than send another snapshot: as many as the store has keys.
@@ -153,6 +173,8 @@ class Replicated(Service):
     def _apply(self, server: Any) -> None:
         """Apply the entries that are newly committed."""
         snapshot, covered = server.log.snapshot, server.covered
+        if snapshot is self._covered and server.commit_index <= len(self.applied):
+            return
         if covered > len(self.applied):
             self._skip(snapshot)
         elif covered == len(self.applied):

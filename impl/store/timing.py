@@ -6,11 +6,13 @@ candidate stands for election at once.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
-from checker.lang import Receive, Send, Timeout
+from checker.lang import Receive, Request, Send, Timeout
 from checker.lang.values import number_of
 from impl.node import Input, Node, Step
+from impl.store.spare_followers import NEARLY
 from specs.consensus.raft_server import RequestVote, Role, Timer, VoteReply
 from specs.consensus.raft_snapshots import Compaction
 
@@ -22,6 +24,8 @@ PATIENCE = 16
 """The factor by which the log of a leader may grow beyond these limits while another server lacks some entries."""
 MOST_KEPT = 1 << 18
 """Entries, at most, that a leader keeps for a server that is about to get them.  Each step takes longer with a long log."""
+MOST_GATHERED = 256
+"""Requests at which a leader writes, although it cannot send them yet."""
 
 
 def is_better_candidate(step: Step, node: Node, leader: Any) -> bool:
@@ -48,6 +52,15 @@ def heartbeats(server: Any, sent: int) -> list[Input]:
     return [Input("", Timeout(Timer.HEARTBEAT))] if news else []
 
 
+def only_gathers(steps: Sequence[Step], sent: int) -> bool:
+    """Whether a few steps only add requests to the log of a leader that waits for the commit of what it has `sent`."""
+    return (
+        0 < len(steps) < MOST_GATHERED
+        and steps[-1].after.commit_index < sent
+        and all(isinstance(step.event, Request) and type(step.event.command) is bytes for step in steps)
+    )
+
+
 def compactions(me: Any, server: Any, size: int, max_log: int, patience: int, worth: int = 0) -> list[Input]:
     """Compaction, once the log is long, or has so many bytes (`size`).
 
@@ -62,3 +75,15 @@ def compactions(me: Any, server: Any, size: int, max_log: int, patience: int, wo
     is_short = length < max(patience * max_log, worth) and size < patience * MAX_BYTES
     waits = not complete and is_short
     return [] if waits else [Input("", Timeout(Compaction.COMPACTION))]
+
+
+def compacts_soon(me: Any, leader: Any, size: int, max_log: int, patience: int, worth: int = 0) -> bool:
+    """Whether a leader compacts once its followers have the last few entries, or is in the last quarter of its patience."""
+    length = leader.commit_index - leader.covered
+    if length < max_log and size < MAX_BYTES:
+        return False
+    others = (index for node, index in leader.match_index.items() if node != me)
+    all_near = all(index >= leader.commit_index - NEARLY for index in others)
+    return (
+        all_near or 4 * length >= 3 * max(patience * max_log, worth) or 4 * size >= 3 * patience * MAX_BYTES
+    )
