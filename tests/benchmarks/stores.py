@@ -12,6 +12,7 @@ import math
 import shutil
 import ssl
 import subprocess
+import sys
 import time
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Sequence
@@ -109,6 +110,16 @@ async def joining(store: Store, folder: Path, clients: int, seconds: float) -> t
     goes_on = False
     await asyncio.gather(*tasks)
     return share, lasted
+
+
+def beside_a_busy_process(store: Store, clients: int, seconds: float) -> float:
+    """The share of their rate that writes keep while another process only computes.  A new node shares the cores in the same way."""
+    usual = asyncio.run(load(store, clients, seconds))
+    with subprocess.Popen([sys.executable, "-c", "while True: pass"]) as busy:
+        try:
+            return asyncio.run(load(store, clients, seconds)).per_s / usual.per_s
+        finally:
+            busy.kill()
 
 
 def post(path: str, body: bytes, headers: str = "") -> bytes:
@@ -223,11 +234,14 @@ def joins(store: Store, folder: Path, *, quick: bool) -> str:
     with StoreClient(folder) as client:
         for number in range(10 * megabytes):
             client.put(f"filling {number}", bytes(100_000))
+    seconds = 0.5 if quick else 4.0
+    asyncio.run(load(store, clients, seconds))  # the filling goes into the snapshots
+    control = beside_a_busy_process(store, clients, seconds)
     before = term(folder)
-    share, lasted = asyncio.run(joining(store, folder, clients, 0.5 if quick else 4.0))
+    share, lasted = asyncio.run(joining(store, folder, clients, seconds))
     return (
         f"A new node took over {megabytes} MB in {lasted:.1f} s, with {counted(term(folder) - before, 'election')}. "
-        f"Writes of {clients} clients kept {share:.2f} of their rate meanwhile."
+        f"Writes of {clients} clients kept {share:.2f} of their rate meanwhile, and {control:.2f} beside a process that only computes."
     )
 
 
