@@ -56,6 +56,8 @@ def pytest_configure(config: pytest.Config) -> None:
         # The workers of `-n` must have the same order: they inherit the environment.
         config.option.draw = int(os.environ.setdefault("QUORATE_DRAW", str(int.from_bytes(os.urandom(3)))))
     minutes = config.getoption("--minutes")
+    if minutes is not None and minutes <= 0:
+        raise pytest.UsageError(f"--minutes {minutes:g} would skip every test: give more than 0")
     if minutes is not None:
         os.environ.setdefault(UNTIL, str(time.time() + 60 * minutes))
 
