@@ -1,6 +1,6 @@
 """`check`, `simulate` and `prove`: the whole pipeline as three functions.
 
-from checker import check
+from checker.api import check, prove, simulate
 assert check(Raft(nodes=3)).holds
 """
 
@@ -20,7 +20,7 @@ from checker.checking.task import Engine, Order, Walks
 from checker.checking.task import checks_of as checks_of  # where released programs find it
 from checker.explore.budget import Budget, Meter, ProgressSink
 from checker.explore.reference.watchdog import in_time
-from checker.explore.storage import Shelter, Spread
+from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.naming import chosen_by_order
 from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import SpecError
@@ -56,8 +56,8 @@ def check(
     stopped: Callable[[], bool] | None = None,
     temporal: bool = True,
     larger_bounds: bool | Collection[str] = False,
-    disk: Shelter | str | Path | None = None,
-    ray: Spread | str | None = None,
+    disk: DiskOptions | str | Path | None = None,
+    ray: RayOptions | str | None = None,
 ) -> Result:
     """Explore every reachable state of a model, or of what one declares, and judge its properties.
 
@@ -80,7 +80,7 @@ def check(
     constants that show it; `Result.larger_bounds` says what was tried.
 
     With `disk`, a folder, the search may need more than memory: its states lie there, and a search that a budget ends
-    can be resumed, by `disk=Shelter(folder, resume=True)`.  With `ray`, the address of a cluster of Ray, the machines of
+    can be resumed, by `disk=DiskOptions(folder, resume=True)`.  With `ray`, the address of a cluster of Ray, the machines of
     that cluster search together.  Larger bounds are not tried in either case.
 
     Raises SpecError for a mistake in the spec and CallError for one in the call.
@@ -101,8 +101,8 @@ def check(
         name=name,
         progress=progress,
         stopped=stopped,
-        shelter=disk if disk is None or isinstance(disk, Shelter) else Shelter(Path(disk)),
-        spread=Spread(ray) if isinstance(ray, str) else ray,
+        shelter=disk if disk is None or isinstance(disk, DiskOptions) else DiskOptions(Path(disk)),
+        spread=RayOptions(ray) if isinstance(ray, str) else ray,
     )
     result = run_check(model, options)
     if larger_bounds and isinstance(model, Model) and disk is None and ray is None:

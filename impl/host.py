@@ -23,8 +23,8 @@ from checker.lang import CancelTimer, Receive, Send, SetTimer, Sort
 from impl.archive import Archive
 from impl.disk import Disk
 from impl.disk_thread import DiskThread
+from impl.gc_tuning import lasting_values
 from impl.journal import Journal, Silence
-from impl.lasting import lasting_values
 from impl.metrics import Figures
 from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
 from impl.pacing import Pacing

@@ -10,7 +10,7 @@ from typing import Any, Protocol, cast
 
 from impl.codec import Codec, Malformed
 from impl.frames import MAX_UNSENT, FrameReader, Holds
-from impl.lasting import lasting_values
+from impl.gc_tuning import lasting_values
 from impl.metrics import Traffic
 
 BUSY_S = 5

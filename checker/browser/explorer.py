@@ -18,10 +18,10 @@ from checker.browser.hunt import Hunt
 from checker.browser.lights import reason
 from checker.browser.links import Run, read, taken_from, written
 from checker.browser.network import without
+from checker.browser.network_capacity import for_search, with_room
 from checker.browser.playing import Game, Moment, Played
 from checker.browser.recorded_runs import steps_of_file, steps_of_property, stories
 from checker.browser.relatives import relatives
-from checker.browser.roomy import for_search, with_room
 from checker.browser.view import view
 from checker.explore.budget import ProgressSink
 from checker.lang.cluster import Cluster

@@ -10,7 +10,7 @@ from checker.browser.lights import lights
 from checker.browser.playing import UNKNOWN, Game, Moment, Parted
 from checker.browser.steps import placed
 from checker.checking.decisive import decisive_step
-from checker.checking.journeys import Journeys
+from checker.checking.message_origins import Journeys
 from checker.lang.show import show
 from checker.result.trace import Decisive
 

@@ -14,7 +14,6 @@ from typing import Any
 
 import attrs
 
-from checker.changes.ahead import compiling
 from checker.changes.changed import changed_methods, changed_records, differs
 from checker.changes.compared_constants import (
     concerning,
@@ -26,6 +25,7 @@ from checker.changes.methods import is_protocol
 from checker.changes.mixtures import unmixed, with_properties_of
 from checker.changes.newly_needed import newly_needed
 from checker.changes.one_sided_steps import OneSidedSteps
+from checker.changes.precompile import compiling
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_code import SameCode
 from checker.changes.same_program import same_steps

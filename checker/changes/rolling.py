@@ -9,8 +9,8 @@ from typing import Any
 import attrs
 from attrs import frozen
 
-from checker.changes.ahead import compiling
 from checker.changes.mixtures import OLD_NODES, mixed, patched
+from checker.changes.precompile import compiling
 from checker.changes.releases_joined import Mixtures, mixtures_of
 from checker.changes.same_code import SameCode
 from checker.changes.searching import Searching

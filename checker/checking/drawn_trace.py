@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 from attrs import evolve
 
-from checker.checking.journeys import Journeys
+from checker.checking.message_origins import Journeys
 from checker.explore.exploration import Move
 from checker.explore.reference.faults import said_where
 from checker.explore.system import OutOfBudget
@@ -28,7 +28,7 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
     model = declaration.model
     names = [tuple(parameter.name for parameter in action.parameters) for action in declaration.actions]
     types = [tuple(parameter.type for parameter in action.parameters) for action in declaration.actions]
-    asked = _Asked()
+    asked = _DrawingHints()
     lanes: tuple[Any, ...] = asked.hint("lanes", 0, lambda: tuple(model.lanes(behaviour[0].state))) or ()
     journeys = Journeys(behaviour[0].state)
     steps = []
@@ -56,7 +56,7 @@ def _held(model: Model[Any], lanes: tuple[Any, ...], state: Any) -> tuple[LaneSt
     return held if any(each is not None for each in held) else ()
 
 
-class _Asked:
+class _DrawingHints:
     """Asks a model how it is drawn, and notes what went wrong first; no more hints where one took too long."""
 
     def __init__(self) -> None:

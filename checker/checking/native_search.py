@@ -14,7 +14,7 @@ from checker.checking.task import Explored, Task, symmetry_of
 from checker.explore.budget import GIB
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
-from checker.explore.storage import Spread
+from checker.explore.storage import RayOptions
 from checker.explore.symmetry.reduction import Reduction
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import SpecError
@@ -99,7 +99,7 @@ def _search(
     return NativeSearch(*given)
 
 
-def team_of(spread: Spread, workers: int | None, memory_gib: float | None) -> Team:
+def team_of(spread: RayOptions, workers: int | None, memory_gib: float | None) -> Team:
     """Who searches together, each with so much memory; CallError where there is no cluster."""
     from checker.native.parts.ray_crew import ray_team
 

@@ -18,7 +18,7 @@ from checker.checking.judge import judge
 from checker.checking.task import Engine, Order, Task
 from checker.checking.way_to_error import telling_the_way
 from checker.explore.budget import Budget, Meter, ProgressSink
-from checker.explore.storage import Shelter, Spread
+from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.naming import chosen_by_order
 from checker.lang.declarations import Declaration, declare
 from checker.lang.model import Model, identify
@@ -48,8 +48,8 @@ class CheckOptions:
     name: str | None = None
     progress: ProgressSink | None = None
     stopped: Callable[[], bool] | None = None
-    shelter: Shelter | None = None
-    spread: Spread | None = None
+    shelter: DiskOptions | None = None
+    spread: RayOptions | None = None
 
 
 def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:

@@ -14,7 +14,7 @@ from checker.explore.budget import Meter
 from checker.explore.exploration import ActionCount, Exploration
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
-from checker.explore.storage import Shelter, Spread
+from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.reduction import Reduction, reduction_of
 from checker.explore.system import Predicate
 from checker.lang.declarations import Declaration, Property
@@ -58,8 +58,8 @@ class Task:
     seed: int | None = None
     workers: int | None = None
     compact_bits: int | None = None
-    shelter: Shelter | None = None
-    spread: Spread | None = None
+    shelter: DiskOptions | None = None
+    spread: RayOptions | None = None
 
     def checks(self, system: ReferenceSystem) -> Checks:
         """The properties as predicates that a search can ask."""

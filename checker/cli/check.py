@@ -143,7 +143,7 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     if given["keepers"] and not given["ray"]:
         raise click.UsageError("--keepers goes with --ray")
     if given["disk"] or given["resume"]:
-        from checker.cli.shelters import sheltered
+        from checker.cli.disk_options import sheltered
 
         ctx.exit(run([sheltered(specs, given)]))
     for option in ("disk_limit", "keep_disk"):

@@ -119,7 +119,7 @@ def _checked(
 ) -> tuple[Result, bool]:
     from checker.api import check
     from checker.cli.watch import watching
-    from checker.explore.storage import Spread
+    from checker.explore.storage import RayOptions
     from checker.lang.model import identify
     from checker.library.constants import instantiate, left_free
     from checker.library.finding import find
@@ -165,7 +165,7 @@ def _checked(
             if options["larger_bounds"] and without is None
             else False,
             disk=shelter,
-            ray=Spread(options["ray"], options["keepers"]) if options["ray"] else None,
+            ray=RayOptions(options["ray"], options["keepers"]) if options["ray"] else None,
         )
     if cache is not None and not watch.pressed and _had_time(options["timeout"], time.monotonic() - began):
         cache.keep(result)

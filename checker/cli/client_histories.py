@@ -15,10 +15,10 @@ def judged(history: list[dict[str, Any]], model: str, seconds: float = 60.0) -> 
     from checker.history import Budget, judge
     from checker.history.events import event, pair
     from checker.lang.errors import Location
-    from impl.store.histories import apart, wrong_token, wrong_watch
+    from impl.store.histories import by_object, wrong_token, wrong_watch
 
     unknown = None
-    for name, events in apart(history).items():
+    for name, events in by_object(history).items():
         told = [event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)]
         found = judge(pair(told).operations, object=name, model=model, budget=Budget(seconds))
         if found.holds or found.says_nothing:

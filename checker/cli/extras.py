@@ -57,5 +57,11 @@ def missing(error: BaseException) -> CallError | None:
         "call/no-package",
         f"this needs the package `{module}`, which is not installed",
         why="Quorate installs by itself only what checking a spec needs.",
-        instead=f"Install it: `pip install '{package}'`.",
+        instead=f"Install it: `pip install '{package}'`{_in_a_checkout(package)}.",
     )
+
+
+def _in_a_checkout(package: str) -> str:
+    """The other way to install an extra of Quorate; empty for any other package."""
+    name, _, extra = package.partition("[")
+    return f", or in a checkout `pip install --editable '.[{extra}'`" if name == "quorate" else ""

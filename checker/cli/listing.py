@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 def command(words: tuple[str, ...]) -> None:
     """List the specs with their families, constants and properties, and their broken variants.
 
-    With words, only what they fit: `quorate list sketch`, or `quorate list locks`.  Each WORD is the beginning of a word in the
-    name, the family or the description of a spec, and each narrows the list.  A spec that they fit is shown with all its
-    variants.  Where they fit variants alone, the list has those.  Where they fit nothing, the exit code is 2.
+    WORDs filter the list: `quorate list sketch`, or `quorate list locks`.  Each WORD has to begin a word in the name, the
+    family or the description of a spec.  A spec that matches is shown with all its variants.  If only variants match, only
+    those are shown.  If nothing matches, the exit code is 2.
     """
     from checker.cli.output import Destination, wants_colour, width_of
     from checker.library.finding import library

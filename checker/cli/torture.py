@@ -59,13 +59,13 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
     from checker.cli.journals import explain
     from checker.cli.watch import listening
     from checker.lang.errors import counted
-    from impl.store.histories import apart
+    from impl.store.histories import by_object
     from impl.torture.run import answers, torture
 
     folder = unused(folder)
     with listening() as watch:
         run = torture(folder, watch.stopped, tell=partial(click.echo, err=True), **given)
-    for name, events in apart(run.history).items():
+    for name, events in by_object(run.history).items():
         kept = "kv" if name == "store" else name  # the same keys, with transactions
         (folder / f"{kept}.jsonl").write_text(
             "".join(json.dumps(event) + "\n" for event in events), encoding="utf-8"

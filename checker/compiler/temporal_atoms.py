@@ -22,9 +22,9 @@ from checker.compiler.faults import outside
 from checker.compiler.ir.nodes import BOOL, Equal, Literal, Local, Stuck
 from checker.compiler.ir.program import Marking, Predicate, Program, Transition, Variable
 from checker.compiler.lambdas import lambda_definition
-from checker.compiler.letters import Atom, Chosen, Mark
 from checker.compiler.scope import SELF, Bound, Scope
 from checker.compiler.sources import Source, plain
+from checker.compiler.temporal_labels import Atom, Chosen, Mark
 from checker.compiler.unit import Unit, whole
 from checker.lang import source as places
 from checker.lang.errors import SpecError

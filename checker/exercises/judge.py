@@ -12,8 +12,8 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from checker.browser.network_capacity import with_room
 from checker.browser.playing import Game
-from checker.browser.roomy import with_room
 from checker.checking.decisive import decisive_step
 from checker.checking.drawn_trace import trace_of
 from checker.exercises.exercise import Exercise, Kind, malformed

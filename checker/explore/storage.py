@@ -12,7 +12,7 @@ PARTS = 64
 
 
 @frozen
-class Shelter:
+class DiskOptions:
     """A folder for the states of a search, and how many bytes of the disk they may take.
 
     With `resume` the search that was set aside there goes on.  The files of a search that has a result are removed,
@@ -28,7 +28,7 @@ class Shelter:
 
 
 @frozen
-class Spread:
+class RayOptions:
     """A cluster of Ray that searches together, by its address; "local" is one of this machine alone.
 
     `keepers` is how many processes keep states, by default one on each machine.

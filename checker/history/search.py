@@ -9,7 +9,7 @@ It goes depth first through pairs of what has been put in order and the state th
   (`Pending` says why that misses nothing).
 - Of those that do the same, the first is taken first.
 - What somebody still has to see is not given up for good, and nothing goes into a queue before its turn
-  (`checker.history.pruning.registers`, `turns`, and `beginnings` for texts).
+  (`checker.history.pruning`).
 
 What may come next is the business of an `Order`: real time, the order of each process, or none.
 """
@@ -24,9 +24,9 @@ from attrs import field, frozen
 from checker.history.budget import Meter
 from checker.history.objects import NO, UNDECIDED, Apply, Pending, SequentialObject, State
 from checker.history.operations import Operation
-from checker.history.pruning.queues import Turns
-from checker.history.pruning.registers import Chances
-from checker.history.pruning.texts import Beginnings
+from checker.history.pruning.queues import QueuePruning
+from checker.history.pruning.registers import RegisterPruning
+from checker.history.pruning.texts import TextPruning
 
 Done = Any
 """What has been put in order, as an `Order` writes it; hashable."""
@@ -145,16 +145,18 @@ class _Moves:
         self.needing: dict[Hashable, list[int]] = {}
         for place, each in enumerate(given.free):
             self.needing.setdefault(given.object.needs(each), []).append(place)
-        self.chances: Chances | Turns | Beginnings = Chances(given.object, given.bound, given.free)
+        self.pruning: RegisterPruning | QueuePruning | TextPruning = RegisterPruning(
+            given.object, given.bound, given.free
+        )
         if order.in_real_time and given.object.name == "queue" and not given.object.start:
-            self.chances = Turns(given.bound, given.free)
+            self.pruning = QueuePruning(given.bound, given.free)
         elif order.in_real_time and given.object.name == "text":
-            self.chances = Beginnings(given.object.start, given.bound, given.free)
+            self.pruning = TextPruning(given.object.start, given.bound, given.free)
 
     def of(self, done: Done, state: State) -> Iterator[Move]:
         """Every move that is needed."""
         steps, pure, order = self.given.steps, self.given.pure, self.order
-        useful, missed = self.chances.useful, self.chances.missed
+        useful, missed = self.pruning.useful, self.pruning.missed
         possible: list[tuple[int, State]] = []
         blocked: list[int] = []
         settling: list[int] = []
@@ -189,7 +191,7 @@ class _Moves:
         for place in self.order.free(done):
             new = self.given.free_steps[place](state)
             if new is not NO and not (
-                self.chances.useful and self.chances.missed_free(self.order, done, place, state, new)
+                self.pruning.useful and self.pruning.missed_free(self.order, done, place, state, new)
             ):
                 yield (~place,), self.order.after_free(done, place), new
 

@@ -31,7 +31,7 @@ class _Move(ctypes.Structure):
     _fields_ = [("state_guard", c_uint32), ("step_guard", c_uint32), ("from", c_uint32), ("to", c_uint32)]
 
 
-class _Asked(ctypes.Structure):
+class _Property(ctypes.Structure):
     _fields_ = [
         ("first_guard", c_uint64),
         ("guard_mask", c_uint64),
@@ -44,14 +44,16 @@ class _Questions(ctypes.Structure):
     _fields_ = [
         ("count", c_uint64),
         ("move_count", c_uint64),
-        ("asked", POINTER(_Asked)),
+        ("asked", POINTER(_Property)),
         ("moves", POINTER(_Move)),
         ("state_guards", Guards),
         ("step_guards", Guards),
     ]
 
 
-STATIC_ASSERTS = static_asserts({"GraphMove": _Move, "GraphAsked": _Asked, "GraphQuestions": _Questions}, {})
+STATIC_ASSERTS = static_asserts(
+    {"GraphMove": _Move, "GraphProperty": _Property, "GraphQuestions": _Questions}, {}
+)
 
 
 @frozen
@@ -70,7 +72,7 @@ def numbered(questions: Iterable[Question], widths: Widths) -> Numbered | None:
     """Questions with numbers for the states of their automata; None for more than C can hold."""
     places = 0
     begins: dict[Question, int] = {}
-    asked: list[_Asked] = []
+    asked: list[_Property] = []
     moves: list[_Move] = []
     of_state: list[Tests] = []
     of_step: dict[Tests, int] = {(): 0}
@@ -85,13 +87,13 @@ def numbered(questions: Iterable[Question], widths: Widths) -> Numbered | None:
             return None
         rows = [stay << places for stay in _staying(question.automaton, edges, own)]
         fair = row_of(widths, question.fair, "weak", "strong")
-        asked.append(_Asked(len(of_state), (1 << len(own)) - 1, array(c_uint64, rows), fair))
+        asked.append(_Property(len(of_state), (1 << len(own)) - 1, array(c_uint64, rows), fair))
         of_state += own
         places += question.automaton.states
     if places > MOST_PLACES or len(of_state) >= 64:
         return None
     state_guards, step_guards = guards_of(of_state), guards_of(of_step)
-    lists = array(_Asked, asked), array(_Move, moves)
+    lists = array(_Property, asked), array(_Move, moves)
     return Numbered(_Questions(len(asked), len(moves), *lists, state_guards, step_guards), begins)
 
 

@@ -208,7 +208,7 @@ def _symmetry(result: Result, states: Counts, width: int) -> list[Line]:
     verb = "stands" if states.distinct == 1 else "stand"
     text = (
         f"symmetry over {sorts}: {counted(states.distinct, 'orbit')} {verb} for {stand_for}; "
-        f"{counted(used.samples, 'state')} checked against the law"
+        f"verified on {counted(used.samples, 'sample state')}"
     )
     return wrapped(text, width)
 

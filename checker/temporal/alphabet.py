@@ -17,7 +17,7 @@ from typing import Any
 
 from attrs import define, field
 
-from checker.compiler.letters import Atom, Chosen, Mark
+from checker.compiler.temporal_labels import Atom, Chosen, Mark
 from checker.explore.reference import faults
 from checker.explore.system import Arguments, OutOfBudget, State
 from checker.lang import source

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from checker.compiler.letters import Mark
+from checker.compiler.temporal_labels import Mark
 from checker.explore.symmetry.naming import Named, Naming
 from checker.lang.declarations import Declaration
 from checker.lang.values import Sort

@@ -19,7 +19,7 @@ from impl.cluster.identity import Introduction
 from impl.node import Batch, Changes, Input, Node, Service, Step, run
 from impl.simulation.clockwork import Clockwork, pause
 from impl.simulation.faults import Crash, Fault, Faults, LostDisk, Partition, Pause
-from impl.simulation.memories import Memory
+from impl.simulation.lost_disks import Memory
 from impl.timers import Delays, Timers
 
 T = TypeVar("T")

@@ -161,7 +161,7 @@ def with_ends(history: list[Event]) -> list[Event]:
     return sorted(events + ends, key=lambda event: event["time"])
 
 
-def apart(history: list[Event]) -> dict[str, list[Event]]:
+def by_object(history: list[Event]) -> dict[str, list[Event]]:
     """The events by object, for the objects with at least one answered operation."""
     both: dict[str, list[Event]] = {"kv": [], "counter": [], "bank": []}
     for event in with_ends(history):

@@ -26,7 +26,7 @@ from specs.consensus.raft_membership import MembershipServer
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import Command, Entry, Node, Timer
 from specs.consensus.raft_snapshots import Compacted, Compaction, SnapshotServer
-from specs.consensus.raft_store import Asked, HintingServer, StoreServer, StoreState, StoreTimer
+from specs.consensus.raft_store import HintingServer, StoreRequest, StoreServer, StoreState, StoreTimer
 
 Entries = tuple[Entry, ...]
 MAX_ENTRIES = 4 << 20
@@ -245,7 +245,7 @@ def codec_of(names: Names, content: Values[Applied] = WHOLE) -> Codec:
         Entries: Values(log_to_data, log_from_data),
         Applied: Values(snapshot_to_data, snapshot_from_data, Divided(pieces, partial(joined, apply))),
         Command | Read: REQUESTED,
-        Asked: REQUESTED,
+        StoreRequest: REQUESTED,
         Timer | Compaction: TIMERS,
         StoreTimer: TIMERS,
     }

@@ -67,7 +67,7 @@ class StoreState(Transferring, Connected, Reader, Compacted):
 
 StoreMessage = raft_server.Message | TimeoutNow | PreVoting | Reading | InstallSnapshot
 StoreTimer = Timer | Transfer | Compaction | Candidacy
-Asked = Command | Read | Configuration
+StoreRequest = Command | Read | Configuration
 
 if TYPE_CHECKING:
     Answer = Any  # as in `raft_server`
@@ -84,14 +84,14 @@ class StoreServer(
     ReadServer[StoreState, StoreMessage, StoreTimer],
     HintingServer[StoreState, StoreMessage, StoreTimer],
     MembershipServer[StoreState, StoreMessage, StoreTimer],
-    NodeProtocol[Node, StoreState, StoreMessage, StoreTimer, Asked, ReadIndex],
+    NodeProtocol[Node, StoreState, StoreMessage, StoreTimer, StoreRequest, ReadIndex],
 ):
     """What a node of the store runs."""
 
     def boot(self, me: Node) -> StoreState:
         return extend(super().boot(me), StoreState)
 
-    def request(self, me: Node, server: StoreState, command: Asked) -> StoreNext | None:
+    def request(self, me: Node, server: StoreState, command: StoreRequest) -> StoreNext | None:
         """Who hands over takes no reads either."""
         return super().request(me, server, command)  # type: ignore[arg-type]  # `TransferServer` passes on what it is given
 
@@ -119,7 +119,7 @@ else:
 class RaftStore(
     StoreServer,
     RaftMembership,
-    Cluster[Node, StoreState, StoreMessage, StoreTimer, Asked, ReadIndex, Changes],
+    Cluster[Node, StoreState, StoreMessage, StoreTimer, StoreRequest, ReadIndex, Changes],
 ):
     """The servers of the store in a world, with all promises of `raft` and `raft-membership`."""
 
@@ -134,7 +134,7 @@ class RaftStore(
         timers = frozenset({Timer.HEARTBEAT, Timer.ELECTION, Transfer.TRANSFER})
         return evolve(w, timers=w.timers.set(leader, timers))
 
-    def offers(self, w: State, node: Node) -> frozenset[Asked]:  # type: ignore[override]  # also reads
+    def offers(self, w: State, node: Node) -> frozenset[StoreRequest]:  # type: ignore[override]  # also reads
         """A write, a change of the members, or a read."""
         return super().offers(w, node) | {Read()}
 

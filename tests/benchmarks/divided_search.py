@@ -19,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script,
 
 from checker import check
 from checker.checking import native_search
-from checker.explore.storage import Spread
+from checker.explore.storage import RayOptions
 from checker.native.parts.crew import LocalCrew
 from checker.native.parts.spread_search import Team
 from checker.native.parts.turns import Turns
@@ -69,7 +69,7 @@ def main() -> None:
         workers=given.workers,
         memory_gib=given.memory,
         disk=given.disk,
-        ray=Spread("local", given.keepers) if given.keepers else None,
+        ray=RayOptions("local", given.keepers) if given.keepers else None,
     )
     if result.stopped or result.states is None:
         raise SystemExit(f"the search did not finish: {result.stopped}")

@@ -20,7 +20,7 @@ from impl.cluster.creation import make
 from impl.cluster.identity import Introduction
 from impl.cluster.settings import Timing
 from impl.simulation.faults import Faults
-from impl.simulation.memories import Memory
+from impl.simulation.lost_disks import Memory
 from impl.simulation.schedules import play, schedule
 from impl.store.client import StoreClient
 

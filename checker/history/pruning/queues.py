@@ -14,7 +14,7 @@ from checker.history.objects import State
 from checker.history.operations import Operation, same
 
 
-class Turns:
+class QueuePruning:
     """When each value comes out: the later it may go in."""
 
     def __init__(self, bound: Sequence[Operation], free: Sequence[Operation]) -> None:

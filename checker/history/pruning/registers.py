@@ -28,7 +28,7 @@ class _Value:
     written_free: list[int] = field(factory=list)
 
 
-class Chances:
+class RegisterPruning:
     """The values of a task by who needs and who writes them; for objects that say so by `touches`."""
 
     def __init__(self, thing: Any, bound: tuple[Operation, ...], free: tuple[Operation, ...]) -> None:

@@ -15,7 +15,7 @@ from checker.history.objects import State
 from checker.history.operations import Operation
 
 
-class Beginnings:
+class TextPruning:
     """What answers say of the writes of a text."""
 
     def __init__(self, initial: str, bound: Sequence[Operation], free: Sequence[Operation]) -> None:

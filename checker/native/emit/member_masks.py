@@ -1,10 +1,10 @@
-"""Conditions on the members of small sets as sieves: bit sets of the members that satisfy them.
+"""Conditions on the members of small sets as masks: bit sets of the members that satisfy them.
 
 `m for m in s.msgs if isinstance(m, OneB) and m.bal == b` need not look at the members one by one.  Which
 of all possible ones are a OneB of ballot b is known beforehand, for each b; the set is intersected with that,
 and what is left is gone through.
 
-The rule kept: a condition becomes a sieve only if it has a value for every member that the sieves before
+The rule kept: a condition becomes a mask only if it has a value for every member that the masks before
 it let through and for every value of what it compares with, so none is asked that Python would not
 have asked without an error.  What the conditions are about is left to the interpreter of the IR.
 """
@@ -40,11 +40,11 @@ PLAIN = (
 
 MOST_ROWS = 64
 OTHER = "the other"
-"""The name under which a sieve knows what it compares members with."""
+"""The name under which a mask knows what it compares members with."""
 
 
 @frozen
-class Sieve:
+class MemberMask:
     """Which members satisfy a condition: a bit mask for each value of `other`, or one if there is none.
 
     `low` is the first of the values where they are integers; of others no member has one.
@@ -56,32 +56,32 @@ class Sieve:
     low: int | None = None
 
 
-def sifted(body: Body, domain: Expr, name: str, conditions: list[Expr]) -> list[Sieve]:
-    """The sieves for as many conditions on the members of a set as can be, from the first on."""
+def masks_for(body: Body, domain: Expr, name: str, conditions: list[Expr]) -> list[MemberMask]:
+    """The masks for as many conditions on the members of a set as can be, from the first on."""
     kind = domain.type
     if not isinstance(kind, SetType) or body.types.representation(kind) not in ("bits", "words"):
         return []
     if (size(kind.item) or SMALL_UNIVERSE + 1) > SMALL_UNIVERSE:
         return []
-    found: list[Sieve] = []
+    found: list[MemberMask] = []
     for condition in conditions:
-        made = _sieve(body, kind, name, condition, _passed(found, kind))
+        made = _mask_of(body, kind, name, condition, _passed(found, kind))
         if made is None:
             break
         found.append(made)
     return found
 
 
-def _passed(sieves: list[Sieve], kind: SetType) -> int:
-    """The members that sieves let through which compare with nothing."""
+def _passed(member_masks: list[MemberMask], kind: SetType) -> int:
+    """The members that masks let through which compare with nothing."""
     mask: int = 2 ** len(universe(kind.item)) - 1
-    for sieve in sieves:
-        if sieve.other is None:
-            mask &= sieve.masks[0]
+    for member_mask in member_masks:
+        if member_mask.other is None:
+            mask &= member_mask.masks[0]
     return mask
 
 
-def _sieve(body: Body, kind: SetType, name: str, condition: Expr, passed: int) -> Sieve | None:
+def _mask_of(body: Body, kind: SetType, name: str, condition: Expr, passed: int) -> MemberMask | None:
     names = free(condition)
     if name not in names or not all(isinstance(node, PLAIN) for node in everything(condition)):
         return None
@@ -97,7 +97,7 @@ def _sieve(body: Body, kind: SetType, name: str, condition: Expr, passed: int) -
         masks = tuple(_mask(body.unit.machine, kind, name, asked, row, passed) for row in rows)
     except Stuck:
         return None
-    return Sieve(condition, other, masks, rows[0] if type(rows[0]) is int else None)
+    return MemberMask(condition, other, masks, rows[0] if type(rows[0]) is int else None)
 
 
 def _others(node: Expr, name: str) -> Iterator[Expr]:
@@ -158,34 +158,38 @@ def _mask(machine: Machine, kind: SetType, name: str, condition: Expr, row: Any,
 # -- in C -----------------------------------------------------------------------------------------
 
 
-def combined(sieves: list[Sieve], kind: SetType) -> list[Sieve]:
-    """As few sieves as do: those that compare with nothing become part of each of the others, or one."""
-    passed = _passed(sieves, kind)
-    alone = tuple(sieve.condition for sieve in sieves if sieve.other is None)
+def combined(member_masks: list[MemberMask], kind: SetType) -> list[MemberMask]:
+    """As few masks as do: those that compare with nothing become part of each of the others, or one."""
+    passed = _passed(member_masks, kind)
+    alone = tuple(member_mask.condition for member_mask in member_masks if member_mask.other is None)
 
     def all_of(*conditions: Expr) -> Expr:
         return conditions[0] if len(conditions) == 1 else nodes.And(conditions, type=BOOL)
 
     comparing = [
         evolve(s, masks=tuple(mask & passed for mask in s.masks), condition=all_of(*alone, s.condition))
-        for s in sieves
+        for s in member_masks
         if s.other is not None
     ]
-    return comparing or [Sieve(all_of(*alone), None, (passed,))]
+    return comparing or [MemberMask(all_of(*alone), None, (passed,))]
 
 
-def through(body: Body, members: Value, name: str, sieves: list[Sieve], place: Value | None = None) -> Value:
-    """What of a set passes some sieves; in a variable, unless there is a place for it."""
+def through(
+    body: Body, members: Value, name: str, member_masks: list[MemberMask], place: Value | None = None
+) -> Value:
+    """What of a set passes some masks; in a variable, unless there is a place for it."""
     kind = members.type
     assert isinstance(kind, SetType)
-    *before, last = combined(sieves, kind)
-    for sieve in before:
-        members = _intersection(body, members, name, sieve, None)
+    *before, last = combined(member_masks, kind)
+    for member_mask in before:
+        members = _intersection(body, members, name, member_mask, None)
     return _intersection(body, members, name, last, place)
 
 
-def _intersection(body: Body, members: Value, name: str, sieve: Sieve, place: Value | None) -> Value:
-    mask = _in_c(body, members.type, name, sieve)
+def _intersection(
+    body: Body, members: Value, name: str, member_mask: MemberMask, place: Value | None
+) -> Value:
+    mask = _in_c(body, members.type, name, member_mask)
     if not body.types.is_scalar(members.type):
         place = place or body.variable(members.type, f"{name}_candidates")
         given = place.address, members.address, mask.address
@@ -198,56 +202,62 @@ def _intersection(body: Body, members: Value, name: str, sieve: Sieve, place: Va
     return place
 
 
-def meets(body: Body, members: Value, name: str, sieves: list[Sieve]) -> Value:
-    """Whether anything in a set passes some sieves."""
+def meets(body: Body, members: Value, name: str, member_masks: list[MemberMask]) -> Value:
+    """Whether anything in a set passes some masks."""
     assert isinstance(members.type, SetType)
-    *before, last = combined(sieves, members.type)
-    for sieve in before:
-        members = _intersection(body, members, name, sieve, None)
+    *before, last = combined(member_masks, members.type)
+    for member_mask in before:
+        members = _intersection(body, members, name, member_mask, None)
     mask = _in_c(body, members.type, name, last)
     arguments = body.types.argument(body, members), body.types.argument(body, mask)
     return Value(body.operation("meets", (members.type,), *arguments), BOOL)
 
 
-def _in_c(body: Body, kind: FiniteType, name: str, sieve: Sieve) -> Value:
-    """The sieve as a constant, or as the row of a table for the value of the other."""
+def _in_c(body: Body, kind: FiniteType, name: str, member_mask: MemberMask) -> Value:
+    """The mask as a constant, or as the row of a table for the value of the other."""
     assert isinstance(kind, SetType)
-    table = body.unit.table_of_sets(kind, sieve.masks, _title(sieve, name), _wanted(sieve, kind, name))
-    if sieve.other is None:
+    table = body.unit.table_of_sets(
+        kind, member_mask.masks, _title(member_mask, name), _wanted(member_mask, kind, name)
+    )
+    if member_mask.other is None:
         return Value(table, kind)
-    index = body.value(sieve.other)
-    if sieve.low is None:
-        return Value(_row(table, sieve, index.text), kind)
-    high = sieve.low + len(sieve.masks) - 1
-    place = index.text if sieve.low == 0 else f"{index.within(v.SUM)} - ({sieve.low})"
-    if sieve.low <= index.low and index.high <= high:
-        return Value(_row(table, sieve, place), kind)
-    inside = f"{sieve.low} <= {index.within(v.SHIFT)} && {index.within(v.SHIFT)} <= {high}"
+    index = body.value(member_mask.other)
+    if member_mask.low is None:
+        return Value(_row(table, member_mask, index.text), kind)
+    high = member_mask.low + len(member_mask.masks) - 1
+    place = index.text if member_mask.low == 0 else f"{index.within(v.SUM)} - ({member_mask.low})"
+    if member_mask.low <= index.low and index.high <= high:
+        return Value(_row(table, member_mask, place), kind)
+    inside = f"{member_mask.low} <= {index.within(v.SHIFT)} && {index.within(v.SHIFT)} <= {high}"
     none = body.unit.table_of_sets(kind, (0,), "No member", "NO_MEMBER")
     if body.types.is_scalar(kind):
-        return Value(f"({inside} ? {_row(table, sieve, place)} : 0)", kind)
-    pointer = body.names.fresh(f"{name}_sieve")
+        return Value(f"({inside} ? {_row(table, member_mask, place)} : 0)", kind)
+    pointer = body.names.fresh(f"{name}_mask")
     body.write(
-        f"const {body.types.name(kind)} *{pointer} = {inside} ? &{_row(table, sieve, place)} : &{none};"
+        f"const {body.types.name(kind)} *{pointer} = {inside} ? &{_row(table, member_mask, place)} : &{none};"
     )
     return Value(f"(*{pointer})", kind, pointer=pointer)
 
 
-def _row(table: str, sieve: Sieve, place: str) -> str:
+def _row(table: str, member_mask: MemberMask, place: str) -> str:
     """The row at a place; the only one is no array."""
-    return f"{table}[{place}]" if len(sieve.masks) > 1 else table
+    return f"{table}[{place}]" if len(member_mask.masks) > 1 else table
 
 
-def _title(sieve: Sieve, name: str) -> str:
+def _title(member_mask: MemberMask, name: str) -> str:
     """What a table says about itself."""
-    shown = " ".join(printed_expression(sieve.condition).split())
-    each = "" if sieve.other is None else f", for each {' '.join(printed_expression(sieve.other).split())}"
+    shown = " ".join(printed_expression(member_mask.condition).split())
+    each = (
+        ""
+        if member_mask.other is None
+        else f", for each {' '.join(printed_expression(member_mask.other).split())}"
+    )
     return f"The members {name} with {shown}{each}"
 
 
-def _wanted(sieve: Sieve, kind: SetType, name: str) -> str:
+def _wanted(member_mask: MemberMask, kind: SetType, name: str) -> str:
     """A name for the table, from the fields that the condition reads."""
-    inside = list(everything(sieve.condition))
+    inside = list(everything(member_mask.condition))
     fields = [n.name for n in inside if isinstance(n, nodes.Field) and name in free(n)]
     options = [n.option for n in inside if isinstance(n, nodes.Is)]
     options += [n.type for n in inside if isinstance(n, nodes.As) and name in free(n)]

@@ -101,8 +101,8 @@ def _returned(body: Body, node: Quantifier, *, holds: bool) -> None:
 
 
 def _passed_on(body: Body, node: Comprehension, place: Value) -> bool:
-    """The members of a set that pass sieves, and nothing else of them, need no loop."""
-    found = ranges.sieves_alone(body, node.qualifiers)
+    """The members of a set that pass masks, and nothing else of them, need no loop."""
+    found = ranges.masks_alone(body, node.qualifiers)
     if found is None:
         return False
     ranged, passed = found

@@ -98,10 +98,10 @@ def _ranged(
     *,
     repeats: bool,
 ) -> None:
-    """The loop of a `For`; if conditions right after it can be sieves, over what passes these."""
+    """The loop of a `For`; if conditions right after it can be masks, over what passes these."""
     conditions, others = member_masks.split(rest)
     built = conditions and is_built(ranged.domain, repeats=repeats)
-    found = member_masks.sifted(body, ranged.domain, ranged.name, conditions) if built else []
+    found = member_masks.masks_for(body, ranged.domain, ranged.name, conditions) if built else []
     if not found:
         each(body, ranged.name, ranged.domain, lambda: go_on(rest), repeats=repeats)
         return
@@ -109,27 +109,27 @@ def _ranged(
     passing = member_masks.through(body, body.value(ranged.domain), ranged.name, found)
 
     def inside() -> None:
-        for sieve in found:
-            body.assume(sieve.condition, True)
+        for member_mask in found:
+            body.assume(member_mask.condition, True)
         go_on(left)
 
     over_value(body, ranged.name, passing, inside)
 
 
-def sieves_alone(
+def masks_alone(
     body: Body, qualifiers: tuple[Qualifier, ...]
-) -> tuple[For, list[member_masks.Sieve]] | None:
-    """The only loop of some qualifiers and its sieves, where nothing else is asked."""
+) -> tuple[For, list[member_masks.MemberMask]] | None:
+    """The only loop of some qualifiers and its masks, where nothing else is asked."""
     ranged, (conditions, others) = qualifiers[0], member_masks.split(qualifiers[1:])
     if others or not conditions or not isinstance(ranged, For) or not is_built(ranged.domain, repeats=True):
         return None
-    found = member_masks.sifted(body, ranged.domain, ranged.name, conditions)
+    found = member_masks.masks_for(body, ranged.domain, ranged.name, conditions)
     return (ranged, found) if len(found) == len(conditions) else None
 
 
 def met(body: Body, qualifiers: tuple[Qualifier, ...]) -> Value | None:
-    """Whether there is a choice, where one loop is left and sieves are all that is asked."""
-    alone = sieves_alone(body, qualifiers) if qualifiers else None
+    """Whether there is a choice, where one loop is left and masks are all that is asked."""
+    alone = masks_alone(body, qualifiers) if qualifiers else None
     if alone is None:
         return None
     ranged, found = alone

@@ -74,7 +74,7 @@ def _can_be_added(body: Body, node: Expr) -> bool:
         return node.operator == "|" and all(_can_be_added(body, _opened(body, side)) for side in sides)
     if isinstance(node, Comprehension):
         in_array = body.types.representation(node.type) == "array"
-        at_once = not in_array and ranges.sieves_alone(body, node.qualifiers) is not None
+        at_once = not in_array and ranges.masks_alone(body, node.qualifiers) is not None
         return not at_once and body.unit.closed_value(body, node) is None
     return isinstance(node, MakeSet)
 

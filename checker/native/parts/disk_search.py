@@ -14,7 +14,7 @@ from types import TracebackType
 from attrs import define, evolve, field
 
 from checker.explore.exploration import Exploration
-from checker.explore.storage import Shelter
+from checker.explore.storage import DiskOptions
 from checker.explore.system import OutOfBudget
 from checker.native.audit import Audit
 from checker.native.engine import PATIENCE_MS, NativeSearch, processors, share_of_level
@@ -44,7 +44,7 @@ ROOM_BYTES = 64 << 20
 class DiskSearch(NativeSearch):
     """One search whose states lie in a folder: see `NativeSearch`."""
 
-    shelter: Shelter = field(kw_only=True)
+    shelter: DiskOptions = field(kw_only=True)
     spec: str = field(kw_only=True)
     _turns: Turns = field(init=False)
     _ended: Reason = field(init=False, default=Reason.NONE)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from checker.explore.storage import Shelter
+from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError
 from checker.native.compiled_model import NativeModel
 from checker.native.library import Options
@@ -17,7 +17,7 @@ ASKED = ("always", "step", "sometimes", "deadlock", "keep_going", "compact_bits"
 
 
 @contextmanager
-def claimed(shelter: Shelter, model: NativeModel, spec: str, options: Options) -> Iterator[Checkpoint]:
+def claimed(shelter: DiskOptions, model: NativeModel, spec: str, options: Options) -> Iterator[Checkpoint]:
     """The search in a folder, which no other process can have meanwhile; if nothing was saved, nothing stays there.
 
     CallError where the folder has another search, a damaged one or none, or has one already.
@@ -37,7 +37,7 @@ def claimed(shelter: Shelter, model: NativeModel, spec: str, options: Options) -
                 part_files.remove(folder, made=saved.made_folder)
 
 
-def _checkpoint_of(shelter: Shelter, model: NativeModel, spec: str, options: Options) -> Checkpoint:
+def _checkpoint_of(shelter: DiskOptions, model: NativeModel, spec: str, options: Options) -> Checkpoint:
     """The search that is to go on, or a new one."""
     asked = {name: int(getattr(options, name)) for name in ASKED}
     if shelter.resume:
@@ -59,7 +59,7 @@ def _checkpoint_of(shelter: Shelter, model: NativeModel, spec: str, options: Opt
     )
 
 
-def _known(shelter: Shelter, model: NativeModel, spec: str, asked: dict[str, int]) -> Checkpoint:
+def _known(shelter: DiskOptions, model: NativeModel, spec: str, asked: dict[str, int]) -> Checkpoint:
     folder = shelter.folder
     saved = checkpoint.read(folder)
     if saved.spec != spec:

@@ -49,7 +49,7 @@ class Job:
 
 
 @frozen
-class Asked:
+class Suspension:
     """Why a search was set aside, and what it leaves to CPython: actions of states, and predicates."""
 
     reason: Reason
@@ -113,7 +113,7 @@ class Keeper:
     # -- a level --
 
     @working
-    def begin(self, initial: bool) -> Asked:
+    def begin(self, initial: bool) -> Suspension:
         """Find the initial states, or have none.
 
         All keepers begin with the smallest table.  So their tables grow in the same level, and none waits for that alone.
@@ -126,7 +126,7 @@ class Keeper:
         return self._aside()
 
     @working
-    def take(self, depth: int, *parcels: Records) -> Asked:
+    def take(self, depth: int, *parcels: Records) -> Suspension:
         """Take in what others have found at a depth.  If that raises questions, their `answer` goes on with it."""
         count = self._arrived.gather(parcels) // self._running.record_bytes
         self._running.must("take", depth, self._arrived.address, count)
@@ -140,7 +140,7 @@ class Keeper:
         return int(self._running.place().numbered) - before, self._running.tally().content
 
     @working
-    def expand(self, depth: int) -> Asked:
+    def expand(self, depth: int) -> Suspension:
         """Expand the level."""
         self._running.must("expand", depth, 0)
         return self._aside()
@@ -160,7 +160,7 @@ class Keeper:
         return Records(content)
 
     @working
-    def answer(self, answers: Answers) -> Asked:
+    def answer(self, answers: Answers) -> Suspension:
         """Go on with what CPython says.
 
         Steps come first: predicates may be asked of the states to which they lead.
@@ -183,18 +183,18 @@ class Keeper:
         running.must("resume")
         return self._aside()
 
-    def _aside(self) -> Asked:
+    def _aside(self) -> Suspension:
         """Wait until the search is set aside."""
         while (status := self._running.wait(1000)) is Status.RUNNING:
             continue
         finished = status is Status.FINISHED
         self._reason = Reason(self._running.call("reason")) if finished else self._running.aside()
-        return Asked(self._reason) if finished else self._asked()
+        return Suspension(self._reason) if finished else self._asked()
 
-    def _asked(self) -> Asked:
+    def _asked(self) -> Suspension:
         """What is left to CPython: steps, or if there are none, predicates."""
         escapes = [] if self._offered else self._running.escapes()
-        return Asked(self._reason, escapes, [] if escapes else self._running.questions())
+        return Suspension(self._reason, escapes, [] if escapes else self._running.questions())
 
     # -- at any time --
 

@@ -13,7 +13,7 @@ from typing import Any
 from attrs import define, field
 
 from checker.explore.ray_cluster import connect, machines
-from checker.explore.storage import Spread
+from checker.explore.storage import RayOptions
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import CallError
 from checker.native.parts.crew import Crew, Lost
@@ -116,7 +116,7 @@ def room_for_keepers(workers: int) -> int:
     return sum(processors // workers for _, processors in machines())
 
 
-def ray_team(spread: Spread, workers: int | None, memory_bytes: int) -> Team:
+def ray_team(spread: RayOptions, workers: int | None, memory_bytes: int) -> Team:
     """The keepers of a cluster: as many as were asked for, or one on each machine; CallError where there is no room.
 
     Each has so many `workers`, or as many as all can have.

@@ -18,7 +18,7 @@ from attrs import define, evolve, field, frozen
 
 from checker.explore.exploration import Exploration
 from checker.explore.idling import idle_actions
-from checker.explore.storage import PARTS, Shelter
+from checker.explore.storage import PARTS, DiskOptions
 from checker.explore.system import OutOfBudget, faults_of
 from checker.lang.errors import CallError, InternalError
 from checker.native.audit import Audit
@@ -29,7 +29,7 @@ from checker.native.parts.checkpoint import Checkpoint
 from checker.native.parts.crew import Crew, Lost
 from checker.native.parts.divided import Tally
 from checker.native.parts.folder import claimed
-from checker.native.parts.keeper import Answers, Asked, Job, groups_of
+from checker.native.parts.keeper import Answers, Job, Suspension, groups_of
 from checker.native.parts.limits import Limits
 from checker.native.parts.part_files import not_written
 from checker.native.parts.remark import remark
@@ -62,7 +62,7 @@ class SpreadSearch(NativeSearch):
 
     team: Team = field(kw_only=True)
     spec: str = field(kw_only=True)
-    shelter: Shelter | None = field(kw_only=True, default=None)
+    shelter: DiskOptions | None = field(kw_only=True, default=None)
     _job: Job = field(init=False)
     _saved: Checkpoint | None = field(init=False, default=None)
     _crew: Crew | None = field(init=False, default=None)
@@ -206,7 +206,7 @@ class SpreadSearch(NativeSearch):
     def _run(self, method: str, arguments: list[tuple[Any, ...]]) -> None:
         """Let all keepers do something, and answer what they ask; OutOfBudget if one cannot go on."""
         assert self._crew is not None
-        told: list[Asked] = self._crew.call(method, arguments)
+        told: list[Suspension] = self._crew.call(method, arguments)
         while any(told):
             with self.meter.patient():
                 answers = [self._answers(asked) for asked in told]
@@ -214,7 +214,7 @@ class SpreadSearch(NativeSearch):
         for number, asked in enumerate(told):
             self._must_go_on(number, asked.reason)
 
-    def _answers(self, asked: Asked) -> Answers:
+    def _answers(self, asked: Suspension) -> Answers:
         """What CPython makes of the questions of one keeper."""
         host = self.host
         steps = [list(host.steps(words, action)) for words, action in asked.escapes]
@@ -324,7 +324,7 @@ class SpreadSearch(NativeSearch):
         return [one for one in self._each("before", target, depth) if one is not None]
 
 
-def _must_be_between_levels(saved: Checkpoint, shelter: Shelter) -> None:
+def _must_be_between_levels(saved: Checkpoint, shelter: DiskOptions) -> None:
     """CallError for a search that was set aside in the midst of a level, which only one process can end."""
     started = any(part.expanded > part.last_level for part in saved.parts)
     waiting = any(parcel.records for parcel in saved.next_parcels)

@@ -20,14 +20,14 @@ typedef struct GraphMove { uint32_t state_guard, step_guard, from, to; } GraphMo
 
 /* One question. Its guards of states begin with one of all guards; `stays` has a row of places for
  * each set of guards that a letter may pass: those that accept it for ever, with no further step. */
-typedef struct GraphAsked {
+typedef struct GraphProperty {
     uint64_t first_guard, guard_mask;
     const uint64_t *stays, *fair;                 /* `fair`: marks, as a row */
-} GraphAsked;
+} GraphProperty;
 
 typedef struct GraphQuestions {
     uint64_t count, move_count;
-    const GraphAsked *asked;
+    const GraphProperty *asked;
     const GraphMove *moves;
     Guards state_guards, step_guards;             /* guard 0 of steps passes all of them */
 } GraphQuestions;
@@ -55,7 +55,7 @@ static uint64_t value_of(const GraphQuestions *q, const uint64_t *letter, const 
     for (uint64_t guard = 0; guard < q->state_guards.count; guard++)
         passed |= (uint64_t)guard_passes(&q->state_guards, guard, letter) << guard;
     for (uint64_t i = 0; i < q->count; i++) {
-        const GraphAsked *one = &q->asked[i];
+        const GraphProperty *one = &q->asked[i];
         if (marks_meet(letter + ATOM_WORDS, one->fair)) continue;     /* to stop here is unfair */
         value |= one->stays[passed >> one->first_guard & one->guard_mask];
     }

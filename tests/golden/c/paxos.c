@@ -61,10 +61,10 @@ static void phase1b(Worker *worker, const State *s)
 static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Set_Acceptor quorum)
 {
     Set_OneB answers = empty_Set_OneB();
-    const Set_OneA_or_OneB_or_TwoA_or_TwoB *m_sieve = 0 <= b && b <= 1 ?
+    const Set_OneA_or_OneB_or_TwoA_or_TwoB *m_mask = 0 <= b && b <= 1 ?
             &ONE_B_BY_BAL[b] : &NO_MEMBER;
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
-    intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, m_sieve);
+    intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, m_mask);
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates_2;
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates_2, &m_candidates,
             &ONE_B_BY_ACC[quorum]);
@@ -212,10 +212,10 @@ static bool one_proposal_per_ballot(const State *s)
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_A);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
-        const Set_OneA_or_OneB_or_TwoA_or_TwoB *n_sieve = 0 <= m->as.two_a.bal &&
+        const Set_OneA_or_OneB_or_TwoA_or_TwoB *n_mask = 0 <= m->as.two_a.bal &&
                 m->as.two_a.bal <= 1 ? &TWO_A_BY_BAL[m->as.two_a.bal] : &NO_MEMBER;
         Set_OneA_or_OneB_or_TwoA_or_TwoB n_candidates;
-        intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates, &s->msgs, n_sieve);
+        intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates, &s->msgs, n_mask);
         if (meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates,
                 &TWO_A_BY_VAL[m->as.two_a.val])) return false;
     }

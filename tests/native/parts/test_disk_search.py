@@ -13,7 +13,7 @@ import pytest
 
 from checker.api import check
 from checker.explore.budget import Meter
-from checker.explore.storage import Shelter
+from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError
 from checker.lang.model import Model
 from checker.native.parts import checkpoint, disk_search, parcel_filter, part_files, turns
@@ -67,12 +67,12 @@ def test_the_result_is_that_of_a_search_in_memory(
     """In one turn, and cut off after three levels to go on in many."""
     expected = told(native(MODELS[name], symmetry=symmetry))
     folder = tmp_path / "states"
-    assert told(native(MODELS[name], symmetry=symmetry, disk=Shelter(folder, parts=parts))) == expected
+    assert told(native(MODELS[name], symmetry=symmetry, disk=DiskOptions(folder, parts=parts))) == expected
     assert not folder.exists()
-    first = native(MODELS[name], symmetry=symmetry, max_depth=3, disk=Shelter(folder, parts=parts))
+    first = native(MODELS[name], symmetry=symmetry, max_depth=3, disk=DiskOptions(folder, parts=parts))
     assert first.stopped
     monkeypatch.setattr(Turns, "_fits", in_turns(max(1, parts // 3)))
-    again = Shelter(folder, resume=True)
+    again = DiskOptions(folder, resume=True)
     assert told(native(MODELS[name], symmetry=symmetry, disk=again)) == expected
     assert not folder.exists()
 
@@ -84,20 +84,20 @@ def test_what_native_code_does_not_do_every_day(
 ) -> None:
     """Escapes, boundaries, fingerprints: in one turn, and in many."""
     expected = told(native(UNUSUAL[name], **options))
-    assert told(native(UNUSUAL[name], disk=Shelter(tmp_path / "states", parts=3), **options)) == expected
+    assert told(native(UNUSUAL[name], disk=DiskOptions(tmp_path / "states", parts=3), **options)) == expected
     folder = tmp_path / "again"
-    first = native(UNUSUAL[name], max_depth=2, disk=Shelter(folder, parts=3), **options)
+    first = native(UNUSUAL[name], max_depth=2, disk=DiskOptions(folder, parts=3), **options)
     assert first.stopped
     monkeypatch.setattr(Turns, "_fits", in_turns(1))
-    assert told(native(UNUSUAL[name], disk=Shelter(folder, resume=True), **options)) == expected
+    assert told(native(UNUSUAL[name], disk=DiskOptions(folder, resume=True), **options)) == expected
 
 
 def test_questions_within_a_parcel_lose_no_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The runtime pauses after some thousand questions, and goes on with the same parcel."""
     folder = tmp_path / "states"
-    native(Board(), deadlock=False, max_depth=1, disk=Shelter(folder, parts=2))
+    native(Board(), deadlock=False, max_depth=1, disk=DiskOptions(folder, parts=2))
     monkeypatch.setattr(Turns, "_fits", in_turns(1))
-    found = native(Board(), deadlock=False, disk=Shelter(folder, resume=True))
+    found = native(Board(), deadlock=False, disk=DiskOptions(folder, resume=True))
     assert found.states is not None
     assert found.states.distinct == 110 * 110
 
@@ -108,11 +108,15 @@ def test_temporal_properties_need_all_states_in_memory(
     """Also those of a search that others have begun; where they do not fit, nothing is said."""
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
     expected = check(model, engine="native")
-    check(model, engine="native", max_depth=5, disk=Shelter(folder))
-    assert told(check(model, engine="native", disk=Shelter(folder, resume=True, keep=True))) == told(expected)
-    assert told(check(model, engine="native", disk=Shelter(folder, resume=True, keep=True))) == told(expected)
+    check(model, engine="native", max_depth=5, disk=DiskOptions(folder))
+    assert told(check(model, engine="native", disk=DiskOptions(folder, resume=True, keep=True))) == told(
+        expected
+    )
+    assert told(check(model, engine="native", disk=DiskOptions(folder, resume=True, keep=True))) == told(
+        expected
+    )
     monkeypatch.setattr(Turns, "_fits", in_turns(20))
-    found = check(model, engine="native", disk=Shelter(folder, resume=True))
+    found = check(model, engine="native", disk=DiskOptions(folder, resume=True))
     assert found["everyone_decides"].verdict.evidence is Evidence.UNKNOWN
     assert found["no_disagreement"].holds
 
@@ -120,12 +124,12 @@ def test_temporal_properties_need_all_states_in_memory(
 def test_the_same_budget_ends_a_resumed_search_at_once(tmp_path: Path) -> None:
     """With a larger one it goes on, and with none to the end."""
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
-    native(model, symmetry=False, max_depth=4, disk=Shelter(folder, parts=3))
+    native(model, symmetry=False, max_depth=4, disk=DiskOptions(folder, parts=3))
     for depth in (4, 3, 4, 6):
-        found = native(model, symmetry=False, max_depth=depth, disk=Shelter(folder, resume=True))
+        found = native(model, symmetry=False, max_depth=depth, disk=DiskOptions(folder, resume=True))
         assert found.states is not None
         assert (found.states.depth, bool(found.stopped)) == (max(4, depth), True)
-    assert told(native(model, symmetry=False, disk=Shelter(folder, resume=True))) == told(
+    assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == told(
         native(model, symmetry=False)
     )
 
@@ -137,12 +141,12 @@ def test_a_search_with_too_little_memory_can_be_resumed(
     model, folder = TwoPhaseCommit(rms=7), tmp_path / "states"
     small = pytest.MonkeyPatch()
     small.setattr(Meter, "memory_left", lambda self: 1_500_000)
-    found = native(model, symmetry=False, workers=1, disk=Shelter(folder, parts=1))
-    again = native(model, symmetry=False, workers=1, disk=Shelter(folder, resume=True))
+    found = native(model, symmetry=False, workers=1, disk=DiskOptions(folder, parts=1))
+    again = native(model, symmetry=False, workers=1, disk=DiskOptions(folder, resume=True))
     small.undo()
     assert "memory" in (found.stopped or "")
     assert "memory" in (again.stopped or "")
-    assert told(native(model, symmetry=False, disk=Shelter(folder, resume=True))) == told(
+    assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == told(
         native(model, symmetry=False)
     )
 
@@ -159,17 +163,17 @@ def test_a_search_that_was_kept_has_the_same_result_again(tmp_path: Path) -> Non
     """One that holds, and one that is violated."""
     for number, model in enumerate((TwoPhaseCommit(rms=4), TwoPhaseCommitDecidesEarly(rms=5))):
         folder = tmp_path / str(number)
-        first = native(model, symmetry=False, disk=Shelter(folder, keep=True))
+        first = native(model, symmetry=False, disk=DiskOptions(folder, keep=True))
         assert folder.exists()
-        assert told(native(model, symmetry=False, disk=Shelter(folder, resume=True))) == told(first)
+        assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == told(first)
 
 
 def test_what_is_kept_stays_when_it_is_asked_again(tmp_path: Path) -> None:
     """Whoever resumes a finished search wants to see its result, and need not say again that it is kept."""
     model, folder = TwoPhaseCommit(rms=3), tmp_path / "states"
-    native(model, disk=Shelter(folder, keep=True))
-    assert native(model, disk=Shelter(folder, resume=True)).holds
-    assert native(model, disk=Shelter(folder, resume=True)).holds
+    native(model, disk=DiskOptions(folder, keep=True))
+    assert native(model, disk=DiskOptions(folder, resume=True)).holds
+    assert native(model, disk=DiskOptions(folder, resume=True)).holds
 
 
 def test_what_ended_before_it_was_saved_is_no_search(tmp_path: Path) -> None:
@@ -190,7 +194,7 @@ def test_a_folder_that_cannot_be_written_is_refused(tmp_path: Path) -> None:
 def test_others_do_not_resume_what_runs(tmp_path: Path) -> None:
     folder = saved(tmp_path / "states")
     with part_files.alone(folder), pytest.raises(CallError, match="another command searches"):
-        native(TwoPhaseCommit(rms=5), symmetry=False, disk=Shelter(folder, resume=True))
+        native(TwoPhaseCommit(rms=5), symmetry=False, disk=DiskOptions(folder, resume=True))
 
 
 class Crash(BaseException):
@@ -226,11 +230,11 @@ def test_a_search_that_is_killed_anywhere_goes_on(
     killing(PartFiles, "remove_parcels")
     killing(checkpoint, "write")
     killed = 0
-    assert native(model, symmetry=False, max_depth=3, disk=Shelter(folder, parts=7)).stopped
+    assert native(model, symmetry=False, max_depth=3, disk=DiskOptions(folder, parts=7)).stopped
     while True:
         left[0] = draw.randrange(5, 120)
         try:
-            found = native(model, symmetry=False, disk=Shelter(folder, resume=True))
+            found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
             break
         except Crash:
             killed += 1
@@ -243,7 +247,7 @@ def test_no_checkpoint_follows_one_that_the_disk_has_refused(
 ) -> None:
     """The end of the search overtakes that checkpoint, and the files are to be kept."""
     model, folder, ended = TwoPhaseCommit(rms=5), tmp_path / "states", Turns._ended
-    native(model, symmetry=False, max_depth=3, disk=Shelter(folder, parts=5))
+    native(model, symmetry=False, max_depth=3, disk=DiskOptions(folder, parts=5))
     before, errors = checkpoint.read(folder), [OSError(errno.EIO, "Input/output error")]
 
     def failing_once(files: PartFiles, paths: Any) -> None:
@@ -260,13 +264,13 @@ def test_no_checkpoint_follows_one_that_the_disk_has_refused(
     monkeypatch.setattr(Turns, "_fits", in_turns(1))
     monkeypatch.setattr(Turns, "_ended", saving_at_the_end)
     monkeypatch.setattr(PartFiles, "sync", failing_once)
-    found = native(model, symmetry=False, disk=Shelter(folder, resume=True, keep=True))
+    found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True, keep=True))
     assert (found.stopped, errors, checkpoint.read(folder)) == (None, [], before)
 
 
 def saved(folder: Path) -> Path:
     """A search that was set aside in the midst of its levels, with parcels that wait."""
-    found = native(TwoPhaseCommit(rms=5), symmetry=False, max_depth=6, disk=Shelter(folder, parts=3))
+    found = native(TwoPhaseCommit(rms=5), symmetry=False, max_depth=6, disk=DiskOptions(folder, parts=3))
     assert found.stopped
     return folder
 
@@ -287,7 +291,7 @@ def test_what_is_damaged_is_noticed(tmp_path: Path, monkeypatch: pytest.MonkeyPa
             shutil.copytree(whole, folder)
             (folder / path.name).write_bytes(wrong)
             with pytest.raises(CallError) as caught:
-                native(TwoPhaseCommit(rms=5), symmetry=False, disk=Shelter(folder, resume=True))
+                native(TwoPhaseCommit(rms=5), symmetry=False, disk=DiskOptions(folder, resume=True))
             assert caught.value.problem.code == "disk/damaged"
             assert path.name in caught.value.problem.what
             shutil.rmtree(folder)
@@ -297,9 +301,9 @@ def test_another_search_is_refused(tmp_path: Path) -> None:
     """Another spec, another constant; and a folder that has a search is not begun with."""
     folder = saved(tmp_path / "states")
     with pytest.raises(CallError, match="another version"):
-        native(TwoPhaseCommit(rms=4), symmetry=False, disk=Shelter(folder, resume=True))
+        native(TwoPhaseCommit(rms=4), symmetry=False, disk=DiskOptions(folder, resume=True))
     with pytest.raises(CallError, match="a search of two-phase-commit"):
-        native(Paxos(), disk=Shelter(folder, resume=True))
+        native(Paxos(), disk=DiskOptions(folder, resume=True))
     with pytest.raises(CallError, match="has the states of another search"):
         native(Paxos(), disk=folder)
 
@@ -307,11 +311,11 @@ def test_another_search_is_refused(tmp_path: Path) -> None:
 def test_a_disk_that_is_full_at_the_first_write_leaves_a_search_to_resume(tmp_path: Path) -> None:
     """The report says how far the saved search has come, and which option allows more."""
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
-    limited = native(model, symmetry=False, max_depth=12, disk=Shelter(folder, limit_bytes=30_000))
+    limited = native(model, symmetry=False, max_depth=12, disk=DiskOptions(folder, limit_bytes=30_000))
     remarks = dict(outlook(limited))
     assert remarks["so far"] == "all states to depth 1."
     assert "more --disk-limit" in remarks["to try"]
-    resumed = native(model, symmetry=False, disk=Shelter(folder, resume=True))
+    resumed = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
     assert told(resumed) == told(native(model, symmetry=False))
 
 
@@ -319,13 +323,13 @@ def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
     """A limit for the folder, and a file that cannot be written."""
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
     expected = told(native(model, symmetry=False))
-    first = native(model, symmetry=False, max_depth=8, disk=Shelter(folder, parts=4))
+    first = native(model, symmetry=False, max_depth=8, disk=DiskOptions(folder, parts=4))
     limited = native(
-        model, symmetry=False, disk=Shelter(folder, resume=True, limit_bytes=100_000), max_states=40_000
+        model, symmetry=False, disk=DiskOptions(folder, resume=True, limit_bytes=100_000), max_states=40_000
     )
     assert "disk budget" in (limited.stopped or "")
     assert first.stopped
-    assert told(native(model, symmetry=False, disk=Shelter(folder, resume=True))) == expected
+    assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == expected
 
 
 @pytest.mark.parametrize("records_per_word", [parcel_filter.RECORDS_PER_WORD, 10**9])
@@ -343,13 +347,13 @@ def test_a_filter_leaves_states_on_the_disk_and_changes_no_result(
         left_out.append(self.left_out)
         return fits
 
-    native(model, symmetry=False, max_depth=2, disk=Shelter(folder, parts=5))
+    native(model, symmetry=False, max_depth=2, disk=DiskOptions(folder, parts=5))
     monkeypatch.setattr(Turns, "_fits", in_turns(2))
     monkeypatch.setattr(LoadedParts, "load", counting)
     monkeypatch.setattr(ParcelFilter, "is_worth_it", lambda self, group: not self.saved.taken[group.start])
     monkeypatch.setattr(parcel_filter, "AT_ONCE_BYTES", 4000)
     monkeypatch.setattr(parcel_filter, "RECORDS_PER_WORD", records_per_word)
-    found = native(model, symmetry=False, disk=Shelter(folder, resume=True))
+    found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
     assert told(found) == told(native(model, symmetry=False))
     assert sum(left_out) > 0
 
@@ -366,10 +370,10 @@ def test_a_parcel_goes_when_its_part_has_taken_it_in(tmp_path: Path) -> None:
 def test_old_parcels_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The states take 0.4 MB, and the parcels of all levels more than the budget.  By the clock no checkpoint is ever due."""
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
-    native(model, symmetry=False, max_depth=2, disk=Shelter(folder, parts=16))
+    native(model, symmetry=False, max_depth=2, disk=DiskOptions(folder, parts=16))
     monkeypatch.setattr(Turns, "_fits", in_turns(1))
     monkeypatch.setattr(turns, "SAVE_EVERY_S", 1e9)
-    found = native(model, symmetry=False, disk=Shelter(folder, resume=True, limit_bytes=700_000))
+    found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True, limit_bytes=700_000))
     assert told(found) == told(native(model, symmetry=False))
 
 
@@ -379,7 +383,7 @@ def test_a_search_that_could_not_write_says_whose_counts_it_has(tmp_path: Path) 
         TwoPhaseCommit(rms=6),
         symmetry=False,
         max_depth=12,
-        disk=Shelter(tmp_path / "states", limit_bytes=50_000),
+        disk=DiskOptions(tmp_path / "states", limit_bytes=50_000),
     )
     assert (found.stopped, found.states.depth) == (
         "the disk budget of 48.8 KiB ran out (the last checkpoint counts)",

@@ -10,7 +10,7 @@ import pytest
 from checker.checking import native_search
 from checker.cli.watch import describe
 from checker.explore.budget import Meter, Progress
-from checker.explore.storage import Shelter, Spread
+from checker.explore.storage import DiskOptions, RayOptions
 from checker.native.parts import spread_search
 from checker.native.parts.crew import LocalCrew
 from checker.native.parts.disk_search import DiskSearch
@@ -37,10 +37,10 @@ def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.Mo
         self._look()
         return reason
 
-    before = native(MODEL, symmetry=False, max_depth=4, disk=Shelter(folder, parts=4)).states
+    before = native(MODEL, symmetry=False, max_depth=4, disk=DiskOptions(folder, parts=4)).states
     monkeypatch.setattr(Turns, "_fits", in_turns(1))
     monkeypatch.setattr(DiskSearch, "_until_aside", looking)
-    whole = native(MODEL, symmetry=False, disk=Shelter(folder, resume=True), progress=seen.append).states
+    whole = native(MODEL, symmetry=False, disk=DiskOptions(folder, resume=True), progress=seen.append).states
     seen = [one for one in seen if one.remark and one.states]
     assert (seen[0].states, seen[0].generated_before) == (before.distinct, before.generated)
     assert (seen[-1].states, seen[-1].generated) == (whole.distinct, whole.generated)
@@ -64,7 +64,7 @@ def test_keepers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.
 
     monkeypatch.setattr(native_search, "team_of", lambda *_: Team(2, muster))
     monkeypatch.setattr(spread_search, "ASK_EVERY_S", 0.0)
-    native(MODEL, symmetry=False, ray=Spread("local", 2), progress=seen.append)
+    native(MODEL, symmetry=False, ray=RayOptions("local", 2), progress=seen.append)
     (line,) = {describe(one).split("   ")[2] for one in seen if one.depth == 5}
     assert line == "depth 5 (100%)"
     assert any(one.remark.startswith("levels grow by") for one in seen)

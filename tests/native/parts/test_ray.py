@@ -23,7 +23,7 @@ KILLING = """
 import os, signal, sys
 import psutil
 from checker.api import check
-from checker.explore.storage import Shelter, Spread
+from checker.explore.storage import DiskOptions, RayOptions
 from checker.native.parts import ray_crew, turns
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 
@@ -38,8 +38,8 @@ def killing(crew):
     return parcels(crew)
 
 ray_crew.RayCrew.parcels = killing
-shelter = Shelter(__import__("pathlib").Path(sys.argv[1])) if len(sys.argv) > 1 else None
-found = check(TwoPhaseCommit(rms=5), symmetry=False, temporal=False, ray=Spread("local", 2), disk=shelter)
+shelter = DiskOptions(__import__("pathlib").Path(sys.argv[1])) if len(sys.argv) > 1 else None
+found = check(TwoPhaseCommit(rms=5), symmetry=False, temporal=False, ray=RayOptions("local", 2), disk=shelter)
 print(found.states.distinct, found.states.generated, found.states.depth, found.stopped, left or 'killed')
 """
 

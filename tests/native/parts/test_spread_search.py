@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from checker.checking import native_search
-from checker.explore.storage import Shelter, Spread
+from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.system import OutOfBudget
 from checker.native.parts.crew import LocalCrew
 from checker.native.parts.spread_search import Team
@@ -27,18 +27,18 @@ def _in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.parametrize("name", MODELS)
 def test_the_result_is_that_of_one_search(name: str, keepers: int, symmetry: bool) -> None:
     expected = told(native(MODELS[name], symmetry=symmetry))
-    assert told(native(MODELS[name], symmetry=symmetry, ray=Spread("local", keepers))) == expected
+    assert told(native(MODELS[name], symmetry=symmetry, ray=RayOptions("local", keepers))) == expected
 
 
 @pytest.mark.parametrize("name", UNUSUAL)
 def test_what_native_code_does_not_do_every_day(name: str) -> None:
     """The leader answers for CPython."""
-    assert told(native(UNUSUAL[name], ray=Spread("local", 3))) == told(native(UNUSUAL[name]))
+    assert told(native(UNUSUAL[name], ray=RayOptions("local", 3))) == told(native(UNUSUAL[name]))
 
 
 def test_a_keeper_that_asks_within_a_parcel_loses_no_state() -> None:
     """The runtime pauses after some thousand questions, and goes on with the same parcel."""
-    found = native(Board(), deadlock=False, ray=Spread("local", 2))
+    found = native(Board(), deadlock=False, ray=RayOptions("local", 2))
     assert found.states is not None
     assert found.states.distinct == 110 * 110
 
@@ -54,7 +54,7 @@ def test_a_budget_that_ends_a_search_leaves_what_was_reached(monkeypatch: pytest
 
     keepers_called = LocalCrew.call
     monkeypatch.setattr(LocalCrew, "call", call)
-    found = native(MODELS["two-phase commit"], symmetry=False, ray=Spread("local", 3))
+    found = native(MODELS["two-phase commit"], symmetry=False, ray=RayOptions("local", 3))
     assert found.stopped == "enough"
     assert (
         found["all_abort"].trace
@@ -65,9 +65,9 @@ def test_a_budget_that_ends_a_search_leaves_what_was_reached(monkeypatch: pytest
 
 def test_one_process_goes_on_where_several_stopped_and_the_reverse(tmp_path: Path) -> None:
     model, folder = MODELS["two-phase commit"], tmp_path / "states"
-    several = Spread("local", 3)
-    assert native(model, symmetry=False, max_depth=5, ray=several, disk=Shelter(folder, parts=7)).stopped
-    assert native(model, symmetry=False, max_depth=8, disk=Shelter(folder, resume=True)).stopped
-    found = native(model, symmetry=False, ray=several, disk=Shelter(folder, resume=True))
+    several = RayOptions("local", 3)
+    assert native(model, symmetry=False, max_depth=5, ray=several, disk=DiskOptions(folder, parts=7)).stopped
+    assert native(model, symmetry=False, max_depth=8, disk=DiskOptions(folder, resume=True)).stopped
+    found = native(model, symmetry=False, ray=several, disk=DiskOptions(folder, resume=True))
     assert told(found) == told(native(model, symmetry=False))
     assert not folder.exists()

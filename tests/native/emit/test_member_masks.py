@@ -1,4 +1,4 @@
-"""Conditions on members of small sets as sieves: the same values as the interpreter's, and no loop in C."""
+"""Conditions on members of small sets as masks: the same values as the interpreter's, and no loop in C."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Vote:
 VOTE = RecordType(Vote, (("by", NODE), ("digit", IntType(-1, 2))))
 MESSAGE = UnionType((POINT, VOTE))
 MESSAGES, POINTS, NODES = SetType(MESSAGE), SetType(POINT), SetType(NODE)
-EMPTY = Program("Sieves", (), POINT, (), (), (), (), (), ())
+EMPTY = Program("Masks", (), POINT, (), (), (), (), (), ())
 NUMBER, PLACE, COLOURED, SOME = (
     Local("number", type=INT),
     Local("place", type=POINT),
@@ -105,7 +105,7 @@ def environment(random: Random) -> dict[str, Any]:
     }
 
 
-def test_sieves_let_through_what_the_conditions_do(tmp_path: Path) -> None:
+def test_masks_let_through_what_the_conditions_do(tmp_path: Path) -> None:
     """The same value, for numbers too that no member has."""
     random = Random(0)
     known = [environment(random) for _ in range(4)]
@@ -147,7 +147,7 @@ IS_POINT = n.Is(M, POINT, type=BOOL)
         (n.Is(M, VOTE, type=BOOL), n.Member(field(M, VOTE, "by"), SOME, type=BOOL)),
     ],
 )
-def test_what_sieves_decide_needs_no_loop(asked: tuple[Expr, ...]) -> None:
+def test_what_masks_decide_needs_no_loop(asked: tuple[Expr, ...]) -> None:
     """One operation on the whole set does."""
     text = quantified(*asked)
     assert ("for (" in text, "meets_" in text) == (False, True)

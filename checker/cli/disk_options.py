@@ -10,7 +10,7 @@ import click
 from click.core import ParameterSource
 
 from checker.explore.budget import GIB
-from checker.explore.storage import Shelter
+from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError
 from checker.library.finding import is_path, on_command_line
 from checker.native.parts import checkpoint, part_files
@@ -85,9 +85,11 @@ def _listed(value: Any) -> Any:
     return [str(one) for one in value] if isinstance(value, tuple) else value
 
 
-def _shelter(folder: Path, given: Mapping[str, Any], arguments: dict[str, Any], *, resume: bool) -> Shelter:
+def _shelter(
+    folder: Path, given: Mapping[str, Any], arguments: dict[str, Any], *, resume: bool
+) -> DiskOptions:
     limit = given["disk_limit"]
-    return Shelter(
+    return DiskOptions(
         folder,
         limit_bytes=None if limit is None else int(limit * GIB),
         resume=resume,

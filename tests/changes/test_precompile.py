@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from checker.changes import ahead
+from checker.changes import precompile
 from checker.lang.model import Model
 
 
@@ -19,8 +19,8 @@ def test_the_second_process_does_not_outlast_the_comparison(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Also if a spec keeps it in one call of C code for ever; an error in the comparison is still seen."""
-    monkeypatch.setattr(ahead, "_is_possible", lambda: True)
-    monkeypatch.setattr(ahead, "PATIENCE", 5)
+    monkeypatch.setattr(precompile, "_is_possible", lambda: True)
+    monkeypatch.setattr(precompile, "PATIENCE", 5)
     begun = tmp_path / "begun"
 
     def stuck() -> Iterator[Model[Any]]:
@@ -29,7 +29,7 @@ def test_the_second_process_does_not_outlast_the_comparison(
         yield from ()
 
     def compare() -> None:
-        with ahead.compiling(stuck()):
+        with precompile.compiling(stuck()):
             while not begun.exists() or not begun.read_text():
                 time.sleep(0.01)
             raise ZeroDivisionError
@@ -46,7 +46,7 @@ def test_a_mistake_in_the_second_process_is_not_heard(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     """The comparison comes to the same mistake, and tells of it."""
-    monkeypatch.setattr(ahead, "_is_possible", lambda: True)
+    monkeypatch.setattr(precompile, "_is_possible", lambda: True)
 
     def failing() -> Iterator[Model[Any]]:
         print("heard", flush=True)
@@ -54,7 +54,7 @@ def test_a_mistake_in_the_second_process_is_not_heard(
         raise ValueError
         yield
 
-    with ahead.compiling(failing()):
+    with precompile.compiling(failing()):
         while not (tmp_path / "printed").exists():
             time.sleep(0.01)
     assert capfd.readouterr() == ("", "")
