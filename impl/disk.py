@@ -68,6 +68,8 @@ PAGES = 5
 """Pages that a short write changes."""
 ROWS_AT_ONCE = 64
 """Records in one statement.  After each statement the thread of the disk has to wait for the interpreter's lock."""
+SHORT = 2000
+"""Bytes of a value that may share a statement.  Each prepared statement keeps its last values in memory."""
 
 
 class DiskError(Exception):
@@ -211,8 +213,10 @@ class SQLiteDisk:
                 self._db.execute(filled(COUNT, "?", keys), (0, 0, *keys) if number else (1, more, *keys))
             for keys in in_groups(deleted):
                 self._db.execute(filled(DELETE, "?", keys), keys)
-            for rows in in_groups(written):
+            for rows in in_groups([row for row in written if len(row[1]) <= SHORT]):
                 self._db.execute(filled(INSERT, "(?,?,?)", rows), [*chain.from_iterable(rows)])
+            if long := [row for row in written if len(row[1]) > SHORT]:
+                self._db.executemany(INSERT.format("(?,?,?)"), long)
             self._db.execute("commit")
             self._count(sum(map(len, (value for _, value, _ in written))))
         except (OSError, sqlite3.Error) as error:

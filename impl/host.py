@@ -4,7 +4,7 @@ One asyncio loop does all the work, except for writing to the disk, which has a 
 write become the next batch.  So a busy node writes more at once, and not more often.
 
 New entries of a leader leave while they are written, and earlier ones are answered (`early` and `during_write` of
-`impl.node.Service`).
+`impl.node.Service`).  Messages that the service calls `unhurried` wait a moment, and later ones replace them (`impl.pacing`).
 
 A large write can take longer than the other nodes wait for a heartbeat, and a node sends nothing new before the write
 is complete.  So the node repeats its last heartbeats meanwhile.  Networks repeat messages too, and protocols with
@@ -27,7 +27,7 @@ from impl.gc_tuning import lasting_values
 from impl.journal import Journal, Silence
 from impl.metrics import Figures
 from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
-from impl.pacing import Pacing
+from impl.pacing import PACE_S, Pacing
 from impl.timers import Delays, Timers
 
 MAX_WAITING = 10_000
@@ -84,7 +84,9 @@ class Host:
         self._thread = DiskThread()
         self._loop = loop = asyncio.get_running_loop()
         self._timers = Timers(delays, SystemRandom(), loop.time, loop.call_later, self._happens)
-        self._pacing = Pacing(send, loop.time, loop.call_later)
+        # No node may hear this one more seldom than by its heartbeats.
+        interval = min([PACE_S, *delays.get(heartbeat, ())])
+        self._pacing = Pacing(send, interval, loop.time, loop.call_later)
         self._heartbeat = heartbeat
         _, self._pause = delays.get(heartbeat, (0, 0))
         self._heartbeats: dict[Instance, Sequence[Send[Any, Any]]] = {}

@@ -202,7 +202,7 @@ class Environment(Protocol):
         """Put the durable fields that have changed, and some records, on stable storage: all of them, or none."""
 
     def perform(self, step: Step) -> None:
-        """Send messages and set timers, as the effects of a step say, in their order."""
+        """Send messages and set timers, as the effects of a step say, in their order.  Messages may be late, or lost."""
 
     async def inputs(self) -> Sequence[Input]:
         """Wait until there are inputs, and return all of them."""

@@ -19,8 +19,9 @@ from impl.store.early_entries import HEARTBEAT, early_steps
 from impl.store.members import size_of
 from impl.store.roster import Roster
 from impl.store.snapshot import Applied
-from impl.store.spare_followers import spare_followers
+from impl.store.spare_followers import NEARLY, FollowerCompactions, spare_followers
 from impl.store.timing import (
+    MAX_BYTES,
     MAX_LOG,
     MOST_KEPT,
     PATIENCE,
@@ -63,6 +64,7 @@ class Replicated(Service):
         self.leader: Any = None  # the last leader that this node has heard
         self._bytes = 0  # of what was applied since the last snapshot
         self._sent = 0  # up to which index a leader has sent its log
+        self._follower_compactions = FollowerCompactions()
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
         """The log is applied again, from the snapshot on."""
@@ -94,13 +96,15 @@ class Replicated(Service):
         return early_steps(batch)
 
     def unhurried(self, step: Step) -> Container[Any]:
-        """Followers that the next commit does not need.  Reads ask all of them, and a compaction waits for all."""
-        leader, protocol = step.after, cast(Any, self._node.protocol)
-        if step.event != HEARTBEAT or leader.role is not Role.LEADER:
+        """Followers that the next commit does not need.  Reads and compactions need all of them."""
+        me, leader, protocol = self._node.me, step.after, cast(Any, self._node.protocol)
+        if step.event != HEARTBEAT or leader.role is not Role.LEADER or leader.read_index is not None:
             return ()
-        if leader.read_index is not None or compacts_soon(self._node.me, leader, *self._limits(leader)):
+        if self._follower_compactions.may_follow(leader.commit_index, self.max_log):
             return ()
-        return spare_followers(self._node.me, leader, protocol.configuration(leader))
+        if compacts_soon(me, leader, *self._limits(leader, lacking=NEARLY)):
+            return ()
+        return spare_followers(me, leader, protocol.configuration(leader))
 
     def during_write(self, batch: Batch) -> None:
         """A leader answers the clients whose requests are committed: all of these are on its disk if it sends early."""
@@ -125,10 +129,13 @@ class Replicated(Service):
                 log = step.after.log
                 size = size_of(log[-1].command)
                 self.waiting.request(len(log), step.after.current_term, size, step.caller)
+                if size * self.max_log >= MAX_BYTES:
+                    self._follower_compactions.saw_long_entry(len(log))
             elif isinstance(step.event, Receive):
                 self._notice(step)
             elif step.event == HEARTBEAT:
                 self._sent = len(step.after.log)
+                self._follower_compactions.told(step.after.commit_index)
             reads += self.waiting.confirmed(step.effects)
         server = self._node.states[""]
         self._apply(server)
@@ -145,19 +152,20 @@ class Replicated(Service):
             *compactions(self._node.me, server, *self._limits(server)),
         ]
 
-    def _limits(self, server: Any) -> tuple[int, int, int, int]:
+    def _limits(self, server: Any, lacking: int = 0) -> tuple[int, int, int, int]:
         """What `compactions` needs to know besides the server."""
-        return self._bytes, self.max_log, self.patience, self._worth_of_snapshot(server)
+        return self._bytes, self.max_log, self.patience, self._worth_of_snapshot(server, lacking)
 
-    def _worth_of_snapshot(self, server: Any) -> int:
+    def _worth_of_snapshot(self, server: Any, lacking: int) -> int:
         """How many entries a leader should rather keep than send another snapshot: as many as the store has keys.
 
         A server that takes over many keys would otherwise need the next snapshot as soon as it has the last one.
+        Only servers count that are `lacking` more than so many committed entries.
         """
         if server.commit_index - server.covered < self.max_log * self.patience or self._roster is None:
             return 0
         names, connected = self._roster.names, self.connected()
-        late = (node for node, index in server.match_index.items() if index < server.commit_index)
+        late = (node for node, index in server.match_index.items() if index < server.commit_index - lacking)
         catches_up = any(names.get(node) in connected for node in late)
         return min(MOST_KEPT, len(self.applied.state.entries)) if catches_up else 0
 

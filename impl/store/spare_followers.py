@@ -21,9 +21,37 @@ NEARLY = 1000
 
 
 def spare_followers(me: Node, leader: Any, members: Configuration) -> Collection[Node]:
-    """The voters beyond a majority, and the learners that are far behind.  A learner needs all entries to get its vote."""
+    """The voters beyond a majority, and the learners that are far behind.  A learner needs all entries to get its vote.
+
+    A follower that has not answered since the last check of the quorum may get a probe, which should not wait.
+    """
     has = leader.match_index
     furthest_first = sorted(members.voters - {me}, key=lambda node: (-has[node], number_of(node)))
     needed = len(members.voters) // 2 + (me not in members.voters)
     behind = [node for node in members.learners if has[node] < leader.commit_index - NEARLY]
-    return [*furthest_first[needed:], *behind]
+    return [node for node in (*furthest_first[needed:], *behind) if node in leader.backers]
+
+
+class FollowerCompactions:
+    """When followers compact their logs, as their leader can tell.
+
+    Then no follower is spare.  If the leader failed, the next leader would have to send such a follower its whole snapshot.
+    The log is divided into stretches.  A follower compacts when the commit enters a new stretch, and sooner if entries are long.
+    """
+
+    def __init__(self) -> None:
+        self._told = 0  # the commit index in the last heartbeat
+        self._long: int | None = None  # the index of the last long entry
+
+    def told(self, commit_index: int) -> None:
+        """A heartbeat has told the followers of a commit."""
+        self._told = commit_index
+
+    def saw_long_entry(self, index: int) -> None:
+        """An entry is so long that a stretch of such entries would have too many bytes."""
+        self._long = index
+
+    def may_follow(self, commit_index: int, stretch: int) -> bool:
+        """Whether a follower may compact upon a heartbeat with this commit index."""
+        now = commit_index // stretch
+        return now != self._told // stretch or (self._long is not None and now <= self._long // stretch)

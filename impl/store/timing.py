@@ -65,13 +65,15 @@ def compactions(me: Any, server: Any, size: int, max_log: int, patience: int, wo
     """Compaction, once the log is long, or has so many bytes (`size`).
 
     A leader waits until no server lacks a committed entry: it would have to send such a server the whole snapshot.  That is `worth`
-    so many entries, if the server can take them now.
+    so many entries, if the server can take them now.  A follower compacts at each multiple of `max_log`, so that its leader knows when.
     """
     length = server.commit_index - server.covered
-    if length < max_log and size < MAX_BYTES:
+    leads = server.role is Role.LEADER
+    is_due = length >= max_log if leads else server.commit_index // max_log > server.covered // max_log
+    if not is_due and size < MAX_BYTES:
         return []
     others = (index for node, index in server.match_index.items() if node != me)
-    complete = server.role is not Role.LEADER or all(index >= server.commit_index for index in others)
+    complete = not leads or all(index >= server.commit_index for index in others)
     is_short = length < max(patience * max_log, worth) and size < patience * MAX_BYTES
     waits = not complete and is_short
     return [] if waits else [Input("", Timeout(Compaction.COMPACTION))]

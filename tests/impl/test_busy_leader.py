@@ -8,11 +8,15 @@ from types import SimpleNamespace
 import pytest
 
 from checker.lang import Map, Receive, Request, Timeout, frozen
-from impl import pacing
+from impl import host
 from impl.calls import ask
+from impl.disk import SQLiteDisk
 from impl.node import Input
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
+from impl.store import operations as op
+from impl.store import replicated
+from impl.store.protocol import command_of
 from impl.store.simulated import SimulatedStore
 from impl.store.spare_followers import NEARLY, spare_followers
 from impl.store.timing import MAX_BYTES, MOST_GATHERED, compacts_soon
@@ -21,7 +25,7 @@ from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import AppendReply, Node, Timer
 from specs.consensus.raft_store import StoreServer
 from specs.consensus.raft_transfer import Transfer
-from tests.impl.hosts import NODES, Hosts
+from tests.impl.hosts import NODES, Hosts, parts_of
 from tests.impl.test_early_entries import BEAT, written_together
 from tests.impl.test_replicated import ONE, THREE, TWO, WRITE, Client, due, leading, started
 
@@ -29,7 +33,7 @@ from tests.impl.test_replicated import ONE, THREE, TWO, WRITE, Client, due, lead
 def leader_with(commit_index, *match_index):
     """A leader `ONE` without a snapshot, and how far the nodes from `TWO` on have come."""
     known = {Node(number): index for number, index in enumerate((0, *match_index), 1)}
-    return SimpleNamespace(commit_index=commit_index, covered=0, match_index=Map(known))
+    return SimpleNamespace(commit_index=commit_index, covered=0, match_index=Map(known), backers={*known})
 
 
 def nodes(*numbers):
@@ -85,6 +89,53 @@ def test_nothing_waits_before_a_compaction():
     assert unhurried(parts, BEAT) == [[]]
 
 
+def test_a_follower_that_may_get_a_probe_is_not_spare():
+    leader = leader_with(5, 5, 5)
+    leader.backers = {TWO}
+    assert spare_followers(ONE, leader, Configuration(nodes(1, 2, 3), nodes())) == []
+
+
+@pytest.mark.parametrize("value", [b"", bytes(MAX_BYTES // 20)], ids=["short", "long"])
+def test_no_follower_compacts_what_the_spare_one_was_not_sent(tmp_path, monkeypatch, value):
+    """If the leader failed then, nothing would be committed until the spare follower had a whole snapshot."""
+    monkeypatch.setattr(host, "PACE_S", 3600)
+
+    async def live():
+        hosts = Hosts(tmp_path, max_log=25)
+        await hosts.start(*NODES, journal=False)
+        lags = []
+        monkeypatch.setattr(
+            replicated, "compacts_soon", lambda *limits: False
+        )  # the leader's own are out of phase
+        await hosts.elect("n1")
+        for _ in range(60):
+            await ask(hosts.up["n1"], "", command_of(op.Put("k", value), 0, 0))
+            covered = max(hosts.state(name).covered for name in ("n2", "n3"))
+            await hosts.until(
+                lambda covered=covered: all(len(hosts.state(name).log) >= covered for name in NODES)
+            )
+            lags.append(abs(len(hosts.state("n2").log) - len(hosts.state("n3").log)))
+        assert covered >= 50
+        assert value or max(lags) > 10
+        await hosts.stop(*NODES)
+
+    asyncio.run(live())
+
+
+def test_no_message_waits_longer_than_a_heartbeat(tmp_path):
+    """Otherwise a spare follower would lose its patience, if the operator has chosen short times."""
+
+    async def interval(heartbeat):
+        parts, disk, delays = parts_of("n1"), SQLiteDisk(tmp_path), {Timer.HEARTBEAT: heartbeat}
+        made = host.Host(
+            parts.node, parts.service, None, disk, delays, parts.names, print, None, (), Timer.HEARTBEAT
+        )
+        disk.close()
+        return made._pacing._interval_s
+
+    assert [asyncio.run(interval(times)) for times in ((0.01, 0.02), (1, 1))] == [0.01, host.PACE_S]
+
+
 @pytest.mark.parametrize(
     ("length", "slowest", "size", "soon"),
     [
@@ -103,19 +154,24 @@ def test_a_leader_knows_when_it_is_about_to_compact(length, slowest, size, soon)
 
 def test_a_spare_follower_takes_the_place_of_one_that_stops(tmp_path, monkeypatch):
     """No timer of the protocol fires here."""
-    monkeypatch.setattr(pacing, "PACE_S", 3600)
+    monkeypatch.setattr(host, "PACE_S", 3600)
 
     async def live():
         hosts = Hosts(tmp_path)
         await hosts.start(*NODES)
         await hosts.elect("n1")
+        await hosts.until(
+            lambda: hosts.state("n1").match_index[TWO] == hosts.state("n1").match_index[THREE] == 1
+        )
         for _ in range(3):
             await ask(hosts.up["n1"], "", WRITE)
-        assert [len(hosts.state(name).log) for name in NODES] == [4, 4, 0]
+        assert [len(hosts.state(name).log) for name in NODES] == [4, 4, 1]
         await hosts.stop("n2")
         asked = asyncio.create_task(ask(hosts.up["n1"], "", WRITE))
         await hosts.until(lambda: len(hosts.state("n1").log) == 5)
-        hosts.up["n1"]._pacing._release("n3")  # the hour is over
+        hosts.up["n1"]._pacing._interval_s = 0  # the hour is over
+        hosts.up["n1"]._pacing._look("n3")
+        hosts.up["n1"]._pacing._interval_s = 3600
         await asked
         await ask(hosts.up["n1"], "", WRITE)
         assert len(hosts.state("n3").log) == 6

@@ -15,7 +15,7 @@ class Line:
 
     def __init__(self):
         self.clockwork, self.sent = Clockwork(), []
-        self.pacing = Pacing(self.leaves, lambda: self.clockwork.now, self.clockwork.after)
+        self.pacing = Pacing(self.leaves, PACE_S, lambda: self.clockwork.now, self.clockwork.after)
 
     def leaves(self, to, instance, message):
         self.sent.append((self.clockwork.now / PACE_S, to, message))
@@ -46,6 +46,16 @@ def test_an_urgent_message_does_not_overtake():
     paced, urgent = line.pacing.send_paced, line.pacing.send
     sent = line.play((0, urgent, "a", "", 1), (0.2, paced, "a", "", 2), (0.4, urgent, "a", "", 3))
     assert sent == [(0, "a", 1), (0.4, "a", 2), (0.4, "a", 3)]
+
+
+def test_urgent_messages_leave_no_timers_behind():
+    line = Line()
+    paced = [(number / 100, line.pacing.send_paced, "a", "", number) for number in range(1000)]
+    urgent = [(0.105 * number, line.pacing.send, "a", "", "urgent") for number in range(1, 10)]
+    line.play(*paced, *urgent)
+    assert [at for at, _, _ in line.sent if at > 1] == pytest.approx(
+        [0.945 + later for later in range(1, 11)]
+    )
 
 
 def test_a_node_that_stops_sends_nothing_more():

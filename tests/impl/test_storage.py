@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from checker.lang import Receive, Request, Start, Timeout
 from impl.archive import Archive
-from impl.disk import DiskError, SQLiteDisk, checksum_of
+from impl.disk import SHORT, DiskError, SQLiteDisk, checksum_of
 from impl.node import Input, Node
 from impl.store import operations as op
 from impl.store.pieces import joined, pieces
@@ -133,6 +133,17 @@ def test_the_sum_of_checksums_follows_a_write_of_many_records(tmp_path: Path) ->
     disk.write(changes)
     disk.close()
     assert SQLiteDisk(tmp_path).load() == {key: value for key, value in changes.items() if value}
+
+
+def test_long_values_share_no_statement(tmp_path: Path) -> None:
+    """Each prepared statement keeps its last values in memory, and there is one for each number of rows."""
+    disk, statements = SQLiteDisk(tmp_path), []
+    disk._db.set_trace_callback(statements.append)
+    changes = {"a": b"", "b": bytes(SHORT + 1), "c": bytes(SHORT), "d": bytes(SHORT + 1)}
+    disk.write(changes)
+    disk.close()
+    assert sum(statement.startswith("insert") for statement in statements) == 3
+    assert SQLiteDisk(tmp_path).load() == changes
 
 
 def test_a_directory_belongs_to_one_process(tmp_path: Path) -> None:
