@@ -161,7 +161,7 @@ def refusals(folder: Path, names: Sequence[str]) -> dict[str, str]:
 def _spawn(folder: Path, name: str, *, tied: bool) -> None:
     """Start a process, and store its number, in case the process fails before it does that itself."""
     parent = [str(os.getpid())] if tied else []
-    write_whole(folder / name / PID, "0")  # if that fails, no process has started
+    write_whole(folder / name / PID, "0\n")  # if that fails, no process has started
     (folder / name / LOG).touch(mode=0o600)
     with (folder / name / LOG).open("ab") as log:
         process = subprocess.Popen(  # noqa: S603 - our own module
@@ -171,7 +171,7 @@ def _spawn(folder: Path, name: str, *, tied: bool) -> None:
             stderr=log,
             start_new_session=True,
         )
-    write_whole(folder / name / PID, str(process.pid))
+    write_whole(folder / name / PID, f"{process.pid}\n")
 
 
 def become(folder: Path, name: str) -> NoReturn:

@@ -100,9 +100,8 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
 
     owner = Owner(label, certificates.identity(authority))
     disk = SQLiteDisk(folder / name, owner)
-    write_whole(
-        folder / name / PID, str(os.getpid())
-    )  # only now, since another process might have run this node
+    # Only now, since another process might have run this node.
+    write_whole(folder / name / PID, f"{os.getpid()}\n")
     lineage.begin(folder / name, cluster)
 
     host = Host(

@@ -1,0 +1,17 @@
+"""`quorate kv watch` says how to go on when no node answers."""
+
+from __future__ import annotations
+
+from impl.cluster.creation import make
+from impl.store.client import StoreClient
+from tests.impl.test_deployment import run
+
+
+def test_a_watch_without_an_answer_names_its_revision(tmp_path, monkeypatch):
+    folder, begin = tmp_path / "cluster", StoreClient.__init__
+    make(folder, ("n1",), "store")
+    monkeypatch.setattr(
+        StoreClient, "__init__", lambda *given, **named: begin(*given, **named, patience_s=0.1)
+    )
+    code, said = run("kv", "watch", "a", "--after", "7", cluster=folder)
+    assert (code, said.splitlines()[-1]) == (3, "To miss nothing, go on with `--after 7`.")
