@@ -53,7 +53,7 @@ class DiskThread:
 
 
 def _end(future: asyncio.Future[Any], result: Any, error: BaseException | None) -> None:
-    """Tell whoever waits."""
+    """Complete the future."""
     if future.done():  # cancelled
         return
     if error is None:

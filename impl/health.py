@@ -41,7 +41,7 @@ class Health:
 
     async def live(self, request: Request) -> Response:
         """
-        summary: Whether the node runs, for whoever starts it again if not
+        summary: Whether the node runs, for a supervisor that restarts it
         security: []
         responses:
           200: {description: it does, content: {text/plain: {schema: {type: string}}}}

@@ -179,5 +179,9 @@ def refusal(done: bool | None, instead: str | None, place: bytes) -> Response:
     if done is None:
         return JSONResponse({"error": "it is not known yet whether the operation was done"}, 504)
     if instead is None:
-        return JSONResponse({"error": "not done: send the request again, to another node if this lasts"}, 503, {"Retry-After": "1"})
+        return JSONResponse(
+            {"error": "not done: send the request again, to another node if this lasts"},
+            503,
+            {"Retry-After": "1"},
+        )
     return Response(status_code=307, headers={"Location": instead + place.decode()})

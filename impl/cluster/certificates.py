@@ -116,7 +116,7 @@ def _general_name(host: str) -> x509.GeneralName:
 
 
 def save(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey, stem: Path) -> None:
-    """Write `<stem>.pem`, and `<stem>.key`, which only its owner may read.  Whoever reads them meanwhile finds whole files."""
+    """Write `<stem>.pem`, and `<stem>.key`, which only its owner may read.  A concurrent reader finds whole files."""
     save_key(key, stem)
     write_whole(stem.with_suffix(".pem"), certificate.public_bytes(Encoding.PEM), 0o644)
 

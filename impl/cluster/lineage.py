@@ -1,7 +1,7 @@
 """Where a node comes from: the service and the cluster to which its data belong for ever.
 
 A cluster begins with some nodes, numbered in their order.  `quorate cluster add` puts the number of a later node into its folder.
-The node belongs to that number for ever: whoever gets the same name afterwards has another number.
+The node belongs to that number for ever: a later node with the same name has another number.
 """
 
 from __future__ import annotations

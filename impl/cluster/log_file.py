@@ -23,9 +23,7 @@ class LogFile:
         self._file = folder / FILE
         self._most = most
         self._keeps = keeps
-        self._is_ours = (
-            self._is_there()
-        )  # in the foreground a node logs to a terminal, or to whoever has started it
+        self._is_ours = self._is_there()  # in the foreground a node logs to a terminal, or to its parent
 
     def _is_there(self) -> bool:
         """Whether standard error leads to the file."""

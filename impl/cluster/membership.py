@@ -1,6 +1,6 @@
 """Adds nodes to a running store, removes them, and replaces them by new ones.
 
-Each of these is a number of steps, and after each step the cluster is whole.  Whoever is interrupted does the same again: steps that
+Each of these is a number of steps, and after each step the cluster is whole.  An interrupted command is run again: steps that
 were done are not repeated.
 
     add       joins without a vote → gets its folder → starts → catches up → votes

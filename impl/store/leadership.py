@@ -1,4 +1,4 @@
-"""Who leads a store, as one of its nodes knows: for health checks, metrics and the log.
+"""The leader of a store, as one of its nodes knows it: for health checks, metrics and the log.
 
 The rule it keeps: each change has one line in the log, however often a node hears of it.
 """

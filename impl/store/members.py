@@ -1,4 +1,4 @@
-"""Who the nodes of a store are: the configurations in its log.
+"""The members of a store: the configurations in its log.
 
 A cluster begins with the nodes of `cluster.toml`, numbered in their order.  Each node that joins later gets the next number,
 and no number is given out twice.  So a new node under an old name is not the old node.  The log says where to find those
@@ -36,7 +36,7 @@ class Joined:
 
 @frozen
 class Members(Configuration):
-    """Who votes and who learns, with what the others have to know of them."""
+    """The voters and the learners, with their names and addresses."""
 
     given: int  # the highest number that was ever given out
     joined: tuple[Joined, ...]  # the members that were not there at first

@@ -33,7 +33,7 @@ class RunningMembership(Rules):
         return cast(CompactedLog, leader.log).changed_at <= cast(int, leader.commit_index)
 
     def members(self, server: Any) -> frozenset[Node]:
-        """Who votes or learns."""
+        """The voters and the learners."""
         return self.configuration(server).all
 
     def to_members(self, me: Node, server: Any, message: Any) -> tuple[Send[Node, Any], ...]:
@@ -90,7 +90,7 @@ class RunningMembership(Rules):
         return super().may_follow(leader, plain) and new.given == now.given + len(new.all - now.all)
 
     def newcomers(self, now: Configuration) -> frozenset[Node]:
-        """Whoever joins gets the next number."""
+        """A new member gets the next number."""
         return frozenset({Node(cast(Members, now).given + 1)})
 
     def request(self, me: Node, server: Any, command: Any) -> Any:

@@ -168,7 +168,7 @@ class SimulatedWatcher:
         self._watcher: Watcher | None = None
 
     def look(self) -> None:
-        """Read what there is at the node, or go to another node that has come as far."""
+        """Read the changes at the node, or go to another node that has come as far."""
         self._cluster.clockwork.after(self._cluster.chance.uniform(*LOOKS_S), self.look)
         there = [cast(Replicated, host.parts.service) for host in self._cluster.hosts.values() if host.up]
         if self._watcher is None or self._service not in there or self._cluster.chance.random() < MOVES:

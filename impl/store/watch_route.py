@@ -3,7 +3,7 @@
     {"revision": 8, "changes": [{"key": "a", "value": "1"}, {"key": "b", "deleted": true}]}
 
 A line without changes says that there were none up to its revision.  It is the first one, and comes whenever there was nothing to say for a
-while.  Whoever loses the connection asks any node for what comes after the last line.  A node that stops, or has lost the others, ends
+while.  A client that loses the connection asks any node for what comes after the last line.  A node that stops, or has lost the others, ends
 the answer.
 """
 

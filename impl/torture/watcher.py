@@ -16,7 +16,7 @@ from impl.store.json_values import value_from_json
 from impl.store.watch_client import Forgotten, Watching
 
 LAST = "the last write"
-"""A key that is written once the clients have stopped: whoever has seen that has seen everything."""
+"""A key that is written once the clients have stopped: a watcher that has seen it has seen all writes."""
 TRIES, JOINS_S = 10, 2.0
 """How often that is tried, and how many seconds the watcher then has to see it."""
 
