@@ -13,7 +13,7 @@ write.  The new primary sends its log to the others under the new epoch, and fro
 
 Guaranteed, each with what it rests on:
 
-- No acknowledged write is lost, whoever fails.  This rests on epochs, and not on clocks.  A primary that was replaced
+- No failure loses an acknowledged write.  This rests on epochs, and not on clocks.  A primary that was replaced
   may go on for as long as it likes: what its successor does not have, it cannot get acknowledged.
 - At any time at most one replica answers reads, and it knows all that was acknowledged.  This rests on clocks: a
   primary answers for as long as its lease lasts, and the service gives up on nobody before that.
@@ -24,11 +24,11 @@ Modelling decisions.
 
 - A replica that falls silent has crashed, or is paused, or is cut off: nobody can tell.  So there is no action for a
   crash.  A silent replica may go on, and what it sends may arrive; if it does nothing more, it has crashed.
-- Who is silent stays so.  A replica that was left out would have to be admitted again, with a copy of the log, and
+- A silent replica stays so.  A replica that was left out would have to be admitted again, with a copy of the log, and
   that is not modelled.  So there are no more epochs than replicas.
 - The service never fails: it is replicated itself, by consensus.  In each tick it hears everybody who is not silent,
   so that both count the same ticks of a lease.  What delays and drift do to leases is in `pessimistic-lock`.
-- A primary has its lease from the service.  In PacificA it has one from each backup, which comes to the same: whoever
+- A primary has its lease from the service.  In PacificA it has one from each backup, which comes to the same: a backup that
   could replace it has to wait until the lease has ended.
 - Messages are never removed, so that they may arrive late or never.  Each carries the whole log.
 - A client tries again until its write is acknowledged.  A primary that has the write does not take it twice.
@@ -135,7 +135,7 @@ class Failover(FailoverLemmas, Model[State]):
 
     @action
     def client_writes(self, s: State, r: Replica, w: Write) -> State | None:
-        """Whoever takes itself for the primary puts a write at the end of its log, and sends that to its backups."""
+        """A replica that takes itself for the primary appends a write to its log, and sends the log to its backups."""
         local = s.local[r]
         if not self.is_primary(s, r) or w in local.log:
             return None
@@ -231,11 +231,11 @@ class Failover(FailoverLemmas, Model[State]):
         return evolve(s, configurations=(*s.configurations, Configuration(primary, rest)))
 
     def primary(self, s: State, epoch: Epoch) -> Replica:
-        """Who was appointed for an epoch."""
+        """The replica that was appointed for an epoch."""
         return s.configurations[epoch - 1].primary
 
     def backups(self, s: State, epoch: Epoch) -> frozenset[Replica]:
-        """And who has to store what it sends."""
+        """The replicas that have to store what the primary of an epoch sends."""
         return s.configurations[epoch - 1].members - {self.primary(s, epoch)}
 
     # -- time and failures --
@@ -260,7 +260,7 @@ class Failover(FailoverLemmas, Model[State]):
 
     @always
     def no_acknowledged_write_is_lost(self, s: State) -> bool:
-        """Whoever the service has appointed has all acknowledged writes, in their order."""
+        """The primary that the service appointed last has all acknowledged writes, in their order."""
         return self.begins_with(s.local[s.configurations[-1].primary].log, s.acknowledged)
 
     @always
@@ -291,7 +291,7 @@ class Failover(FailoverLemmas, Model[State]):
 
     @always
     def reads_are_up_to_date(self, s: State) -> bool:
-        """Whoever answers reads answers with all acknowledged writes."""
+        """A replica that answers reads returns all acknowledged writes."""
         answers = [self.answer(s, r) for r in s.local]
         return all(log is None or self.begins_with(log, s.acknowledged) for log in answers)
 
@@ -341,7 +341,7 @@ class Failover(FailoverLemmas, Model[State]):
 
     @temporal
     def every_write_is_acknowledged(self) -> Formula[State]:
-        """Whoever fails, clients can write."""
+        """Clients can write, whichever replica fails."""
         return eventually(lambda s: len(s.acknowledged) == self.writes)
 
     @temporal
@@ -446,7 +446,7 @@ class FailoverAsynchronous(Failover):
 class FailoverWaitsForOne(Failover):
     """Broken: the primary waits for one backup, and then the other one is promoted, which lacks the write.
 
-    MySQL's semisynchronous replication waits for one by default; whoever promotes must look for the most recent.
+    MySQL's semisynchronous replication waits for one by default; a failover must promote the most recent backup.
     """
 
     def is_committed(self, s: State, m: Append) -> bool:
@@ -469,7 +469,7 @@ class FailoverWithoutFencing(Failover):
 class FailoverHurries(Failover):
     """Broken: the service appoints another primary while the old one has a lease, and answers with old data.
 
-    Lin et al. 2008: whoever gives up on a primary waits for at least as long as its lease.
+    Lin et al. 2008: a node that gives up on a primary waits for at least as long as the primary's lease.
     """
 
     patience: int = 1

@@ -37,11 +37,11 @@ class FailoverLemmas(Universe, ABC):
 
     @abstractmethod
     def primary(self, s: State, epoch: Epoch) -> Replica:
-        """Who was appointed for an epoch."""
+        """The replica that was appointed for an epoch."""
 
     @abstractmethod
     def backups(self, s: State, epoch: Epoch) -> frozenset[Replica]:
-        """And who has to store what it sends."""
+        """The replicas that have to store what the primary of an epoch sends."""
 
     @abstractmethod
     def stored(self, s: State, m: Append) -> frozenset[Replica]:

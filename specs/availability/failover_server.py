@@ -85,7 +85,7 @@ Command = Keep | Read
 
 @frozen
 class Call:
-    """From whoever misses somebody, to all: join me in this epoch, and obey no older one."""
+    """From a node that misses a peer, to all: join me in this epoch, and obey no older one."""
 
     shown_as: ClassVar[str] = "join epoch {epoch}"
     epoch: Epoch
@@ -189,7 +189,7 @@ class FailoverServer(NodeProtocol[Node, Local, Message, Timer, Command, Copy]):
         return primary, (*self.to_others(me, Store(primary.copy)), SetTimer(Timer.HEARTBEAT))
 
     def on_stored(self, local: Local, sender: Node, m: Stored) -> Next:
-        """Whoever answers is a member from then on.  Once all members have the copy, the client has its answer."""
+        """A node that answers is a member from then on.  Once all members have the copy, the client has its answer."""
         if not self.is_primary(local) or m.epoch != local.epoch:
             return local, ()
         has_it = frozenset({sender}) if m.number == local.copy.number else frozenset()
@@ -223,7 +223,7 @@ class FailoverServer(NodeProtocol[Node, Local, Message, Timer, Command, Copy]):
     # the next epoch
 
     def call(self, me: Node, local: Local) -> Next:
-        """Whoever has missed somebody for too long calls all others into the next epoch."""
+        """A node that has missed a peer for too long calls all others into the next epoch."""
         caller = evolve(self.backup(local.epoch + 1, local.copy), members=frozenset({me}))
         return caller, (*self.to_others(me, Call(caller.epoch)), *self.waits())
 

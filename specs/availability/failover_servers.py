@@ -4,11 +4,11 @@ Sources: those of `specs.availability.failover_server`; Amr El Abbadi, Dale Skee
 Fault-Tolerant Protocol for Replicated Data Management", PODS 1985 (epochs that a majority has to join).
 
 Clients ask the primary.  It gives the request a number, sends the new copy to all, and answers once every member of its
-epoch has it.  Now and then it sends the copy again, as a sign of life.  Whoever misses somebody for too long, a backup
-the primary or the primary a backup, calls all others into the next epoch.  Those that join tell what they have, and obey
+epoch has it.  Now and then it sends the copy again, as a sign of life.  A backup may miss the primary for too long,
+or the primary a backup.  That node calls all others into the next epoch.  Nodes that join report their copies, and obey
 no older epoch any more.  Once a majority has joined, the caller is the primary, and goes on with the latest copy.
 
-Who belongs to an epoch is agreed on like this: a majority at first, and then everybody who answers the primary.  Nobody
+The members of an epoch are a majority at first, and then also every node that answers the primary.  Nobody
 is left out within an epoch, but only by the next one.
 
 Guaranteed, each with what it rests on:
@@ -208,7 +208,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
     @sometimes
     def all_are_members(self, w: State) -> bool:
-        """Who was not among the majority has been admitted."""
+        """A node that was not among the majority has been admitted."""
         return any(w.nodes[n].members == self.every(Node) for n in w.nodes)
 
     # -- how traces show it --
@@ -224,7 +224,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
 @frozen
 class FailoverServersWithoutMajority(FailoverServers):
-    """Broken: whoever misses the primary takes its place, and asks nobody; two who miss each other both do.
+    """Broken: a node that misses the primary takes over without asking; two nodes that miss each other both do.
 
     So do clusters of two nodes, where each can only guess what has become of the other.
     """

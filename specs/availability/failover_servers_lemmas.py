@@ -49,7 +49,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
 
     @lemma
     def nothing_is_ahead_of_its_epoch(self, w: State) -> bool:
-        """A node has reached the epoch of its copy, of its calls and answers to calls, and of whoever counts it."""
+        """A node has reached the epoch of its copy, of its calls and answers to calls, and of every node that counts it."""
         # So it joins no second caller of that epoch.
         return all(
             local.copy.epoch <= local.epoch and all(w.nodes[m].epoch >= local.epoch for m in local.members)

@@ -28,7 +28,7 @@ Ticks = Annotated[int, Between(0, "patience")]
 
 @frozen
 class Configuration:
-    """Who is the primary, and who belongs to it: itself and its backups."""
+    """The primary and the members of an epoch.  The members are the primary and its backups."""
 
     primary: Replica
     members: frozenset[Replica]

@@ -5,12 +5,12 @@ Sources: Tushar Chandra and Sam Toueg, "Unreliable Failure Detectors for Reliabl
 Partial Synchrony", JACM 35(2), 1988, section 2.3 (delays that are bounded from some time on).
 
 From outside, a process that has crashed and one that is slow look the same.  So each process says again and again
-that it is alive.  Whoever has waited for another one as long as its timeout says, suspects it.  If it hears from it
-after all, it suspects it no longer, and from then on it waits longer.
+that it is alive.  A process suspects a peer that has been silent for a whole timeout.  If it hears from the peer
+after all, it drops the suspicion, and from then on it waits longer.
 
 Guaranteed, each with what it rests on:
 
-- Strong completeness: whoever crashes is suspected in the end, by everybody and for ever.  This rests on clocks that
+- Strong completeness: in the end every live process suspects a crashed one for ever.  This rests on clocks that
   tick, and asks nothing of delays: however late the heartbeats of the dead are, they run out.
 - Eventual strong accuracy: in the end nobody is suspected who has not crashed.  This rests on a network that
   settles: from some time on no heartbeat takes longer than some bound.  Nobody has to know the time or the bound.
@@ -109,7 +109,7 @@ class FailureDetector(Model[State]):
         )
 
     def no_watch(self) -> Watch:
-        """What there is to know where nobody watches."""
+        """The placeholder for a pair of processes in which the first does not watch the second."""
         return Watch(suspected=False, timeout=0, left=0)
 
     def first_watch(self) -> Watch:
@@ -162,7 +162,7 @@ class FailureDetector(Model[State]):
         )
 
     def heard(self, watch: Watch) -> Watch:
-        """Whoever is heard is alive; if it was suspected, the timeout was too short."""
+        """A process that is heard is alive; if it was suspected, the timeout was too short."""
         timeout = self.longer(watch.timeout) if watch.suspected else watch.timeout
         return Watch(suspected=False, timeout=timeout, left=timeout)
 
@@ -183,7 +183,7 @@ class FailureDetector(Model[State]):
 
     @always
     def only_the_living_watch(self, s: State) -> bool:
-        """Whoever has crashed suspects nobody, and waits for nobody."""
+        """A crashed process suspects no process, and waits for none."""
         return all(s.watch[p, q] == self.no_watch() for p, q in s.watch if p in s.crashed)
 
     @always
@@ -210,7 +210,7 @@ class FailureDetector(Model[State]):
 
     @temporal
     def strong_completeness(self) -> Formula[State]:
-        """From some time on, whoever has crashed is suspected by everybody who has not."""
+        """From some time on, every live process suspects every crashed process."""
         return eventually_always(
             lambda s: all(
                 s.watch[p, q].suspected for p, q in s.watch if q in s.crashed and p not in s.crashed
@@ -282,11 +282,11 @@ class PerfectFailureDetector(FailureDetector):
         """Nobody is suspected who has not crashed."""
         return self.suspicions_are_right(s)
 
-    # Why this holds.  Whoever is waited for is heard before the time is up, unless it has crashed.
+    # Why this holds.  A process is heard before the timeout for it ends, unless it has crashed.
 
     @lemma
     def heartbeats_come_in_time(self, s: State) -> bool:
-        """The next heartbeat of whoever has not crashed takes fewer ticks than are left to wait for it."""
+        """The next heartbeat of a live process takes fewer ticks than are left to wait for it."""
         # Otherwise a tick might make somebody suspect it.
         return all(
             s.watch[p, q].left > min(s.heartbeats[p, q], default=self.delay + 1)
@@ -297,7 +297,7 @@ class PerfectFailureDetector(FailureDetector):
     @lemma
     def timeouts_are_above_the_bound(self, s: State) -> bool:
         """Everybody waits for longer than the next heartbeat can take."""
-        # Whoever is heard is waited for anew, for as long as this.
+        # Each heartbeat that arrives starts a new wait of this length.
         return all(
             s.watch[p, q].timeout > self.delay + 1 for p, q in s.watch if p != q and p not in s.crashed
         )
@@ -328,7 +328,7 @@ class FailureDetectorFixedTimeout(FailureDetector):
 class FailureDetectorSketch(FailureDetector):
     """Broken: the sketch of introductory texts: one timer, and when it ends a node has failed.
 
-    A node is alive or failed, says the sketch, and nothing of what happens if a heartbeat comes late.  So whoever was
+    A node is alive or failed, says the sketch, and nothing of what happens if a heartbeat comes late.  So a node that was
     late once has failed for ever.
     """
 

@@ -62,11 +62,11 @@ class HeartbeatNode(NodeProtocol[Process, Local, Heartbeat, Timer]):
         return evolve(local, silent=silent), (*tell, SetTimer(Timer.TICK))
 
     def told(self, me: Process, local: Local) -> frozenset[Process]:
-        """Who gets heartbeats: all others, also those who seem to be dead."""
+        """The processes that get heartbeats: all others, also those that seem to be dead."""
         return self.every(Process) - {me}
 
     def receive(self, me: Process, local: Local, sender: Process, message: Heartbeat) -> Next:
-        """Whoever is heard is alive; if it was suspected, wait longer for it from now on."""
+        """A process that is heard is alive; if it was suspected, wait longer for it from now on."""
         patience = local.patience[sender]
         if self.suspects(local, sender):
             patience = self.longer(patience)

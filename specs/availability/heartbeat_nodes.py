@@ -6,8 +6,8 @@ This is the algorithm of `specs.availability.failure_detector` as the protocol o
 with it when mistakes come to an end.  Here a tick may be short or long and a heartbeat early or late, so that less can be
 promised:
 
-- Whoever crashes is suspected in the end, by everybody and for ever.  This rests on clocks that tick.
-- Nobody who is alive is suspected for ever.  This rests on heartbeats of which some arrive.
+- In the end every live process suspects a crashed process for ever.  This rests on clocks that tick.
+- No live process is suspected for ever.  This rests on heartbeats of which some arrive.
 - After each mistake a node has more patience.  That is why mistakes end, once delays have a bound.
 
     heartbeat_node.py   the protocol of one node
@@ -66,14 +66,14 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
 
     @temporal
     def strong_completeness(self) -> Formula[State]:
-        """From some time on, whoever has crashed is suspected by everybody who has not."""
+        """From some time on, every live process suspects every crashed process."""
         return eventually_always(
             lambda w: all(self.is_suspected(w, p, q) for q in w.down for p in w.nodes if p not in w.down)
         )
 
     @temporal
     def no_mistake_lasts(self) -> Formula[State]:
-        """Whoever is alive is trusted again and again."""
+        """A live process is trusted again and again."""
         pairs = [(p, q) for p in self.every(Process) for q in self.every(Process) if p != q]
         return all_of(*(self.is_trusted_again(p, q) for p, q in pairs))
 
@@ -82,7 +82,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
 
     @always
     def mistakes_teach_patience(self, before: State, after: State) -> bool:
-        """Whoever takes back a suspicion waits longer from then on."""
+        """A process that takes back a suspicion waits longer from then on."""
         return all(
             after.nodes[p].patience[q] > before.nodes[p].patience[q]
             for p in after.nodes
@@ -159,7 +159,7 @@ class HeartbeatNodesFixedPatience(HeartbeatNodes):
 
 @frozen
 class HeartbeatNodesIgnoreTheDead(HeartbeatNodes):
-    """Broken: whoever is suspected gets no more heartbeats, and two who suspect each other once do so for ever."""
+    """Broken: a suspect gets no more heartbeats, and two processes that suspect each other once do so for ever."""
 
     def told(self, me: Process, local: Local) -> frozenset[Process]:
         return frozenset(p for p in super().told(me, local) if not self.suspects(local, p))

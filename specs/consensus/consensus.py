@@ -128,7 +128,7 @@ class Evidence:
 
 @frozen
 class VotingState:
-    """Who voted for what, and which ballots each has left behind."""
+    """The votes of each acceptor, and the ballots that it has left behind."""
 
     votes: Map[Acceptor, frozenset[Vote]]
     max_bal: Map[Acceptor, BallotOrNone]  # no vote will be cast in a lower ballot
@@ -170,7 +170,7 @@ class Voting(Model[VotingState]):
         )
 
     def voters_for(self, s: VotingState, quorum: Quorum, c: int, v: Value) -> frozenset[Acceptor | None]:
-        """Who of a quorum voted for v in ballot c; {None} for -1, where nobody needs to have."""
+        """The acceptors of a quorum that voted for v in ballot c; {None} for -1, which needs no vote."""
         if c == -1:
             return frozenset({None})
         return frozenset(a for a in quorum if self.voted_for(s, a, c, v))
@@ -243,7 +243,7 @@ class Voting(Model[VotingState]):
 
     @lemma
     def votes_are_for_safe_values(self, s: VotingState) -> bool:
-        """Whoever votes for a value in a ballot knows that no other is chosen in an earlier one."""
+        """An acceptor votes for a value in a ballot only if no other value can be chosen in an earlier ballot."""
         # This is why agreement holds.  If some quorum voted for w in ballot c, then no other value has
         # a vote in a later one: every quorum has a member in common with that one, which voted in c,
         # and not for another value.  What was safe stays so, since nobody votes in a ballot left behind.

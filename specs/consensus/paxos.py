@@ -10,7 +10,7 @@ Modelling decisions.
 
 - Messages are never removed: `msgs` holds every message ever sent.  So a message may arrive late,
   twice or never, in any order, and losing one needs no action.
-- There are no leaders and no processes for them.  Whoever leads ballot b, all that matters is that
+- There are no leaders and no processes for them.  Whichever node leads ballot b, all that matters is that
   at most one value is proposed in it, which `phase2a` ensures by looking at `msgs`; a real system
   gives each ballot to one proposer.
 - A step of an acceptor is atomic: what it promises or accepts is on its disk before its message is

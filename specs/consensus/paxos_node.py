@@ -134,7 +134,7 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
         return self.start_ballot(evolve(local, wants=command))
 
     def timeout(self, me: Acceptor, local: Local, timer: Timer) -> Next:
-        """Whoever has waited too long for answers tries again, in the next of its ballots."""
+        """A proposer that has waited too long for answers tries again, in the next of its ballots."""
         if len(self.ballots_left(local)) == 0:
             return local, ()
         return self.start_ballot(local)

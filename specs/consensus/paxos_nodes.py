@@ -9,7 +9,7 @@ majority has answered it knows what may have been chosen already: it must propos
 highest vote reported, and is free only where there is none.  In phase 2 it asks all to vote for that
 value.  A value is chosen once a majority has voted for it in one ballot.
 
-Whatever is lost, late or repeated and whoever crashes, at most one value is chosen.  That something is
+Whatever is lost, late or repeated and whichever node crashes, at most one value is chosen.  That something is
 chosen takes more: `PaxosNodesReliable` says what.
 
 `specs.consensus.paxos` has the same protocol without nodes, and the proof.  Each step of a node is a
@@ -124,7 +124,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         return OneB(me, bal, -1, None) if last is None else OneB(me, bal, last.bal, last.val)
 
     def chosen(self, w: State) -> frozenset[Value]:
-        """The values for which a majority has voted in one ballot, whoever knows of it."""
+        """The values for which a majority has voted in one ballot, even if no node knows that."""
         return frozenset(
             v
             for v in self.every(Value)
@@ -143,7 +143,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
     @always
     def only_what_is_chosen_is_learned(self, w: State) -> bool:
-        """Whoever learns a value learns one that is chosen."""
+        """A node learns only a value that is chosen."""
         return all(w.nodes[n].learned is None or w.nodes[n].learned in self.chosen(w) for n in w.nodes)
 
     @always
@@ -178,7 +178,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
     @always
     def no_ballot_is_started_twice(self, before: State, after: State) -> bool:
-        """Whoever asks for promises does so in a ballot that is new, crash or not (section 2.5)."""
+        """A proposer asks for promises only in a ballot that is new, crash or not (section 2.5)."""
         return all(
             OneA(p.message.bal) not in before.history.msgs
             for p in after.in_flight

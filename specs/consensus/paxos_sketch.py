@@ -86,7 +86,7 @@ class PaxosSketch(Model[State]):
 
     @action
     def leader_sends_decision(self, s: State, n: Acceptor, v: Value) -> State | None:
-        """Whoever has been picked decides, and sends it to all."""
+        """A node that has been picked decides, and sends its decision to all."""
         if n not in s.leader.values() or s.decision[n] is not None:
             return None
         return evolve(s, decision=s.decision.set(n, v))
@@ -153,7 +153,7 @@ class PaxosSketch(Model[State]):
 
 @frozen
 class PaxosSketchPicksAgain(PaxosSketch):
-    """Broken: the sketch of introductory texts: whoever waits too long picks again, and votes again."""
+    """Broken: the sketch of introductory texts: a node that waits too long picks again, and votes again."""
 
     values: Size[Value] = 2
 

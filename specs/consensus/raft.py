@@ -123,7 +123,7 @@ class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Neve
 
     @always
     def committed_entries_are_safe(self, w: State) -> bool:
-        """Whoever has a log that could win an election holds every committed entry (section 5.4.1).
+        """A server whose log could win an election holds every committed entry (section 5.4.1).
 
         This is why leader completeness holds, and it fails earlier: before the election that would
         lose the entry.
@@ -214,7 +214,7 @@ class RaftForgetsVote(Raft):
 class RaftLosesDisk(Raft):
     """Broken: a server that has lost its disk comes back under its old name, as if it had never run.
 
-    It votes again where it has voted, and no longer has what it said that it had.  Who has no memory is a new server, and
+    It votes again where it has voted, and no longer has what it said that it had.  A server with no memory is new, and
     comes in by a change of membership (`raft_membership`).
     """
 
@@ -243,7 +243,7 @@ class RaftVotesForAnyLog(Raft):
 
 @frozen
 class RaftFirstVoteLeads(Raft):
-    """Broken: one vote is enough to lead, and one has its own: whoever is fastest leads."""
+    """Broken: one vote is enough to lead, and a candidate has its own: the fastest server leads."""
 
     def is_majority(self, nodes: frozenset[Node]) -> bool:
         return len(nodes) > 0

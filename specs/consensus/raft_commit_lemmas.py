@@ -53,9 +53,9 @@ class RaftCommitLemmas(RaftLogLemmas):
     # with the entry (5), and so has it: by its length (6), or since it ends with an entry of a later
     # leader, who had it (7).
     #
-    # In a state, who accepted an entry is who has acknowledged it, to a leader who may yet commit it.
-    # What it acknowledged is settled: it keeps it (4), and gives later votes only to candidates who
-    # have it (5 and 6); whoever has an entry of a later term has it, too (7); so all later leaders
+    # In a state, a server has accepted an entry if it has acknowledged it to a leader that may yet commit it.
+    # What it acknowledged is settled: it keeps it (4), and gives later votes only to candidates that
+    # have it (5 and 6); a server with an entry of a later term has it, too (7); so all later leaders
     # do.  The first six lemmas say that messages, and what a leader notes of others, are what they
     # seem to be.
 
@@ -122,7 +122,7 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def followers_acknowledge_in_the_leaders_term(self, w: State) -> bool:
-        """Who has acknowledged is in the leader's term or a later one, and the leader has the entry."""
+        """A follower that has acknowledged is in the leader's term or a later one, and the leader has the entry."""
         # Otherwise it might take orders from an earlier leader.
         return all(
             w.nodes[a.follower].current_term >= w.nodes[a.leader].current_term
@@ -132,7 +132,7 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def acknowledged_entries_are_kept(self, w: State) -> bool:
-        """Who has acknowledged an entry of the leader's term still has it, and all before it."""
+        """A follower that has acknowledged an entry of the leader's term still has it, and all before it."""
         # That is why a leader may count on it.
         return all(
             w.nodes[a.follower].log[: a.index] == w.nodes[a.leader].log[: a.index] for a in self.firm(w)
@@ -140,7 +140,7 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def acknowledging_binds_the_vote(self, w: State) -> bool:
-        """Who has acknowledged an entry gives its later votes to candidates that have it."""
+        """A follower that has acknowledged an entry gives its later votes to candidates that have it."""
         # That is why later leaders have it.
         return all(self.votes_for_holders(w, a.follower, self.promise(w, a)) for a in self.firm(w))
 

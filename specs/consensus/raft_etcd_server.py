@@ -74,7 +74,7 @@ class EtcdServer(MembershipServer[Member, InstallSnapshot, Compaction], Snapshot
         )
 
     def may_vote_for(self, server: Member, candidate: Node) -> bool:
-        """Who knows the leader of a term votes for nobody else in the term."""
+        """A server that knows the leader of a term gives no new vote in that term."""
         return server.voted_for == candidate or (server.voted_for is None and server.leader is None)
 
     def become_leader(self, me: Node, server: Member) -> Taken:
@@ -95,7 +95,7 @@ class EtcdServer(MembershipServer[Member, InstallSnapshot, Compaction], Snapshot
     # -- replication --
 
     def receive(self, me: Node, server: Member, sender: Node, message: Any) -> Taken:
-        """Whoever sends entries leads the term."""
+        """A server that sends entries leads the term."""
         after, effects = super().receive(me, server, sender, message)
         if isinstance(message, AppendEntries | InstallSnapshot) and message.term == after.current_term:
             after = evolve(after, leader=sender)
@@ -119,7 +119,7 @@ class EtcdServer(MembershipServer[Member, InstallSnapshot, Compaction], Snapshot
         return super().handle(me, server, sender, message)
 
     def on_install_snapshot(self, server: Member, sender: Node, m: InstallSnapshot) -> Taken:
-        """The same for a snapshot.  Whoever takes it takes its configuration, in a step of its own."""
+        """The same for a snapshot.  A server that installs it takes its configuration, in a step of its own."""
         after, effects = super().on_install_snapshot(server, sender, m)
         if m.term < server.current_term:
             return after, effects
@@ -164,7 +164,7 @@ class EtcdServer(MembershipServer[Member, InstallSnapshot, Compaction], Snapshot
         return InstallSnapshot(leader.current_term, leader.log[:length])
 
     def on_append_reply(self, me: Node, server: Member, sender: Node, m: AppendReply) -> Taken:
-        """Who is no member is not listened to.  A leader that is removed stays until it is told to stop."""
+        """A reply from a non-member is ignored.  A leader that is removed stays until it is told to stop."""
         if sender not in self.members(server.applied):
             return server, ()
         return super(MembershipServer, self).on_append_reply(me, server, sender, m)

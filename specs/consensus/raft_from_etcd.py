@@ -9,7 +9,7 @@ How the trace is read:
 - The library sends what it likes when it likes.  What a message says is compared with what follows from the sender's state.
 - What it hands over by `Ready` is written, and then sent.  A restart finds what was written.
 - It ignores some requests for a vote.  The network may lose them as well.
-- Pre-votes are not in the trace.  Who asks for them is a follower here, whose election timer may fire at any time.
+- Pre-votes are not in the trace.  A pre-candidate is a follower here, whose election timer may fire at any time.
 - Joint consensus is refused: this Raft changes one server at a time.
 """
 

@@ -30,7 +30,7 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def a_vote_binds(self, w: State) -> bool:
-        """Who has voted in a term votes for nobody else in it."""
+        """A server that has voted in a term votes for no other candidate in that term."""
         # A server forgets for whom it voted when it goes on to a later term; all that is left are the
         # votes under way and those that candidates have counted, and they must be worth something.
         return all(self.is_bound(w, vote.voter, vote.candidate, vote.term) for vote in self.votes(w))
@@ -58,7 +58,7 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def leaders_have_been_elected(self, w: State) -> bool:
-        """Whoever leads has been elected in its term."""
+        """Every leader has been elected in its term."""
         # Otherwise a leader without election would become one by its next step.
         return all(
             Election(w.nodes[n].current_term, n) in w.history.elections for n in w.nodes if self.leads(w, n)
@@ -83,14 +83,14 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def timers_follow_roles(self, w: State) -> bool:
-        """Who runs waits for heartbeats, or sends them if it leads; who is down has no timer set."""
-        # Whoever has a heartbeat timer sends entries as a leader does, without asking what it is.
+        """A running server waits for heartbeats, or sends them if it leads; a server that is down has no timer set."""
+        # A server with a heartbeat timer sends entries as a leader does, without checking its role.
         return all(w.timers[n] == self.due(w, n) for n in w.nodes)
 
     @lemma
     def who_stands_has_voted_for_itself(self, w: State) -> bool:
         """Candidates and leaders have given their votes to themselves."""
-        # Whoever votes for another one waits for heartbeats, and a leader must not.
+        # A server that votes for another server waits for heartbeats, and a leader must not.
         return all(w.nodes[n].voted_for == n for n in w.nodes if w.nodes[n].role is not Role.FOLLOWER)
 
     @lemma
@@ -101,7 +101,7 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def nobody_stands_after_winning(self, w: State) -> bool:
-        """Who was elected in a term has not left it as a candidate: it leads, follows or went on."""
+        """A server that was elected in a term is no candidate in that term again: it leads, follows or went on."""
         # A leader that is elected again in its term, after a crash, could create entries a second time.
         return all(self.has_won(w.nodes[e.leader], e.term) for e in w.history.elections)
 

@@ -10,7 +10,7 @@ majority of one has to meet any majority of the other.  That is what the rules f
 Modelling decisions.
 
 - A learner gets entries and has no vote.  A server comes in as a learner, and votes once it has all that is committed.
-- Whoever is outside its configuration answers all messages, and may be a candidate and even lead (section 4.2.2): the
+- A server outside its configuration answers all messages, and may be a candidate and even lead (section 4.2.2): the
   entry that removes a server may need it.  It counts no vote and no copy of its own.
 - A cluster begins with a leader that all have elected in term 1, and a first configuration that all have in their logs.
   How a first leader is elected is in `raft`.
@@ -61,7 +61,7 @@ from specs.consensus.raft_world import Committed, Election, Extended, History
 
 @frozen
 class Configuration:
-    """Who votes, and who learns."""
+    """The voters and the learners."""
 
     voters: frozenset[Node]
     learners: frozenset[Node]
@@ -220,7 +220,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         first = Entry(1, configuration)  # type: ignore[arg-type]  # likewise
         w = self.led(super().boots(lost), leader, (first,))
         nodes = w.nodes.map(lambda n: evolve(n, commit_index=1))
-        match = Map.fill(self.every(Node), 1).set(leader, 0)  # whoever leads keeps no track of itself
+        match = Map.fill(self.every(Node), 1).set(leader, 0)  # a leader keeps no track of itself
         leads = evolve(nodes[leader], match_index=match)
         history = Changes(frozenset({Election(1, leader)}), frozenset({Committed(1, first, 1)}))
         return evolve(w, nodes=nodes.set(leader, leads), history=history)
@@ -246,7 +246,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @always
     def changes_follow_an_entry_of_their_term(self, w: State) -> bool:
-        """Who changes the configuration has committed an entry in its term: no earlier change is under way (July 2015)."""
+        """A leader commits an entry of its term before it changes members: no earlier change is under way (July 2015)."""
         return all(
             any(c.term == w.nodes[n].log[i].term and c.index <= i for c in w.history.committed)
             for n in w.nodes
@@ -256,7 +256,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @always
     def new_voters_have_caught_up(self, before: State, after: State) -> bool:
-        """Who gets a vote has all that is committed: otherwise a cluster that has lost one server may stop."""
+        """A new voter has all that is committed: otherwise a cluster that has lost one server may stop."""
         return all(
             self.holds(after.nodes[voter].log, c) or c.index > after.nodes[n].commit_index
             for n in after.nodes
@@ -300,7 +300,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @always
     def learners_never_stand(self, w: State) -> bool:
-        """Who has no vote is no candidate."""
+        """A learner is never a candidate."""
         return not any(
             w.nodes[n].role is Role.CANDIDATE and n in self.configuration(w.nodes[n]).learners
             for n in w.nodes

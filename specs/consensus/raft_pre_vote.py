@@ -254,7 +254,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
     def remember(  # type: ignore[override]
         self, history: History, me: Node, before: Connected, after: Connected
     ) -> History:
-        """Whoever stands for election, asks who would vote for it, or steps down by itself has lost patience."""
+        """A server that stands for election, asks for pre-votes, or steps down by itself has lost patience."""
         known = super().remember(history, me, before, after)
         stands = after.role is Role.CANDIDATE or self.is_asking(me, after)
         steps_down = before.role is Role.LEADER and after.role is Role.FOLLOWER
@@ -295,14 +295,14 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
     @always
     def only_who_asks_counts_pre_votes(self, w: State) -> bool:
-        """Whoever hears a leader meanwhile has asked in vain, and is not elected by answers that come late."""
+        """A pre-candidate that hears a leader meanwhile has asked in vain, and is not elected by answers that come late."""
         return all(
             self.leads(w, n) or self.is_asking(n, w.nodes[n]) or len(w.nodes[n].backers) == 0 for n in w.nodes
         )
 
     @always
     def pre_votes_could_become_votes(self, before: State, after: State) -> bool:
-        """Whoever says yes has not reached the term, and has no better log than the server that asks."""
+        """A server that grants a pre-vote has not reached the term, and has no better log than the server that asks."""
         return all(
             p in before.in_flight
             or any(
@@ -374,7 +374,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
 @frozen
 class RaftPreVoteLeftOut(RaftPreVote):
-    """Broken: no pre-vote, as in plain Raft: whoever was cut off comes back and deposes the leader.
+    """Broken: no pre-vote, as in plain Raft: a server that was cut off comes back and deposes the leader.
 
     Section 9.6 of the thesis names this as one downside of Raft's leader election algorithm.
     """

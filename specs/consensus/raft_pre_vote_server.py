@@ -16,7 +16,7 @@ __all__ = [
 
 
 class Role:
-    """The roles; whoever asks for pre-votes is a follower in `specs.consensus.raft_server`."""
+    """The roles; a server that asks for pre-votes is a follower in `specs.consensus.raft_server`."""
 
     FOLLOWER = raft.Role.FOLLOWER
     PRE_CANDIDATE = "pre-candidate"

@@ -16,7 +16,7 @@ Modelling decisions.
   confirmation of an earlier round counts.
 - `Reply(ReadIndex(term, reads, index))` says that the first `reads` reads of the term may be answered once the state
   machine has applied the entries up to `index`.  The state machine is left out, as in `raft`.
-- Confirmations change no server.  Who is in an earlier term confirms too: it has voted for no later leader.  A leader
+- Confirmations change no server.  A server in an earlier term confirms too: it has voted for no later leader.  A leader
   that is replaced hears that by the answers to its heartbeats, and then drops its reads.
 - A new leader that gets no write can answer no read.  So a running server has `first_entries`, an empty one that each
   leader appends as it is elected.  This is an election, and right after it a request.  So the model has both apart.
@@ -112,7 +112,7 @@ class ReadServer(raft_server.RaftServer[S, Reading | M, T], Generic[S, M, T]):
         return extend(super().boot(me), Reader)
 
     def follower(self, server: S) -> S:
-        """Who does not lead answers no reads."""
+        """A server that does not lead answers no reads."""
         return evolve(super().follower(server), reads=0, round=0, read_index=None, confirmed_by=frozenset())
 
     def request(self, me: Node, server: S, command: Command | Read) -> Next[S, M, T] | None:
@@ -253,7 +253,7 @@ class RaftReads(
 
     @always
     def nobody_confirms_what_is_over(self, before: State, after: State) -> bool:
-        """Whoever knows of a later term does not confirm an earlier one."""
+        """A server that knows of a later term does not confirm an earlier term."""
         return all(
             p in before.in_flight or after.nodes[p.sender].current_term <= p.message.term
             for p in after.in_flight
@@ -297,7 +297,7 @@ class RaftReads(
 
     @sometimes
     def a_voter_confirms(self, w: State) -> bool:
-        """Who has elected the leader answers it, and not only who has not heard of its term."""
+        """A server that voted for the leader answers it, and not only a server that has not heard of its term."""
         return any(
             isinstance(p.message, Confirmed)
             and w.nodes[p.sender].voted_for == p.to

@@ -2,7 +2,7 @@
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, sections 9.6 and 6.2.
 
-Pre-vote and check-quorum keep servers from doing things, and whoever does too little is stuck.  Here a leader is left
+Pre-vote and check-quorum hold servers back, and a server that does too little is stuck.  Here a leader is left
 from before a partition, with a follower; a server that was cut off comes back in a later term, and without the last
 entry.  The leader is well, or down, or hears nobody.  In each case the three come to an end.
 
@@ -10,7 +10,7 @@ The servers are those of `specs.consensus.raft_pre_vote`, which has the promises
 
 Modelling decisions.
 
-- Whoever can be heard is heard in time: no timer fires while a message is under way, nor that of a server whose leader
+- A reachable server is heard in time: no timer fires while a message is under way, nor that of a server whose leader
   goes on.  So no two elections get in each other's way; `specs.consensus.raft_elections` is about those.
 - Nobody crashes, and no client asks for anything.
 """
@@ -57,7 +57,7 @@ class Leader(Enum):
 
 @frozen
 class Outset:
-    """Who led before, what has become of it, who was cut off, and the entry that this server lacks."""
+    """The former leader, its condition, the server that was cut off, and the entry that this server lacks."""
 
     leader: Node
     is_now: Leader

@@ -399,7 +399,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return self.follower(server)
 
     def steps_down(self, server: S) -> tuple[TimerChange[T], ...]:
-        """Whoever has led until now waits for heartbeats again; the others do so already."""
+        """A former leader waits for heartbeats again; the other servers do so already."""
         if server.role is Role.LEADER:
             return CancelTimer(Timer.HEARTBEAT), SetTimer(Timer.ELECTION)
         return ()

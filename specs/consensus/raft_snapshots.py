@@ -104,7 +104,7 @@ class SnapshotServer(raft_server.RaftServer[S, InstallSnapshot | M, Compaction |
     # compaction
 
     def may_compact(self, step: Next[S, M, T]) -> Next[S, M, T]:
-        """A step, after which whoever has applied anything new may compact its log."""
+        """A step, after which a server that has applied anything new may compact its log."""
         server, effects = step
         if self.snapshot_end(server) > server.covered:
             return server, (*effects, SetTimer(Compaction.COMPACTION))
@@ -177,12 +177,12 @@ class RaftSnapshots(
 
     @always
     def what_is_in_a_snapshot_is_applied(self, w: State) -> bool:
-        """Whoever has a snapshot knows that its entries are committed."""
+        """A running server knows that the entries in its snapshot are committed."""
         return all(n in w.down or w.nodes[n].covered <= w.nodes[n].commit_index for n in w.nodes)
 
     @always
     def a_snapshot_is_installed(self, w: State) -> bool:
-        """Whoever is sent a snapshot in its own term, or a later one, then has all that is in it."""
+        """A server that receives a snapshot in its own term, or a later term, then has all entries of the snapshot."""
         return all(
             self.receive(p.to, w.nodes[p.to], p.sender, p.message)[0].covered >= len(p.message.snapshot)
             for p in w.in_flight

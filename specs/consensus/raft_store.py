@@ -92,7 +92,7 @@ class StoreServer(
         return extend(super().boot(me), StoreState)
 
     def request(self, me: Node, server: StoreState, command: StoreRequest) -> StoreNext | None:
-        """Who hands over takes no reads either."""
+        """A leader that hands over takes no reads either."""
         return super().request(me, server, command)  # type: ignore[arg-type]  # `TransferServer` passes on what it is given
 
     def timeout(self, me: Node, server: StoreState, timer: StoreTimer) -> StoreNext:
@@ -102,7 +102,7 @@ class StoreServer(
         return super().timeout(me, server, timer)
 
     def on_election_timeout(self, me: Node, server: StoreState) -> StoreNext:
-        """Who only learns asks for no votes."""
+        """A learner asks for no votes."""
         if me in self.configuration(server).learners:
             return self.follower(server), (SetTimer(Timer.ELECTION),)
         asking, effects = super().on_election_timeout(me, server)
@@ -149,7 +149,7 @@ class RaftStore(
 
     @always
     def nobody_else_stands_at_once(self, w: State) -> bool:
-        """The timer may fire late.  Whoever leads or hears a leader by then begins no election."""
+        """The timer may fire late.  A server that leads or hears a leader by then begins no election."""
         return all(
             self.timeout(n, w.nodes[n], Candidacy.AT_ONCE)[0].current_term == w.nodes[n].current_term
             for n in w.nodes

@@ -148,7 +148,7 @@ class RaftTransfer(
 
     @always
     def a_successor_lacks_nothing(self, w: State) -> bool:
-        """Whoever is told to stand for election has all entries of the leader that waits for it."""
+        """A server that is told to stand for election has all entries of the leader that waits for it."""
         return all(
             self.begins_with(w.nodes[p.to].log, w.nodes[p.sender].log)
             for p in w.in_flight
@@ -167,7 +167,7 @@ class RaftTransfer(
 
     @always
     def who_is_told_stands(self, before: State, after: State) -> bool:
-        """Whoever gets TimeoutNow stands for election in the next term, unless it is there already."""
+        """A server that gets TimeoutNow stands for election in the next term, unless it is there already."""
         return all(
             after.nodes[p.to].current_term == max(before.nodes[p.to].current_term, p.message.term + 1)
             for p in before.in_flight

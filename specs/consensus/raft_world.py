@@ -61,7 +61,7 @@ Extended = World[Node, Any, Any, Any, Any, Any]
 W = TypeVar("W", bound=Extended)
 
 
-# -- what there is in a state ---------------------------------------------------------------------
+# -- the parts of a state -------------------------------------------------------------------------
 
 
 @frozen

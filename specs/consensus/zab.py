@@ -11,7 +11,7 @@ established, and the leader is its primary.  Then it broadcasts: a transaction t
 is committed, and all deliver it in the order in which the primary sent it.
 
 Safety needs connections that keep order, lose nothing in the middle and repeat nothing, and three things on
-disk: the promised epoch, the current epoch and the history.  It holds whoever crashes, and whatever the
+disk: the promised epoch, the current epoch and the history.  It holds whichever server crashes, and whatever the
 oracles say.
 
     zab_messages.py  the messages, and what they are made of
@@ -205,7 +205,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @always
     def nobody_takes_part_in_an_earlier_epoch(self, w: State) -> bool:
-        """Whoever has taken over the history of an epoch has promised no later one."""
+        """A server that has taken over the history of an epoch has promised no later one."""
         return all(
             w.nodes[n].accepted_epoch == w.nodes[n].current_epoch
             for n in w.nodes
@@ -251,7 +251,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @sometimes
     def everybody_takes_part(self, w: State) -> bool:
-        """Whoever comes when an epoch is established is taken in, and delivers what the others do."""
+        """A server that comes when an epoch is established is taken in, and delivers what the others do."""
         return all(
             w.nodes[a].phase is Phase.BROADCAST
             and w.nodes[a].delivered > 0
@@ -305,7 +305,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @sometimes
     def a_newcomer_leads_the_next_epoch(self, w: State) -> bool:
-        """Whoever took no part in an epoch hears of it from a follower, and leads a later one (l.1.2)."""
+        """A server that took no part in an epoch hears of it from a follower, and leads a later one (l.1.2)."""
         return any(
             w.nodes[a].leader == a
             and w.nodes[b].leader == b

@@ -10,8 +10,8 @@ others never hear of anything.
 Modelling decisions.
 
 - The oracles agree from the beginning, when no server holds anything.  No server crashes.
-- Whoever is first to be named leads, and begins first.  The others are named it in any order, at any time.
-- Who comes while the leader waits for others is turned away, and named the leader again when no message is under
+- The first server to be named leads, and begins first.  The others are named it in any order, at any time.
+- A server that comes while the leader waits for others is turned away, and named the leader again when no message is under
   way.  So no connection is ever closed with something in it.
 """
 
@@ -83,7 +83,7 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
 
     @temporal
     def an_epoch_is_established(self) -> Formula[State]:
-        """Whoever the oracles name becomes the primary."""
+        """The server that the oracles name becomes the primary."""
         return eventually(self.somebody_leads)
 
     @temporal

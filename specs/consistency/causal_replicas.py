@@ -1,7 +1,7 @@
 """Replicas of a causally consistent store, on a network that loses messages: nobody waits, and all agree in the end.
 
 Sources: those of `specs.consistency.causal_replica`; Marc Shapiro, Nuno Preguiça, Carlos Baquero and Marek Zawirski,
-"Conflict-Free Replicated Data Types", SSS 2011 (strong eventual consistency: whoever has the same writes says the same).
+"Conflict-Free Replicated Data Types", SSS 2011 (strong eventual consistency: replicas with the same writes agree).
 
 A client reads and writes the replica near it, and has its answer at once.  The replica sends each write to the others,
 with a vector: how many writes of each replica it had applied by then.  They keep it until they have applied as many, and
@@ -9,7 +9,7 @@ so everything that the writer can have known of.  Of two writes to a key the lat
 in which causes come before effects.
 
 What is lost is made up for.  Now and then each replica tells the others how far it is, and they send what it lacks,
-whoever wrote it.  So everybody also learns what all others have, and forgets that: the log holds only writes that
+whichever replica wrote it.  So all replicas learn what all others have, and forget that: the log holds only writes that
 somebody may lack, and of a deleted key nothing is left.
 
 Guaranteed, each with what it rests on:
@@ -25,7 +25,7 @@ Guaranteed, each with what it rests on:
 
 Modelling decisions.
 
-- Ranks break ties between concurrent writes.  Who has which is drawn when the replicas are installed, and then stays.
+- Ranks break ties between concurrent writes.  The ranks are drawn when the replicas are installed, and then stay.
 - A partition is a loss of messages.  While it lasts the log grows, and if a replica never comes back, for ever: who
   belongs to the store does not change.
 - A replica that lost its disk, or got an old one back, would use its numbers a second time.  That must not happen.
@@ -137,7 +137,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @always
     def causes_come_first(self, w: State) -> bool:
-        """Whoever has applied a write has applied everything that its writer had applied."""
+        """A replica that has applied a write has applied everything that its writer had applied."""
         return all(
             self.applied(w, n)[r] >= u.vector[r]
             for u in w.history
@@ -173,7 +173,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @always
     def nobody_waits(self, w: State) -> bool:
-        """Every replica answers every request at once, whoever else is down or cut off."""
+        """Every replica answers every request at once, even if other replicas are down or cut off."""
         return all(
             self.is_answered(self.request(n, w.nodes[n], command))
             for n in w.nodes
@@ -186,7 +186,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @always
     def answers_come_in_pieces(self, before: State, after: State) -> bool:
-        """Whoever has missed much is sent no more than `batch` writes of each replica at a time."""
+        """A replica that has missed much is sent no more than `batch` writes of each replica at a time."""
         sent = frozenset(p for p in after.in_flight if p not in before.in_flight)
         return all(
             len([p for p in sent if p.to == to and isinstance(p.message, Update) and p.message.by == by])
@@ -350,7 +350,7 @@ class CausalReplicasForgetDeletions(CausalReplicas):
     """Broken: a deletion is forgotten once all have it, although an older write may still be under way.
 
     Then what was deleted comes back.  Apache Cassandra keeps deletions for ten days by default (`gc_grace_seconds`), and
-    whoever was away for longer than that brings back what was deleted.
+    a replica that was away for longer than that brings back what was deleted.
     """
 
     def may_learn(self, mine: Vector, sender: Replica, m: Progress) -> bool:

@@ -1,4 +1,4 @@
-"""A store that is causally consistent: whoever sees an effect has seen its cause.
+"""A store that is causally consistent: a client that sees an effect has seen its cause.
 
 Sources: Mustaque Ahamad, Gil Neiger, James Burns, Prince Kohli and Phillip Hutto, "Causal Memory: Definitions,
 Implementation, and Programming", Distributed Computing 9, 1995 (the store); Ahmed Bouajjani, Constantin Enea, Rachid

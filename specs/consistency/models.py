@@ -13,7 +13,7 @@ from specs.consistency.histories import S, Store
 
 @frozen(slots=False)
 class Causal(Store[S], Generic[S]):
-    """Whoever sees an effect has seen its cause."""
+    """A client that sees an effect has seen its cause."""
 
     @always
     def causal(self, s: S) -> bool:

@@ -213,7 +213,7 @@ class ReplicatedStore(Store[State], ABC):
 
     @always
     def nobody_waits(self, s: State) -> bool:
-        """Whoever may ask can write and read, and has the answer at once, partition or not: the store is available."""
+        """The store is available: a client that may ask can write and read, and is answered at once, partition or not."""
         return all(o.over for r in s.history for o in s.history[r]) and all(
             self.client_writes(s, r, key) is not None and self.client_reads(s, r, key) is not None
             for r in s.history
@@ -223,7 +223,7 @@ class ReplicatedStore(Store[State], ABC):
 
     @always
     def nothing_crosses_the_cut(self, before: State, after: State) -> bool:
-        """Whoever hears of a write hears of it from a replica on its own side."""
+        """A replica hears of a write only from a replica on its own side."""
         return all(
             r == q
             or after.vectors[r][q] == before.vectors[r][q]

@@ -46,7 +46,7 @@ class SequentialStore(Sequential[State], OrderedStore):
 
     @always
     def nobody_waits_to_read(self, s: State) -> bool:
-        """Whoever may ask can read, and has the answer at once, partition or not."""
+        """A client that may ask can read, and has the answer at once, partition or not."""
         return all(o.writes or o.over for r in s.history for o in s.history[r]) and all(
             self.client_reads(s, r, key) is not None
             for r in s.history

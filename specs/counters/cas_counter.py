@@ -11,8 +11,8 @@ Guaranteed, each with what it rests on:
 - Each increment that returns has taken effect once, at one moment between its call and its return, and
   returns what the counter held then: the counter is linearizable.  This rests on the memory, which compares
   and swaps in one step.
-- It is lock-free: as long as one client takes steps, increments return, whoever else has stopped in the
-  middle.  For whoever fails, fails because another one has succeeded.
+- It is lock-free: as long as one client takes steps, increments return, even if others have stopped in the
+  middle.  A swap fails only because another swap has succeeded.
 - It is not wait-free: one client may fail for ever, if others are always faster.
 
 Modelling decisions.
@@ -183,7 +183,7 @@ class CasCounter(Linearizable[Value], Model[State]):
 
     @lemma
     def what_has_happened_is_a_way(self, s: State) -> bool:
-        """The swaps since the last return lead from one of the ways to what there is now."""
+        """The swaps since the last return lead from one of the ways to the present state."""
         # Otherwise no way might be left when the next client returns.
         return any(self.leads_here(s, way) for way in s.ways)
 

@@ -63,7 +63,7 @@ class Made(Protocol):
 
     @property
     def by(self) -> Replica:
-        """Who has made it."""
+        """The replica that made the update."""
 
 
 P = TypeVar("P")  # what a replica holds
@@ -187,7 +187,7 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
 
     @always
     def strong_eventual_consistency(self, s: Replicas[P, U]) -> bool:
-        """Whoever has heard of the same updates holds the same payload."""
+        """Replicas that have heard of the same updates hold the same payload."""
         return all(a == b for a in self.ever_held(s) for b in self.ever_held(s) if a.heard == b.heard)
 
     # -- what happens in the end --

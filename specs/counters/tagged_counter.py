@@ -21,7 +21,7 @@ Modelling decisions.
 
 - To read the pointer with its tag, to read the cell, to write a free cell, and to swap are steps of their
   own.
-- Whoever writes a cell takes it in the same step, so that no two write the same one.
+- A client that writes a cell takes it in the same step, so that no two clients write the same cell.
 - Each client increments `rounds` times.  A tag has `tags` values, and then begins again; by default it does
   not get that far.
 - A cell that was read after it was freed may hold any number.  One more than that is cut off at the highest
@@ -215,7 +215,7 @@ class TaggedCounter(Model[State]):
 
     @lemma
     def what_was_read_under_this_tag_holds(self, s: State) -> bool:
-        """Who has read a pointer with the present tag has read the present pointer, and the count if any."""
+        """A client that has read a pointer with the present tag has the present pointer, and the count if any."""
         # A swap that succeeds is one of such a client.
         return all(
             local.seen is None
@@ -236,7 +236,7 @@ class TaggedCounter(Model[State]):
 
     @lemma
     def clients_go_step_by_step(self, s: State) -> bool:
-        """Who has read a count has read a pointer, and who has read a pointer has an increment left."""
+        """A client that has read a count has read a pointer.  A client that has read a pointer has an increment left."""
         # Otherwise it might read another pointer, and take the old count for what that one names.
         return all(
             (local.count is None or local.seen is not None)

@@ -5,12 +5,12 @@ Transactions on Software Engineering 9(3), 1983 (version vectors); Giuseppe DeCa
 Amazon's Highly Available Key-value Store", SOSP 2007, section 4.4 (what becomes of a conflict).
 
 A replica holds a value with its version.  A version is a vector: how many increments of each replica have
-gone into the value.  Whoever receives a value compares the versions.  If one has no lower entry than the
+gone into the value.  A replica that receives a value compares the versions.  If one has no lower entry than the
 other, it has seen all that the other has: it is newer, and the other one is dropped.  If each has a higher
 entry somewhere, two replicas have incremented without knowing of each other.  That is a conflict, and both
 values are kept.
 
-Who reads a conflict merges it: to one value, add what has gone into the others only.  An increment adds one
+A replica that reads a conflict merges it: to one value, add what has gone into the others only.  An increment adds one
 to that, and gives it a version that is newer than all that the replica has held.  So it ends the conflict.
 
 Guaranteed, each with what it rests on:

@@ -63,7 +63,7 @@ class Result(Sort, label="v"):
 
 
 class Party(Enum):
-    """Who has a lane in traces, besides the runs."""
+    """The party that has a lane in traces, besides the runs."""
 
     VOTER = "voter"
 
@@ -156,7 +156,7 @@ class MajorityVote(Model[State]):
 
     @lemma
     def the_others_are_right(self, s: State) -> bool:
-        """Whoever does not go wrong comes to the right result, if to any."""
+        """A run that does not go wrong comes to the right result, if to any."""
         return all(s.results[run] in {None, s.right} for run in s.results if run not in s.wrong)
 
     # -- what happens in the end --

@@ -73,7 +73,7 @@ class Reader(Sort, label="c"):
 
 
 class Party(Enum):
-    """Who has a lane in traces, besides readers and replicas."""
+    """The party that has a lane in traces, besides readers and replicas."""
 
     WRITER = "writer"
 

@@ -13,7 +13,7 @@ Guaranteed, each with what it rests on:
 
 - No call has its effect twice.  This rests on the server's record, which is written in one step with the effect,
   and survives a crash; and on ids that are never used twice, which is why a client must keep its last one too.
-- Who has an answer has that of its own call, which has had its effect.  This rests on the same.
+- A client takes only the answer to its own call, which has had its effect.  This rests on the same.
 - Every call of a client that does not crash is answered, and so has its effect exactly once.  This rests on clients
   that do not give up, and on a network that does not lose everything for ever.
 
@@ -67,7 +67,7 @@ class Client(Sort, label="c"):
 
 
 class Party(Enum):
-    """Who has a lane in traces, besides the clients."""
+    """The party that has a lane in traces, besides the clients."""
 
     SERVER = "server"
 
@@ -249,12 +249,12 @@ class Retry(Model[State]):
 
     @always
     def an_answered_call_was_carried_out(self, s: State) -> bool:
-        """Whoever has an answer, has that of a call that has had its effect."""
+        """A call that a client has an answer to has had its effect."""
         return all(s.effects[call] > 0 for call in s.answered)
 
     @always
     def answers_are_to_ones_own_call(self, before: State, after: State) -> bool:
-        """Whoever takes an answer, takes that to the call which it waits for."""
+        """A client takes only the answer to the call that it waits for."""
         return all(
             before.clients[call.client].waits
             and before.clients[call.client].number == call.number
@@ -272,7 +272,7 @@ class Retry(Model[State]):
 
     @lemma
     def ids_are_the_true_numbers(self, s: State) -> bool:
-        """The id of a client's last call is its number, and whoever waits has called."""
+        """The id of a client's last call is its number, and a waiting client has called."""
         # So no id is used twice.  It rests on the disk of the client.
         return all(
             local.id == local.number and (local.number > 0 or not local.waits) for local in s.clients.values()

@@ -23,7 +23,7 @@ class Recorded(Protocol):
 
     @property
     def history(self) -> History:
-        """Who has read and written what, and who was first."""
+        """The reads and writes of each transaction, and the order of those that conflict."""
 
 
 S = TypeVar("S", bound=Recorded)

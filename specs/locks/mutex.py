@@ -9,7 +9,7 @@ Modelling decisions.
 
 - A step looks at all clients at once.
 - Nobody has to give the lock back, and nobody has to take it.  So there is no fairness here, and no promise that
-  whoever wants the lock gets it.
+  a client that wants the lock gets it.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ class Client(Sort, label="c"):
 
 @frozen
 class Holders:
-    """Who has the lock."""
+    """The clients that have the lock."""
 
     holders: frozenset[Client]
 
@@ -76,7 +76,7 @@ class MutexWithoutLooking(Mutex):
 class MutexOneTooMany(Mutex):
     """Broken: it is a semaphore that was released once too often, and two clients pass.
 
-    The documentation of Java's `Semaphore` says that whoever releases a permit need not have acquired one.
+    The documentation of Java's `Semaphore` says that a thread that releases a permit need not have acquired one.
     """
 
     def may_take(self, s: Holders) -> bool:

@@ -1,4 +1,4 @@
-"""Optimistic locking: nobody waits for an item, and whoever has read what has changed since begins again.
+"""Optimistic locking: no transaction waits for an item.  A transaction begins again if an item that it read has changed.
 
 Source: H. T. Kung and John Robinson, "On Optimistic Methods for Concurrency Control", ACM TODS 6(2), 1981: a read
 phase, a validation phase, and a write phase.  This is their serial validation (section 4), with the version numbers
@@ -14,7 +14,7 @@ Guaranteed, each with what it rests on:
   This rests on validating all that was read, on versions that no two writes share, and on nobody else committing
   meanwhile.
 - A transaction begins again only because another one has committed.  So somebody always gets on, and in the end
-  everybody has, whoever is favoured.  This rests on nothing but that not all stop, and that nobody stops in the middle of
+  all have, whichever transaction is favoured.  This needs only that not all stop, and that none stops in the middle of
   its commit: so it is not lock-free in the strict sense.
 - One transaction alone may begin again as often as others commit.  There is no promise of how long that takes.
 
@@ -205,7 +205,7 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @always
     def only_commits_make_others_begin_again(self, before: State, after: State) -> bool:
-        """Who begins again has read something that another transaction has written since."""
+        """A transaction that begins again has read something that another transaction has written since."""
         return all(
             after.local[t] != self.begun()
             or before.local[t] == self.begun()
@@ -215,7 +215,7 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @always
     def nobody_reads_behind_its_own_write(self, before: State, after: State) -> bool:
-        """Whoever has written an item has that value, and does not look at what others see."""
+        """A transaction that has written an item has that value, and does not look at what others see."""
         return all(
             after.local[t].seen[x] == before.local[t].seen[x]
             for t in before.local
@@ -223,7 +223,7 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     # Why this holds.  A transaction that has written nothing yet and comes before another one has read what has changed
-    # since (`whoever_comes_first_is_done_or_out_of_date`).  So it fails its validation, and whoever passes it comes after
+    # since (`whoever_comes_first_is_done_or_out_of_date`).  So it fails its validation, and a valid transaction follows
     # all that have committed.  The other lemmas say that versions, latch and history tell the same story.
 
     @lemma
@@ -239,7 +239,7 @@ class OptimisticLock(ConcurrencyControl[State]):
     @lemma
     def what_is_installed_was_written(self, s: State) -> bool:
         """A transaction has written, for others to see, what it has installed."""
-        # Whoever reads has installed nothing yet.
+        # A transaction in its read phase has installed nothing yet.
         return all(
             self.has_installed(s, t, x)
             == (s.local[t].phase is not Phase.READING and x in s.local[t].writes - s.local[t].left)
@@ -284,7 +284,7 @@ class OptimisticLock(ConcurrencyControl[State]):
     @lemma
     def whoever_comes_first_is_done_or_out_of_date(self, s: State) -> bool:
         """If a transaction used an item before another one, it has written it, or what it has read has changed."""
-        # Whoever is out of date does not pass its validation.
+        # A transaction that is out of date does not pass its validation.
         return all(
             self.has_installed(s, first, x) or self.is_out_of_date(s, first, x)
             for x in s.version

@@ -12,7 +12,7 @@ Modelling decisions.
 
 - Each transaction adds one to an item: it reads the number there, and writes that number plus one.
 - It has committed once it has written, and gives back the lock in that step, if it has it.
-- Nobody crashes, and whoever has the lock keeps it as long as necessary: the sketch fails without that.
+- No transaction crashes, and the holder of the lock keeps it as long as necessary: the sketch fails without that.
 """
 
 from __future__ import annotations
@@ -125,7 +125,7 @@ class OptimisticLockSketch(ConcurrencyControl[State]):
     # -- how traces show it --
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Who has the lock, and the number that is read and written."""
+        """Whether a transaction gets the lock, and the number that is read and written."""
         t = arguments["t"]
         match action:
             case "transaction_tries_lock":

@@ -13,7 +13,7 @@ Guaranteed, each with what it rests on:
 
 - The resource never goes back to an earlier holder's writes once it has seen a later one's.  This rests on the tokens,
   and on a resource that does not forget them: not on clocks, not on how long messages or pauses take.
-- No two clients believe at the same time that they hold the lock, and whoever begins to write holds it.  This rests
+- No two clients believe at the same time that they hold the lock, and a client begins a write only with it.  This rests
   on clocks: they may not drift further apart during a lease than the margin that a client leaves.
 - The lock is free again and again, whatever becomes of those who hold it.  This rests on time that passes.
 
@@ -81,7 +81,7 @@ class Phase(Enum):
 
 
 class Party(Enum):
-    """Who takes part besides the clients: traces have a lane for each."""
+    """The parties besides the clients: traces have a lane for each."""
 
     SERVICE = "service"
     RESOURCE = "resource"
@@ -281,7 +281,7 @@ class PessimisticLock(Model[State]):
 
     @refines(Mutex)
     def as_mutex(self, s: State) -> Holders:
-        """Whoever believes that it holds the lock does."""
+        """A client that believes that it holds the lock does hold it."""
         return Holders(frozenset(c for c in s.local if self.believes(s, c)))
 
     def believes(self, s: State, c: Client) -> bool:
@@ -314,14 +314,14 @@ class PessimisticLock(Model[State]):
 
     @always
     def the_last_holder_is_not_refused(self, s: State) -> bool:
-        """Whoever writes with the last lease may."""
+        """The resource accepts the write of a client that has the last lease."""
         return all(
             self.accepts(s, local.token)
             for local in s.local.values()
             if local.phase is Phase.WRITING and local.number == s.leases
         )
 
-    # Why this holds.  Tokens number the leases (the first lemmas), so the resource never goes back.  Whoever has something
+    # Why this holds.  Tokens number the leases (the first lemmas), so the resource never goes back.  A client with time
     # left of a lease by its own clock has the last one, and the service has lent it for at least as long (the others).
 
     @lemma
@@ -376,7 +376,7 @@ class PessimisticLock(Model[State]):
 
     @lemma
     def the_lock_is_lent_to_who_believes_it(self, s: State) -> bool:
-        """Who has something left of a lease has the last one, and the service has lent the lock for at least as long."""
+        """A client with time left on a lease has the last lease, and the service has lent the lock at least as long."""
         # So nobody else gets it before.
         return all(
             s.held and local.token == s.token and local.left + self.margin <= s.left + local.missed

@@ -67,7 +67,7 @@ class PessimisticLockCountsFromTheAnswer(PessimisticLock):
 
 @frozen
 class PessimisticLockReleasesAnybodys(PessimisticLock):
-    """Broken: a late release of an earlier lease frees the lock, whoever has it by now.
+    """Broken: a late release of an earlier lease frees the lock, whichever client has it by now.
 
     It is what the documentation of Redis ("Distributed Locks with Redis") warns of: delete the key only if its
     value is one's own.

@@ -1,4 +1,4 @@
-"""Who has read and written what, and who was first: whether transactions could have run one after the other.
+"""The history of reads and writes, and their order: whether transactions could have run one after the other.
 
 Source: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database
 Systems", 1987, chapter 2.
@@ -48,7 +48,7 @@ class Operation:
         return self.item == other.item and Use.WRITE in {self.use, other.use}
 
     def is_settled(self, done: frozenset[Operation]) -> bool:
-        """Whether whoever has done some operations need not do this one: it is among them, or the item was written."""
+        """Whether a transaction with these operations done can skip this one: it is among them, or the item was written."""
         return self in done or Operation(self.item, Use.WRITE) in done
 
 
@@ -57,7 +57,7 @@ class History:
     """What transactions have done."""
 
     done: Map[Transaction, frozenset[Operation]]
-    # Who was before whom, of those that conflict.
+    # For each pair of conflicting transactions, which came first.
     order: Map[Item, frozenset[tuple[Transaction, Transaction]]]
 
     def after(self, t: Transaction, operation: Operation) -> History:

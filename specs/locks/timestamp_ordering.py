@@ -5,9 +5,9 @@ Surveys 13(2), 1981, section 4; Philip Bernstein, Vassos Hadzilacos and Nathan G
 Recovery in Database Systems", 1987, section 4.2 (the scheduler, here the strict one).
 
 Each transaction has a timestamp, and no two have the same.  Each item remembers the highest timestamp with which it
-was read, and the highest with which it was written.  Whoever wants to read an item that a later transaction has
-written is too late; so is whoever wants to write one that a later transaction has read or written.  It is undone,
-and begins again with a new timestamp.  Whoever is not too late waits, if the last one to write the item has not
+was read, and the highest with which it was written.  A transaction is too late to read an item that a later transaction has
+written.  It is too late to write an item that a later transaction has read or written.  It is then undone,
+and begins again with a new timestamp.  A transaction that is not too late waits, if the last writer of the item has not
 committed yet.
 
 Guaranteed, each with what it rests on:
@@ -83,7 +83,7 @@ class State:
 
 @frozen
 class TimestampOrdering(StrictConcurrencyControl[State]):
-    """Transactions with timestamps, and a scheduler that rejects whoever is too late."""
+    """Transactions with timestamps, and a scheduler that rejects a transaction that is too late."""
 
     transactions: Size[Transaction] = 2
     items: Size[Item] = 2
@@ -200,7 +200,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @always
     def nobody_begins_again_in_time(self, before: State, after: State) -> bool:
-        """Whoever is not too late waits, or does what it has asked for."""
+        """A transaction that is not too late waits, or does what it has asked for."""
         return all(
             local.request is None
             or local.request == after.local[t].request
@@ -211,7 +211,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @always
     def waits_for_older_ones_only(self, s: State) -> bool:
-        """Whoever has to wait has a higher timestamp than those for whom it waits, so there is no deadlock."""
+        """A waiting transaction has a higher timestamp than the transactions it waits for, so there is no deadlock."""
         return all(
             s.local[other].timestamp < s.local[t].timestamp or self.is_too_late(s, t)
             for t in s.local

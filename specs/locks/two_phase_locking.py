@@ -6,7 +6,7 @@ Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database Sys
 scheduler, the waits-for graph, victims).
 
 A transaction locks each item before it uses it: shared to read it, exclusively to write it.  Shared locks go
-together, an exclusive one goes with no other.  Whoever cannot have a lock waits.  Once a transaction has released a
+together, an exclusive one goes with no other.  A transaction waits if it cannot have a lock.  Once it has released a
 lock, it takes no more: its locks grow in number, and then shrink.  Those that wait for each other in a circle would
 do so for ever.  So the scheduler chooses one of them as a victim, undoes what it has done, and lets it begin again.
 
@@ -223,7 +223,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
 
     @always
     def a_deadlock_needs_a_victim(self, before: State, after: State) -> bool:
-        """Whoever waits in a circle does nothing, unless it is the victim."""
+        """A transaction that waits in a circle does nothing, unless it is the victim."""
         return all(
             after.local[t] in {before.local[t], self.begun(before.local[t].age)}
             for t in before.local
@@ -257,7 +257,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
     @lemma
     def the_committed_hold_no_locks(self, s: State) -> bool:
         """A commit releases all locks."""
-        # Whoever releases a lock is shrinking, and that would undo a commit.
+        # A transaction that releases a lock is shrinking, and that would undo a commit.
         return all(len(s.local[t].locks) == 0 for t in self.committed(s))
 
     @lemma

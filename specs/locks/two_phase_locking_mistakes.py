@@ -49,8 +49,8 @@ class TwoPhaseLockingReadCommitted(TwoPhaseLocking):
 class TwoPhaseLockingNotStrict(TwoPhaseLocking):
     """Broken: exclusive locks are released before the commit, once no more are needed.
 
-    That is still serialisable.  But whoever has read the item by then has to be undone as well if the
-    transaction is, or has committed something that never was (Bernstein and others 1987, section 1.2).
+    That is still serialisable.  But a transaction that has read the item by then has to be undone as well if the
+    writer is, or has committed something that never was (Bernstein and others 1987, section 1.2).
     """
 
     def may_release(self, lock: Operation) -> bool:

@@ -13,7 +13,7 @@ on the logs alone.
 
 A site that has forgotten still knows that the transaction is old, since the numbers of transactions are in order.
 
-- Whoever asks for an old transaction is told that it was aborted: nobody is left who has to ask.
+- A site that asks for an old transaction is told that it was aborted: no site is left that has to ask.
 - An old transaction that a site does not know never begins again.  A site refuses it from its acknowledgement on.
 
 Modelling decisions.
@@ -104,7 +104,7 @@ class ForgottenOutcomes(Model[State]):
 
     @action
     def site_aborts(self, s: State, n: Site) -> State | None:
-        """Whoever has not voted yes may abort, and so may the coordinator."""
+        """A site that has not voted yes may abort, and so may the coordinator."""
         if s.log[n] not in {None, Record.START} or self.is_over(s, n):
             return None
         return self.decide(s, n, Outcome.ABORT)
@@ -117,7 +117,7 @@ class ForgottenOutcomes(Model[State]):
         return self.decide(s, n, outcome)
 
     def decide(self, s: State, n: Site, outcome: Outcome) -> State:
-        """Write the decision to the log, move the money if it is to commit, and tell whoever asks."""
+        """Write the decision to the log, move the money if it is to commit, and tell any site that asks."""
         moved = s.moved[n] + 1 if outcome is Outcome.COMMIT else s.moved[n]
         return evolve(
             s, log=s.log.set(n, outcome), moved=s.moved.set(n, moved), sent=s.sent | {Decision(outcome)}

@@ -23,7 +23,7 @@ Modelling decisions.
 - Any number of leaders may share a ballot above 0; `leader_sends_2a` sees to it that only one value is proposed in it,
   by looking at the messages.  A real system gives each ballot to one leader.
 - A step of an acceptor is atomic: what it promises or votes is on its disk before its message is out.
-- Whoever fails takes no more steps, so failures need no action.  That at most `failures` acceptors fail is said by
+- A failed node takes no more steps, so failures need no action.  That at most `failures` acceptors fail is said by
   fairness: each message is answered by all but so many.
 - With one ballot above 0, nobody overtakes its leader: so `max_ballot` = 1 stands for a leader that is elected
   once and for all, and with more ballots nothing is said of how long it takes.
@@ -89,7 +89,7 @@ __all__ = [
 
 @frozen
 class Leader:
-    """Whoever leads, as traces show it: nodes in this role have no names, and there may be several."""
+    """Any leader, as traces show it: nodes in this role have no names, and there may be several."""
 
     shown_as: ClassVar[str] = "leader"
 

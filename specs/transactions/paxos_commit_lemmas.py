@@ -153,7 +153,7 @@ class PaxosCommitLemmas(Universe):
 
     @lemma
     def only_the_prepared_are_proposed_as_such(self, s: State) -> bool:
-        """Whoever proposes that a resource manager is prepared knows it from the resource manager itself."""
+        """A leader proposes that a resource manager is prepared only if the resource manager itself has proposed that."""
         # A leader only repeats it, and so a commit needs a word of each.
         return all(
             Phase2a(m.ins, 0, Value.PREPARED) in s.msgs
@@ -170,7 +170,7 @@ class PaxosCommitLemmas(Universe):
     @lemma
     def whoever_aborts_says_so_or_was_told(self, s: State) -> bool:
         """A resource manager has aborted because of the decision, or has proposed that in its ballot 0."""
-        # Whoever aborts of its own accord can then not be taken for prepared.
+        # A resource manager that aborts of its own accord can then not be taken for prepared.
         return all(
             Decided(Outcome.ABORT) in s.msgs or Phase2a(rm, 0, Value.ABORTED) in s.msgs
             for rm in s.phase

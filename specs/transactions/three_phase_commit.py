@@ -7,7 +7,7 @@ Systems", 1987, section 7.5 (the termination protocol).
 
 Two-phase commit blocks because a site that has voted yes is uncertain: the coordinator may have committed or
 aborted, and then failed.  Three-phase commit puts a state in between.  Once all have voted yes the coordinator
-says PRE-COMMIT, and whoever hears it is committable.  Nobody commits until all that are up are committable.
+says PRE-COMMIT, and a site that hears it is committable.  No site commits until all that are up are committable.
 If the coordinator fails, the others elect a new one, which asks them how far they are.  If all are uncertain, nobody
 can have committed, and it aborts.  If one is committable, nobody can have aborted: it makes all others committable
 too, and then commits.
@@ -161,7 +161,7 @@ class ThreePhaseCommit(Model[State]):
         return Message.ABORT
 
     def listeners(self, s: State, c: Site) -> frozenset[Site]:
-        """Who is up and listens to a coordinator."""
+        """The sites that are up and listen to a coordinator."""
         return frozenset(n for n in s.coordinator if s.coordinator[n] == c)
 
     def tells(self, s: State, c: Site, message: Message) -> State:
@@ -275,7 +275,7 @@ class ThreePhaseCommit(Model[State]):
     @lemma
     def pre_commit_follows_every_yes(self, s: State) -> bool:
         """PRE-COMMIT is said only where every site has voted yes, and none has aborted."""
-        # Whoever hears it is committable.
+        # A site that hears it is committable.
         return Message.PRE_COMMIT not in s.told.values() or all(
             s.phase[n] in {Phase.PREPARED, Phase.COMMITTED} for n in s.phase
         )
@@ -289,13 +289,13 @@ class ThreePhaseCommit(Model[State]):
     @lemma
     def only_the_committable_are_told_to_commit(self, s: State) -> bool:
         """COMMIT is said only when every site that is up is committable."""
-        # Whoever hears it commits.
+        # A site that hears it commits.
         return Message.COMMIT not in s.told.values() or self.up(s) <= s.committable
 
     @lemma
     def only_the_uncertain_are_told_to_abort(self, s: State) -> bool:
         """ABORT is said only when no site that is up is committable."""
-        # Whoever hears it aborts.
+        # A site that hears it aborts.
         return Message.ABORT not in s.told.values() or len(s.committable & self.up(s)) == 0
 
     @lemma
@@ -335,7 +335,7 @@ class ThreePhaseCommit(Model[State]):
         return weakly_fair(self.sites_elect)
 
     def sites_come_back(self) -> Formula[State]:
-        """Who has failed comes back, some time."""
+        """A failed site comes back, some time."""
         return weakly_fair(self.site_comes_back)
 
     @temporal
@@ -377,7 +377,7 @@ class ThreePhaseCommit(Model[State]):
 
     @sometimes
     def they_abort_though_all_voted_yes(self, s: State) -> bool:
-        """Whoever knew that all could commit has failed before it could tell."""
+        """Every site that knew that all could commit has failed before it could tell."""
         return len(s.committable) > 0 and Phase.ABORTED in s.phase.values()
 
     # -- how traces show it --

@@ -39,7 +39,7 @@ Successors = Annotated[tuple[Site, ...], MaxLen("sites - 1")]
 class Timer(Enum):
     """What a site can wait for.  PATIENCE must last longer than ANSWERS and a message to and fro."""
 
-    ANSWERS = "answers"  # of a coordinator: whoever is up has answered by then
+    ANSWERS = "answers"  # of a coordinator: every site that is up has answered by then
     PATIENCE = "patience"  # of all others: a coordinator that is up has said more by then
 
 
@@ -111,7 +111,7 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
         return Local(log=None, line=(), committable=frozenset(), heard=frozenset())
 
     def start(self, me: Site, local: Local) -> Next:
-        """The first start, or recovery: whoever has not decided waits, but not for ever."""
+        """The first start, or recovery: a site that has not decided waits, but not for ever."""
         return local, (() if isinstance(local.log, Outcome) else (SetTimer(Timer.PATIENCE),))
 
     def request(self, me: Site, local: Local, command: Successors) -> Next | None:
@@ -122,7 +122,7 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
         return self.ask(evolve(local, log=Record.YES, line=line), VoteReq(line))
 
     def timeout(self, me: Site, local: Local, timer: Timer) -> Next:
-        """Who has not voted aborts.  Others go on without those that they have waited for: these have failed."""
+        """A site that has not voted aborts.  Other sites go on without the sites they waited for: these have failed."""
         if timer is Timer.ANSWERS:
             return self.go_on(me, evolve(local, line=tuple(n for n in local.line if n in local.heard | {me})))
         if local.log is None:
@@ -149,14 +149,14 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
             case _:
                 return self.answer(me, local, sender)
 
-    # -- whoever is asked --
+    # -- a site that is asked --
 
     def heed(self, me: Site, local: Local, coordinator: Site) -> Next:
         """Answer the coordinator, and wait for what it says next."""
         return local, (SetTimer(Timer.PATIENCE), Send(coordinator, self.how_far(me, local)))
 
     def answer(self, me: Site, local: Local, sender: Site) -> Next:
-        """Answer a site that one does not listen to.  Who has not voted yet aborts first."""
+        """Answer a site that this site does not listen to.  A site that has not voted yet aborts first."""
         match local.log:
             case None:
                 aborted, effects = self.decide(me, local, Outcome.ABORT)

@@ -5,7 +5,7 @@ Goodman, "Concurrency Control and Recovery in Database Systems", 1987, section 7
 in `specs.transactions.three_phase_commit`, where a step looks at all sites at once.
 
 A client asks one site to commit, and says in which order the others take over.  That site coordinates: it asks for
-votes, then tells all that all have voted yes, then commits.  It waits for the answers of those that are up.  Who waits
+votes, then tells all that all have voted yes, then commits.  It waits for the live sites to answer.  A site that waits
 for the coordinator in vain waits for the next in the line, and the next is the new coordinator.  So nobody needs to be
 elected, and no two sites take over at the same time.
 
@@ -26,7 +26,7 @@ Guaranteed, each with what it rests on:
 
 Modelling decisions.
 
-- A timer carries no time.  Instead it fires only when what its site waits for cannot come any more: whoever should send
+- A timer carries no time.  Instead it fires only when what its site waits for cannot come any more: the site to send
   it has crashed or decided, and nothing from there is under way.  That is what a real timer must come to.
 - A site that has not voted may lose patience at any moment.  This is how it comes to vote no.
 - No message is lost but those to a site that is down.  (With `lossy` others are, and a timer then takes that for a crash.)
@@ -89,7 +89,7 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
         return super().crashed(evolve(w, in_flight=left), me, node)
 
     def may_fire(self, w: State, node: Site, timer: Timer) -> bool:
-        """Whether what a site waits for cannot come any more.  Who has not voted waits for nobody."""
+        """Whether what a site waits for cannot come any more.  A site that has not voted waits for nothing."""
         return self.suspicions or not self.can_still_come(w, node, w.nodes[node])
 
     def can_still_come(self, w: State, me: Site, local: Local) -> bool:
@@ -130,7 +130,7 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
 
     @always
     def only_the_crashed_drop_out(self, before: State, after: State) -> bool:
-        """Whoever has voted yes takes part until it decides or crashes."""
+        """A site that has voted yes takes part until it decides or crashes."""
         return all(
             n in before.down | after.down or self.has_crashed(before.nodes[n])
             for n in after.nodes
@@ -199,7 +199,7 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
 
     @sometimes
     def they_will_abort_though_all_voted_yes(self, w: State) -> bool:
-        """Whoever knew has crashed before it could tell."""
+        """Every site that knew of all the votes has crashed before it could tell."""
         nobody_knows = len(w.in_flight) == 0 and not self.somebody_is(w, HowFar.COMMITTABLE)
         return self.all_vote_yes(w) and nobody_knows and len(w.down) == 1
 
@@ -246,7 +246,7 @@ class ThreePhaseCommitSitesEachForItself(ThreePhaseCommitSites):
 class ThreePhaseCommitSitesVoteTwice(ThreePhaseCommitSites):
     """Broken: a site says yes to every coordinator that asks for its vote.
 
-    Whoever finds a site slow, and asks another one for the same transaction, makes two of them.
+    A client that finds a site slow, and asks another site for the same transaction, makes two coordinators.
     """
 
     requests: int = 2

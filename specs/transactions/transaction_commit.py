@@ -95,7 +95,7 @@ class TransactionCommit(Model[TransactionState]):
 
     @always
     def decisions_are_kept(self, before: TransactionState, after: TransactionState) -> bool:
-        """Whoever has decided does not change its mind."""
+        """A resource manager that has decided keeps its decision."""
         return all(
             after.phase[rm] is before.phase[rm]
             for rm in before.phase

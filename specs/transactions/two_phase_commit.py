@@ -165,8 +165,8 @@ class TwoPhaseCommit(Model[State]):
     def all_have_decided(self, s: State) -> bool:
         return all(s.phase[rm] in {Phase.COMMITTED, Phase.ABORTED} for rm in s.phase)
 
-    # Why this holds.  Whoever has committed was told to, so that is the decision (the first two lemmas),
-    # and all said that they were prepared (the property above, by the third).  Whoever said so aborts
+    # Why this holds.  A committed resource manager was told to, so that is the decision (the first two lemmas),
+    # and all said that they were prepared (the property above, by the third).  A resource manager that said so aborts
     # only if told to (the last two), and there is one decision.
 
     @lemma
@@ -189,14 +189,14 @@ class TwoPhaseCommit(Model[State]):
 
     @lemma
     def the_prepared_work_no_more(self, s: State) -> bool:
-        """Whoever has said that it is prepared is no longer working."""
+        """A resource manager that has said that it is prepared is no longer working."""
         # Otherwise it might still choose to abort.
         return all(s.phase[rm] is not Phase.WORKING for rm in s.phase if Prepared(rm) in s.sent)
 
     @lemma
     def the_prepared_abort_only_if_told(self, s: State) -> bool:
-        """Whoever has said that it is prepared has not aborted, unless that is the decision."""
-        # Whoever aborts by choice is then one who never said so, and without it there is no commit.
+        """A resource manager that has said that it is prepared has not aborted, unless that is the decision."""
+        # So a resource manager that aborts by choice never said so, and without its word there is no commit.
         return s.decision is Outcome.ABORT or all(
             s.phase[rm] is not Phase.ABORTED for rm in s.phase if Prepared(rm) in s.sent
         )

@@ -55,7 +55,7 @@ class VoteReq:
 
 @frozen
 class Vote:
-    """The answer.  Whoever says yes has promised to do as it is told."""
+    """The answer.  A site that says yes has promised to do as it is told."""
 
     yes: bool
 
@@ -88,7 +88,7 @@ class TwoPhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Transaction])
         return Local(log=None, yes=frozenset())
 
     def start(self, me: Site, local: Local) -> Next:
-        """The first start, or recovery: whoever has not decided waits, but not for ever."""
+        """The first start, or recovery: a site that has not decided waits, but not for ever."""
         return local, (() if isinstance(local.log, Outcome) else (SetTimer(Timer.PATIENCE),))
 
     def request(self, me: Site, local: Local, command: Transaction) -> Next | None:
@@ -98,7 +98,7 @@ class TwoPhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Transaction])
         return evolve(local, log=Record.START), self.to_others(me, VoteReq())
 
     def timeout(self, me: Site, local: Local, timer: Timer) -> Next:
-        """Who has waited too long aborts, unless it has voted yes.  Then it is uncertain, and asks."""
+        """A site that has waited too long aborts, unless it has voted yes.  Then it is uncertain, and asks."""
         if local.log is Record.YES:
             return local, (SetTimer(Timer.PATIENCE), *self.to_others(me, DecisionReq()))
         return self.decide(local, Outcome.ABORT)
@@ -136,7 +136,7 @@ class TwoPhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Transaction])
         return local.yes == self.others(me)
 
     def on_decision_req(self, local: Local, sender: Site) -> Next:
-        """Cooperative termination: whoever knows the decision, or can still make it, answers."""
+        """Cooperative termination: a site that knows the decision, or can still make it, answers."""
         match local.log:
             case Record():
                 return local, ()  # it is no wiser

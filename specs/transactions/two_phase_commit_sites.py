@@ -8,7 +8,7 @@ A client asks one site to commit a transaction on which every site has worked.  
 the others for their votes, commits once all have said yes, and aborts if one says no or nothing for too long.
 
 A site that has not voted yes may abort by itself.  One that has is uncertain until it hears the decision.  If it
-has to wait too long it asks all others (cooperative termination).  Who knows the decision says it, and who has
+has to wait too long it asks all others (cooperative termination).  A site that knows the decision says it.  A site that has
 not voted yet aborts, and says that.  Only where all that are up are uncertain, nobody can help: they are blocked
 until the coordinator comes back.
 
@@ -18,7 +18,7 @@ Guaranteed, each with what it rests on:
 - AC4: if nothing fails and all vote yes, all commit.
 - AC5: every site decides.  It rests on messages that arrive if they are sent again and again, and on every site
   coming back.
-- Whoever waits for ever has nobody to ask.  This does not need the sites that are down to come back.
+- A site waits for ever only if all live sites are uncertain.  This does not need crashed sites to come back.
 
     two_phase_commit_site.py   the protocol of one site
     two_phase_commit_sites.py  the sites in a world, what they guarantee, and broken variants
@@ -157,7 +157,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
     @lemma
     def decisions_under_way_are_in_a_log(self, w: State) -> bool:
         """A decision in a message is in the log of its sender."""
-        # Whoever gets it takes it over without looking.
+        # The receiver adopts the decision without a check.
         return all(
             w.nodes[p.sender].log is p.message.outcome for p in w.in_flight if isinstance(p.message, Decision)
         )
@@ -187,7 +187,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
         return all_of(*(strongly_fair(self.network_delivers, packet) for packet in packets))
 
     def patience_ends(self) -> Formula[State]:
-        """Whoever waits for ever loses patience, and what it then sends is not lost each time."""
+        """A site that waits for ever loses patience, and what it then sends is not lost each time."""
         return all_of(*(strongly_fair(self.timer_fires, site) for site in self.every(Site)))
 
     def nothing_fails(self) -> Formula[State]:
