@@ -1,1 +1,1 @@
-"""The explorer: one page on which a reader takes the steps of a protocol, and sees what becomes of its promises."""
+"""The explorer: a web page on which a reader steps through a protocol and sees which properties hold."""

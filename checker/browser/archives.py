@@ -1,4 +1,4 @@
-"""The archive of the library on the static site: an archive whose files are stored as they are, inside another that compresses it as a whole.
+"""Packs the library for the static site: an uncompressed archive inside a second archive that compresses it whole.
 
 So a browser inflates once instead of a thousand times.  The same files give the same bytes, wherever and whenever they are written.
 """

@@ -1,4 +1,4 @@
-"""One run in two models: where their states begin to differ, and where the other model refuses a step."""
+"""Replays one run in two models: finds where their states first differ, and where the second model refuses a step."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The steps that guards forbid, with the guard: actions with the same reason together."""
+"""Lists the steps that guards disable in a state, grouped by the reason."""
 
 from __future__ import annotations
 

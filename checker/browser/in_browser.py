@@ -28,7 +28,7 @@ from checker.library.finding import SPECS, find, is_path, load_file
 from checker.result.result import Evidence, PropertyResult, Result
 
 SECONDS = 120.0
-"""So long a check may take; whoever waits can end it before."""
+"""The time limit of a check.  The reader can stop the check earlier."""
 
 Telling = Callable[[int, int], None]
 """Is told how many states a search has seen, and how deep it is."""

@@ -1,4 +1,4 @@
-"""Properties as lights: what holds in the run so far, since when something does not, and why, in a sentence first."""
+"""The status light of each property in a run: whether it holds, the step at which it failed, and the reason."""
 
 from __future__ import annotations
 

@@ -3,8 +3,8 @@
     {"constants": {"nodes": "5"}, "steps": [["boots", {"lost": ...}], ["timer_fires", {"node": "n1", ...}], ...]}
 
 is deflated, and written in the letters that an address may hold.  There are neither states nor ordinals in it, which would mean
-something else in another version of a spec.  Whoever opens a link may have got it from anybody: so it is read as data, up to a
-size, and refused whole where it has another form.
+something else in another version of a spec.  A link may come from anybody.  So it is read as data, up to a size limit,
+and a malformed link is refused whole.
 """
 
 from __future__ import annotations

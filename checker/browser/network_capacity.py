@@ -1,4 +1,4 @@
-"""Room on the network for a reader who plays.
+"""Raises the limit on messages in flight while a reader steps through a protocol in the explorer.
 
 With `max_in_flight=1`, which makes a check quick, no node can ask two others for their votes.  How much the network holds is no
 part of any protocol, so there is more room here.  All other constants are those of a check.  A search has no more room than it

@@ -1,4 +1,4 @@
-"""A model that is played: what a run comes to, and what each of its states allows.
+"""Executes a run in a model for the explorer: computes the states of the run and the steps that each state allows.
 
 `Game.follow` takes the steps of a run one after the other, and stops at the first that the model does not make, with the reason.
 So a link is never trusted: what it says was done has to be possible here.  Nothing here knows how anything is drawn.

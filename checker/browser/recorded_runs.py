@@ -1,4 +1,4 @@
-"""Runs that a search or a file has, as steps that a link may hold.
+"""Converts a trace from a search or a file into the list of steps that an explorer link holds.
 
 A trace names actions with their arguments, and of its first state only the state: so the initial state is looked for.  A step
 without an action, as other tools write them, is any that leads to its state.

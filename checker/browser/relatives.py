@@ -1,4 +1,4 @@
-"""The models to which a run can be held beside its own: what a variant derives from, and variants of a model."""
+"""Finds the models that the explorer can compare a run with: the base of a variant, and the variants of a model."""
 
 from __future__ import annotations
 

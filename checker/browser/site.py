@@ -60,7 +60,7 @@ ROOMS = (
 """The rooms of `checker` that answer on the site; the others need a compiler, a solver or a terminal."""
 
 LEFT_OUT = ("server.py", "saved.py", "site.py", "site_page.py")
-"""Modules that run on the machine of whoever writes the site."""
+"""Modules that run on the machine that builds the site."""
 
 PACKAGES = ("attr", "attrs")
 """Packages of the running environment that go into the site; for others there are stand-ins."""

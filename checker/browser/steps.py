@@ -1,4 +1,4 @@
-"""The steps that a state allows, each where a reader looks for it: at a message, on a card, or among the others.
+"""Groups the enabled steps of a state by their place on the page: at a message, on a card, or in a list of the rest.
 
 What a bound forbids stands there too, with the bound.
 """

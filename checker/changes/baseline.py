@@ -1,4 +1,4 @@
-"""What is accepted: mutants that no property notices, each with the reason.
+"""Reads the baseline of mutation testing: the surviving mutants that are accepted, each with a reason.
 
 A baseline is a TOML file:
 

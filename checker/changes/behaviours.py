@@ -1,4 +1,4 @@
-"""What one version of a model does and another does not: a refinement whose mapping leaves each state as it is.
+"""Finds steps that only one version of a model has, by checking a refinement whose mapping is the identity.
 
 The search goes through the states of one version. Its first step that the other version lacks ends a shortest run, all
 of whose steps before that one both versions have.

@@ -1,6 +1,6 @@
 """Which changes to a model are judged elsewhere: in another model that runs the same methods.
 
-Whoever derives from a protocol asks about what the derived model adds.  A method that several models run is judged in
+A derived model is judged by the code that it adds to its base.  A method that several models run is judged in
 one of them: in a model of the file that defines the method, or else in the one from which the others derive, or else in
 the first that the library lists.
 

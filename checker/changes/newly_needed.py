@@ -1,4 +1,4 @@
-"""What a new version of a model rests on, and the old one did not: assumptions, and fields that have to survive a crash.
+"""Finds the assumptions and durable fields that the new version of a model needs and the old version did not.
 
 Each version is checked without each of its assumptions.  An assumption is needed by a property that holds with it, and fails without.
 """

@@ -1,4 +1,4 @@
-"""The first step that only one of two versions has, for each of them: the searches, and what they come to."""
+"""Searches each of two versions for the first step that the other version cannot take."""
 
 from __future__ import annotations
 

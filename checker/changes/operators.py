@@ -1,4 +1,4 @@
-"""What can be changed in a method to see whether anything notices: conditions left out, and what people get wrong.
+"""The mutation operators: each drops a condition from a method or introduces a common mistake.
 
 Each change is one of an expression.  It is found by the place of the expression, so that it can also be made in a
 copy of the method, or in one whose calls have other names.

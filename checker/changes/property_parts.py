@@ -1,4 +1,4 @@
-"""Whether the properties of a model say as much as they seem to.
+"""Detects vacuity: finds the parts of a property that can be left out while the property still holds.
 
 A property often holds for one of several reasons, as "they are of different epochs, or in the same order".  If it still
 holds when one of them is left out, that one never mattered: the states that the property is about are perhaps not

@@ -1,4 +1,4 @@
-"""All mixtures of two versions in one model, and all of their releases, so that one library of compiled code serves.
+"""Joins all mixed-version clusters and release stages in one model, so that one compiled library serves them all.
 
 The constant `running_mutant` says in its bits which nodes are old, and which changed methods the nodes of either kind
 have got already.  Generated code reads that constant from a variable when it runs.

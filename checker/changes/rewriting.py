@@ -1,4 +1,4 @@
-"""Writes methods of a model again: under other names, or with something else in them.
+"""Generates copies of a model's methods, with new names or changed bodies.
 
 What comes out is an ordinary class with a source of its own, so that every engine reads and runs it like a spec that
 somebody wrote.  Each function keeps the names that it sees around it.

@@ -1,4 +1,4 @@
-"""Whether two definitions say the same, wherever they stand.
+"""Decides whether two functions or classes are the same code, regardless of where they are defined.
 
 Two functions do if their syntax is the same, docstrings aside, and every name that they read stands for the same
 thing.  So a method that a new version leaves as it was counts as unchanged, although Python made another object of

@@ -1,4 +1,4 @@
-"""What a comparison is asked, and its searches: each within what is left of the time, and compiled for its size."""
+"""The request for a comparison of two versions, and the searches that share its time budget."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Imports a version of a spec beside another one, so that what both have in common exists once.
+"""Imports a second version of a spec, so that both versions share their unchanged classes.
 
     twins ──► first import ──► which classes say the same? ──► second import, with the other version's classes
 
@@ -33,7 +33,7 @@ from checker.library.imports import PACKAGES, finder
 from checker.library.separation import rename_module
 
 OURS = ("checker", "quorate", "impl")
-"""What there is once, whatever revision a spec is of."""
+"""The packages that are imported only once and shared by all revisions of a spec."""
 
 TWINS = "__quorate_twins__"
 

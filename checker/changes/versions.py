@@ -143,7 +143,7 @@ def _of_revision(spec: str, found: re.Match[str], later: Version | None) -> type
         raise CallError(
             "call/not-in-revision",
             f"`{found['revision']}` has no file `{found['file']}`",
-            instead=f"See what there is: git ls-tree -r --name-only {found['revision']}",
+            instead=f"List its files: git ls-tree -r --name-only {found['revision']}",
             at=on_command_line(spec, start, start + len(found["file"])),
         )
     named = f"{found['file']}{found['name'] or ''}"

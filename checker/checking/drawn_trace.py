@@ -1,4 +1,4 @@
-"""A behaviour of a search as a trace that reports can show: what each step is called, and what lanes hold after it.
+"""Turns a behaviour from a search into a trace for reports, with a label and the lane states for each step.
 
 The rule it keeps: the model says how it is drawn, and may fail to.  Then the trace is there without that, and says why.
 """

@@ -1,4 +1,4 @@
-"""From what a search found to verdicts that never say more than that.
+"""Turns the outcome of a search into verdicts that claim no more than the search has shown.
 
 violated                    a behaviour refutes the property
 exhaustive for this size    the search came to its end and met no bound

@@ -1,4 +1,4 @@
-"""In which step a message was sent that arrives in a later one.
+"""Finds the step that sent each message that a later step receives.
 
 The state of a cluster holds the messages under way, and not how long.  So this follows them through a behaviour.  Of
 messages that are the same, the first that was sent arrives first.

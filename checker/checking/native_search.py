@@ -100,7 +100,7 @@ def _search(
 
 
 def team_of(spread: RayOptions, workers: int | None, memory_gib: float | None) -> Team:
-    """Who searches together, each with so much memory; CallError where there is no cluster."""
+    """The processes of a distributed search, with their memory limits; CallError where there is no cluster."""
     from checker.native.parts.ray_crew import ray_team
 
     return ray_team(spread, workers, 0 if memory_gib is None else int(memory_gib * GIB))

@@ -1,6 +1,6 @@
-"""Random behaviours of a model: what is to be walked, and what is said of the outcome.
+"""Prepares the random simulation of a model, and turns its outcome into a result.
 
-Who walks them is left open: one process, or several that each walk some of them.
+One process may walk all behaviours, or several processes may each walk some of them.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The command line: the roof, which alone may import everything, and does so lazily."""
+"""The command line: the top layer, which alone may import every other package, and imports them lazily."""
 
 from __future__ import annotations
 

@@ -45,7 +45,7 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
 
 
 def write(out: IO[bytes], folder: Path, folders: Sequence[Path]) -> str:
-    """Write the state of a running store, or of stopped nodes.  Returns what there is in it."""
+    """Write the state of a running store, or of stopped nodes.  Returns a summary of the contents."""
     head = _write_stopped(out, folders) if folders else _write_running(out, folder)
     return f"{contents(head['counts'])}, up to revision {head['state'].get('revision', 0)}"
 
@@ -99,7 +99,7 @@ def check_service(service: str) -> None:
 
 
 def contents(counts: Mapping[str, int]) -> str:
-    """What there is in a store, by the number of items in each table."""
+    """A summary of a store's contents: the number of items in each table."""
     from checker.lang.errors import counted
 
     found = [counted(counts[table], word) for table, word in WORDS.items() if counts.get(table)]
@@ -107,7 +107,7 @@ def contents(counts: Mapping[str, int]) -> str:
 
 
 def make_from(source: str, folder: Path, nodes: Sequence[str], service: str, hosts: Mapping[str, str]) -> str:
-    """Make a cluster whose nodes begin with an export.  Returns what there is in it."""
+    """Make a cluster whose nodes begin with an export.  Returns a summary of the export's contents."""
     from impl.cluster.creation import check_empty, make
     from impl.store.export_file import read
     from impl.store.export_lines import counts_of

@@ -1,4 +1,4 @@
-"""Packages that not everybody installs: which command needs them is found out when it runs, and this says how to get them.
+"""Tells the user how to install an optional package when a command fails to import it.
 
 The rule it keeps: a package that is missing is the caller's to install, and no fault of Quorate's.  `tests/cli/test_extras.py`
 compares the table with what the package declares.

@@ -22,7 +22,7 @@ process: list[bool] = []
 """Holds something where this process is the command and nothing else, so that it may be ended."""
 
 _loading: list[Watchdog] = []
-"""Who watches over a command that imports a spec and makes its model."""
+"""The watchdog of a command while the command imports a spec and makes its model."""
 
 _kept: list[IO[Any] | None] = []
 

@@ -1,4 +1,4 @@
-"""What surrounds a run: a display of progress, and Ctrl-C.
+"""Shows progress and handles Ctrl-C while a search or a proof runs.
 
 The display goes to standard error.  A terminal has a line that changes in place; a log gets a line now and then.  The first Ctrl-C asks the run to stop, so that
 what it has found is reported; the second one ends the process.

@@ -1,7 +1,7 @@
-"""Making nodes: the smallest expression that says a thing, with coercions where types ask for them.
+"""Constructors of IR nodes: each builds the simplest expression, and adds the coercions that the types require.
 
 Nothing here knows Python source.  Where a value cannot be seen at a type the answer is None, and the
-caller, who knows the place, says so.
+caller, which knows the place, reports the error.
 """
 
 from __future__ import annotations

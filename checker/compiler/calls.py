@@ -1,4 +1,4 @@
-"""Calls: what stands before the parentheses decides who compiles them."""
+"""Compiles calls: the expression before the parentheses selects the handler."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Conditions, and what one knows where they hold and where they do not.
+"""Compiles conditions, and records how each narrows types in its true branch and in its false branch.
 
 `isinstance`, comparisons with None, and the truth of a value that may be None tell to which options
 of its union a value belongs; `and`, `or` and `not` combine what their parts tell.

@@ -164,7 +164,7 @@ def declared(unit: Any, source: Source, name: str) -> FiniteType | None:
     what = "the result" if name == "return" else f"parameter `{name}`"
     place = Place(f"{what} of `{source.title}`", lambda: _where(source, name))
     if is_larger_record(hints[name], source.given.get(hints[name])):
-        return None  # it may still be the smaller one, as what `boot` returns to who extends it
+        return None  # it may still be the smaller one, as what `boot` returns to an overriding method
     found = unit.kinds.of_hint(hints[name], source.given, place)
     return INT if isinstance(found, IntType) else found
 

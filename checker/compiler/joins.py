@@ -1,4 +1,4 @@
-"""Where several ways through a function go on and meet again.
+"""Compiles the join points of a function, where control flow merges after branches.
 
 If no way returns, the values of the names that the ways change are carried over in a tuple.  If some
 do, what follows is compiled once for each way that goes on where it is short; otherwise it becomes a

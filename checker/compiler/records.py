@@ -119,7 +119,7 @@ def _declared(body: Body, cls: type[Any], hint: Any, node: ast.Call) -> RecordTy
     if hint is cls and getattr(cls, "__parameters__", None):
         return None
     place = Place(f"`{cls.__name__}`", lambda: body.at(node))
-    given = {} if hint is cls else body.source.given  # who makes a record makes no larger one
+    given = {} if hint is cls else body.source.given  # a constructor makes no larger record
     found = body.unit.kinds.of_hint(hint, given, place)
     return found if isinstance(found, RecordType) else None
 

@@ -1,4 +1,4 @@
-"""The last touches to a program: names that are bound once, and functions that somebody calls."""
+"""Finishes a program: makes bound names unique, and keeps only the functions that are called."""
 
 from __future__ import annotations
 

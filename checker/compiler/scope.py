@@ -1,4 +1,4 @@
-"""What is known at a place in a function: the values of its names, and what tests have told.
+"""The scope at a point in a function: the values of its names, and the facts that earlier tests established.
 
 Names of the source are mutable, those of the IR are not: every assignment gives a name a new local of
 the IR.  So what is known of a local, or of a path that begins with one, stays true.  A `Scope` is

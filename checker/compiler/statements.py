@@ -79,7 +79,7 @@ def _changed_in_place(body: Body, node: ast.AugAssign, name: str) -> Exception:
     return outside(
         "subset/mutable",
         f"`{ast.unparse(node)}` changes a list or a set in place",
-        "Whoever else has the same list or set would see it change; values of a spec never do.",
+        "Every other reference to the list or set would see the change; values of a spec never change.",
         f"Write {name} = {written}.",
         body.at(node),
     )

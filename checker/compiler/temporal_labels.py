@@ -10,7 +10,7 @@ from attrs import frozen
 
 @frozen(eq=False)
 class Atom:
-    """A predicate over a state, how a reader knows it, and who asks for it first, in words."""
+    """A predicate over a state, how a reader knows it, and its first user, in words."""
 
     predicate: Callable[..., bool]
     title: str

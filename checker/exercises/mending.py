@@ -57,6 +57,6 @@ def _only_what_is_asked(exercise: Exercise, cls: type[Any]) -> None:
         raise CallError(
             "exercise/other-method",
             f"`{cls.__name__}` also has `{strange[0]}`",
-            why="Whoever may change everything can make any property true.",
+            why="An answer that may change everything can make any property true.",
             instead=f"Write only {' and '.join(f'`{name}`' for name in exercise.methods)}.",
         )

@@ -61,7 +61,7 @@ ProgressSink = Callable[[Progress], None]
 
 @runtime_checkable
 class Watching(Protocol):
-    """Whoever says that a search is to stop, and ends it if it does not: `rest_s` seconds after its time."""
+    """A stop callback that also ends a search by force if the search runs `rest_s` seconds past its time limit."""
 
     rest_s: float
 

@@ -1,7 +1,7 @@
 """Which actions may give back the very state that they are given: `return s` for "nothing happens".
 
 A step that changes nothing is no evidence of a mistake: a message that is sent again, or a counter that is
-merged again, changes nothing either, and in most specs that is how a behaviour ends.  But who writes
+merged again, changes nothing either, and in most specs that is how a behaviour ends.  But an author who writes
 `return s` says that nothing happens, and means None.  So the source decides, and not the state.
 """
 

@@ -1,4 +1,4 @@
-"""Where a search keeps its states and by whom they are kept, as its caller says it.  Nothing here loads the native engine."""
+"""Options that say where a search keeps its states: on disk or on a Ray cluster.  Does not load the native engine."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class DiskOptions:
     """A folder for the states of a search, and how many bytes of the disk they may take.
 
     With `resume` the search that was set aside there goes on.  The files of a search that has a result are removed,
-    unless they are to be kept.  `arguments` are saved for whoever resumes the search without knowing them.
+    unless they are to be kept.  `arguments` are saved so that a later command can resume the search without them.
     """
 
     folder: Path

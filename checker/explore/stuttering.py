@@ -66,7 +66,7 @@ def hidden_deadlocks(found: Stuttering | None) -> tuple[str, ...]:
     nothing = "it changes nothing" if not others else "they change nothing"
     where = "in 1 state" if found.states == 1 else f"in {found.states:,} states"
     return (
-        f"{where} only {names} can be taken, and {nothing}: whoever waits there waits for ever, and it counts "
+        f"{where} only {names} can be taken, and {nothing}: a process that waits there waits for ever, and it counts "
         f"as no deadlock. {_reached(found)} If nothing is to happen there, return None instead of the same "
         "state, and the deadlock is shown; if the protocol may end there, say so with @final.",
     )

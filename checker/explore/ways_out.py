@@ -1,4 +1,4 @@
-"""Ways out of a state: whether a behaviour that has come there can go on, and where to.
+"""Lists the steps out of a state, to tell whether a behaviour can continue from that state, and where to.
 
 A step that leaves the bounds is a way out all the same, for the protocol could take it.  One of a fault is
 none: that something might befall a protocol, were there any budget left for it, does not keep it going.

@@ -1,4 +1,4 @@
-"""Whose line it is, where `docker compose logs` and `kubectl logs --prefix` put the lines of several containers together.
+"""Finds the container that wrote a line, in the merged output of `docker compose logs` or `kubectl logs --prefix`.
 
 They do that as the lines come, so only the lines of one container are in the order of time.
 """

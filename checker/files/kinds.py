@@ -1,4 +1,4 @@
-"""What a file looks like that is none of those that were asked for, in words for a message.
+"""Describes a file of an unexpected format, for an error message.
 
 The rule it keeps: it describes and never decides, so nothing is read otherwise for what stands here.
 """

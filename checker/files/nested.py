@@ -1,4 +1,4 @@
-"""What loggers have wrapped: an object inside another one, or inside a text, and the command that takes it out.
+"""Finds objects that a logger nested in another object or in a string, and the `jq` command that extracts them.
 
 The rule it keeps: nothing is taken out unasked.  It does not know what the objects are about.
 """

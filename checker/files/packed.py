@@ -55,7 +55,7 @@ def kind_of(content: bytes) -> str | None:
 def unpacked(content: bytes, limit: int) -> bytes:
     """What is in a compressed file or in an archive of one file; anything else as it is.
 
-    At most `limit` bytes and one more come out, so whoever calls can tell that there were too many.
+    At most `limit` bytes and one more come out, so the caller can tell that there were too many.
 
     Raises:
         ValueError, OSError, EOFError, lzma.LZMAError, zlib.error: if it cannot be taken out.

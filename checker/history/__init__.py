@@ -1,4 +1,4 @@
-"""Histories: what clients saw of a system, and whether a right one could have shown it.
+"""Histories: the operations that clients observed, and whether a correct system could have produced them.
 
 `read_history` reads a file, `judge` judges; docs/histories.md says what a history is and what a verdict means.
 Nothing here knows how a history came about, nor how a verdict is shown.

@@ -1,7 +1,7 @@
 """Which object a history is about: named by the caller, or clear from the operations and their values.
 
-The rule it keeps: operations that several objects have, and that would be judged differently, are not guessed at.  Whoever
-is asked is told what the file has, and what to write instead.
+The rule it keeps: operations that several objects have, and that would be judged differently, are not guessed at.  The
+error tells the user what the file contains, and what to write instead.
 """
 
 from __future__ import annotations

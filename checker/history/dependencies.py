@@ -1,4 +1,4 @@
-"""Which transaction has to come before which, from what they read of each other; and an order that keeps to it.
+"""Builds the dependency graph of transactions from their reads, and finds a serial order that respects the graph.
 
 Where every value is written once under its key, an answer names the transaction that it read from.  Lists that were read also
 say in which order others appended (Kingsbury and Alvaro, "Elle", VLDB 2020).  So for lists alone the graph of these dependencies
@@ -41,7 +41,7 @@ class _Impossible(Exception):
 
 
 class _Repeated(Exception):
-    """A value was written twice, so nobody knows who was read."""
+    """A value was written twice, so the writer that a read saw is unknown."""
 
 
 def arrange(
@@ -113,7 +113,7 @@ class _Dependencies:
     # -- keys to which values are appended --
 
     def _list(self, key: Hashable, places: Sequence[int], meter: Meter) -> None:
-        """Whoever read the longest list tells the order of all that stands in it."""
+        """The longest list that a transaction read gives the order of all appends in that list."""
         longest, witness = self._longest(key, places)
         ends = {len(self._first(key)): -1}
         end, last = len(self._first(key)), -1
@@ -164,7 +164,7 @@ class _Dependencies:
         self._before(reader, writer, f"the first did not see {text(value)} in {text(key)}")
 
     def _longest(self, key: Hashable, places: Sequence[int]) -> tuple[tuple[Hashable, ...], int]:
-        """The longest list that is known to have been there, and who knows; all others are beginnings of it."""
+        """The longest list that is known to have been there, and its witness; all other lists are prefixes of it."""
         known: list[tuple[tuple[Hashable, ...], int]] = [(self._first(key), -1)]
         for place in places:
             touch = self.touched[place][key]
@@ -298,7 +298,7 @@ class _Search:
         return followers
 
     def _forced(self, order: Sequence[int], edges: Sequence[Edge]) -> list[Edge]:
-        """What follows: who wrote after what was read did so after the reader, who wrote before the reader did so before that."""
+        """Implied edges: a write after a read's source follows the read; a write before the read precedes its source."""
         after = self._reached(order[::-1], self._followers(edges))
         before = self._reached(order, self._followers((other, one) for one, other in edges))
         news = []
@@ -323,7 +323,7 @@ class _Search:
         return reached
 
     def _choices(self, order: Sequence[int]) -> list[_Choice]:
-        """The readers that do not find what they read, with each of those who wrote in between."""
+        """The readers that do not find what they read, with each transaction that wrote in between."""
         reads: defaultdict[int, list[_Read]] = defaultdict(list)
         for read in self._known.reads:
             reads[read.place].append(read)
@@ -345,7 +345,7 @@ class _Search:
     def _guessed(
         self, order: list[int] | None, edges: Sequence[Edge], choices: Sequence[_Choice]
     ) -> list[int] | None:
-        """An order that is found by moving all who are in between the shorter way; None if that leads nowhere."""
+        """An order that is found by moving all intervening writers the shorter way; None if that leads nowhere."""
         for _ in range(GUESSES):
             if order is None or not choices:
                 return order
@@ -357,7 +357,7 @@ class _Search:
 
 
 GUESSES = 20
-"""How often all who are in the way are moved at once, before one after the other is."""
+"""How often all intervening writers are moved at once, before they are moved one at a time."""
 
 
 def _bits(number: int) -> Iterator[int]:

@@ -1,4 +1,4 @@
-"""What the words, texts and collections of EDN are as values: those of JSON, and a text of its own kind for the others.
+"""Maps the tokens, strings and collections of EDN to Python values; a value that JSON lacks keeps its text.
 
 Keywords, symbols and characters become texts (`:read` keeps its colon), vectors and lists become lists, sets frozensets.
 What JSON has no value for (`1/3`, `##NaN`, `#inst "2024-01-01"`) is kept as `Verbatim`, so that it can still be compared.

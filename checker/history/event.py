@@ -116,7 +116,7 @@ def _way_out(given: dict[Any, Any]) -> str | None:
 
 
 def _process(given: Any, at: Location) -> int | str:
-    """Who calls: a number is one however it is written."""
+    """The process of an event.  A number becomes an int, however it is written."""
     if type(given) is int:
         return given
     if isinstance(given, float) and given.is_integer():

@@ -18,7 +18,7 @@ from checker.history.operations import Operation, Outcome
 __all__ = ["Event", "History", "event", "pair"]
 
 OWNED = ("acquire", "release")
-"""Operations whose meaning depends on who calls."""
+"""Operations whose meaning depends on the calling process."""
 
 
 @frozen

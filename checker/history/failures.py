@@ -1,4 +1,4 @@
-"""Names the operation that failed, and whose effect was seen all the same: a dirty read, and its like for every object.
+"""Names a failed operation whose effect was observed anyway: a dirty read, or the equivalent for other objects.
 
 The rule it keeps: the history is judged once more as if that operation had been free to take effect, and only if that explains
 the answers is the operation named.

@@ -1,4 +1,4 @@
-"""What has to come before what in every order that keeps that of each process, where it is clear who read from whom.
+"""Derives the ordering constraints of sequential consistency, for histories in which each read has a known write.
 
 A read comes after the write that it saw, and no other write of the key lies between them.  So another write that is known to
 come before the read comes before what it saw; one that is known to come after that comes after the read.  This is

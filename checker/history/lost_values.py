@@ -1,7 +1,7 @@
 """What became of the values of a set, in the words of Jepsen: lost, stale, never read.
 
-A value is known to be there once somebody who put it in, or found it, has returned.  It is lost if the last read since then lacks
-it, stale if only earlier ones do, and never read if nobody found it and no read has been called since.
+A value is known to be there once an operation that added or found it has returned.  It is lost if the last read since
+then lacks it, stale if only earlier reads do, and never read if no read found it and no read has been called since.
 """
 
 from __future__ import annotations

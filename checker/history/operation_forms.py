@@ -1,4 +1,4 @@
-"""Operations as people write them down, in the words of the objects that judge them.
+"""Normalises the operations of a recorded history into the forms that the sequential objects accept.
 
 Jepsen's tests write transactions as lists of micro-operations under any name, versions beside values, members of a set
 as rows that were written, and a queue that is emptied as one answer.  What can be told from the values alone is put

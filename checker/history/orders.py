@@ -1,4 +1,4 @@
-"""What may come next: in real time, in the order of each process, or in any order.
+"""The orders that limit which operation a search may take next: real time, process order, or any order.
 
 Each is an `Order` of a search.  What has been done is written so that a memory of it stays small: in real time as the
 first operation that is not in order yet, with a bit for each later one that overlaps it and is.
@@ -314,5 +314,5 @@ class AnyOrder:
 
 
 def _who(given: Task, operation: Operation) -> Any:
-    """Who called it, where that counts."""
+    """The process that called the operation, if the object is a lock; otherwise None."""
     return operation.process if given.object.name == "lock" else None

@@ -191,7 +191,7 @@ class _Past:
         return self._circle(stuck) if stuck else None
 
     def _circle(self, stuck: Sequence[int]) -> BadPattern:
-        """The operations of a circle: whoever is stuck waits for somebody who is, and so on, until one comes again."""
+        """The operations of a circle: each stuck operation waits for another, until an operation repeats."""
         left = set(stuck)
         waits_for = {later: place for place in stuck for later in self.next[place] if later in left}
         place, met = stuck[0], set()

@@ -1,4 +1,4 @@
-"""Makes an impossible history small without telling a lie about it.
+"""Shrinks a violating history to a few operations that contradict each other, without creating a false violation.
 
 An operation must not simply be dropped: without a write, its value could not be read.  So it is set free instead: it
 may take effect at any time after its call, or never, and nothing is known of its answer.  Whatever is possible of a

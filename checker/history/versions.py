@@ -1,4 +1,4 @@
-"""Numbers that grow: versions of keys, and fencing tokens.
+"""Tracks increasing numbers that may be unknown: versions of keys, and fencing tokens.
 
 Where an answer is missing, or leaves the number out, it is not known.  Then a state holds the least that it can be, and
 those that it is known not to be.

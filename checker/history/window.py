@@ -1,4 +1,4 @@
-"""The last part of an impossible history on its own, whatever the state was when it began.
+"""Finds a short suffix of a violating history that is impossible from every starting state.
 
 Where few values are written again and again, an early write can always explain a late read, once it is free to take effect
 at any time; the same goes for locks, and for transfers.  So here what had returned before a moment is over and done with:

@@ -1,7 +1,7 @@
 """Operations in words, the same in reasons, lanes and pictures: `write 1`, `read → 1`, `put "x"=1`, `cas "x" 1 to 2`.
 
-The rule it keeps: a value is shown as its file writes it, JSON as JSON and EDN as EDN, and never as Python does.  Whoever
-judges or reports says once, by `written_as`, which of the two it is.  Of long collections the ends are shown.
+The rule it keeps: a value is shown as its file writes it, JSON as JSON and EDN as EDN, and never as Python does.  The
+judge or the report selects the notation once, by `written_as`.  Of long collections the ends are shown.
 """
 
 from __future__ import annotations
@@ -199,5 +199,5 @@ def _answer(operation: Operation) -> str:
 
 
 def named(operation: Operation) -> str:
-    """The same in a sentence, with who called it."""
+    """The same in a sentence, with the calling process."""
     return f"`{label(operation)}` of process {operation.process}"

@@ -99,7 +99,7 @@ def _groups(
     touched: Touched,
     meter: Meter,
 ) -> list[_Group] | Contradiction | Undecided:
-    """Who belongs together; undecided where several have written what somebody saw."""
+    """Each write grouped with the reads that saw it; undecided if a value that was read has several writers."""
     seen: list[tuple[Operation, Hashable]] = []
     written: list[tuple[Operation, Hashable, float]] = []
     for each in bound:

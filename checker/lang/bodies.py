@@ -1,4 +1,4 @@
-"""What only the source of a class shows: Python has forgotten it when the class is made.
+"""Finds mistakes in a class body that only the source shows, because Python discards them when it builds the class.
 
 Of two methods of one name the first is gone, of two marks above one method the first that was applied, a mark inside
 a method marks nothing that the model has, and attrs ignores a value without a type for an inherited field.  None of

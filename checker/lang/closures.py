@@ -1,4 +1,4 @@
-"""What a function sees around it, kept as it is when the function is handed over.
+"""Captures the current values of a function's free variables, to avoid Python's late binding.
 
 Python looks a variable up each time that a function is called, so that of
 

@@ -1,4 +1,4 @@
-"""Which fields of a node's state survive a crash, and marks of it that a crash would not look at.
+"""Checks the marks that say which fields of a node's state survive a crash, and finds marks without effect.
 
 A crash keeps or resets whole fields of the state of a node.  So a mark deeper inside a field, in a record, a map,
 a tuple or a union, has no effect, and one that says the opposite is an error.

@@ -106,7 +106,7 @@ def counted(number: int, noun: str) -> str:
 
 
 def nearest(name: str, known: Iterable[str]) -> str:
-    """A hint that ends a sentence: "did you mean `x`?", or the list of what there is."""
+    """A hint that ends a sentence: "did you mean `x`?", or the list of known names."""
     names = sorted(set(known))
     close = get_close_matches(name, names, n=1, cutoff=0.5)
     if close:

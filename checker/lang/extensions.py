@@ -1,4 +1,4 @@
-"""What an inherited annotation says in a class that has extended the types of its bases.
+"""Resolves inherited annotations in a class that has extended the types of its bases.
 
 A class may give another type for a type parameter than its bases do, if that extends theirs: a record that derives
 from the record, a union with more members.  What it inherits then speaks of the new type wherever it names the old
@@ -61,7 +61,7 @@ def _extended(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, Any]]:
 
 
 def has_a_name(hint: Any) -> bool:
-    """Whether a type is the spec's own, so that whoever names it means this.  A bool may be anything."""
+    """Whether a type is the spec's own, so that an annotation that names it means this type.  A bool may be anything."""
     if isinstance(hint, type) and not get_args(hint):
         return attrs.has(hint) or issubclass(hint, Enum | Sort)
     return len(get_args(hint)) > 0 and get_origin(hint) is not Annotated

@@ -42,7 +42,7 @@ Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 def remembered(function: Function) -> Function:
-    """The same function, which remembers its answers; they belong to all who ask."""
+    """The same function, which remembers its answers; all callers share them."""
     return cast(Function, lru_cache(maxsize=8192)(function))
 
 

@@ -1,4 +1,4 @@
-"""What to write instead where the import of a spec fails: names of the language, and where they come from."""
+"""Advice for a spec that fails to import: the names of the language, and the modules that export them."""
 
 from __future__ import annotations
 

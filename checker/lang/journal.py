@@ -1,6 +1,6 @@
-"""What a running node writes down of itself, so that it can be held against its protocol afterwards.
+"""The journal that a running node writes, so that its steps can be validated against its protocol afterwards.
 
-Whoever runs `step` writes this; `checker.traces` reads it.
+The runtime that calls `step` writes the journal; `checker.traces` reads it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A node of a running system, as the log of that system shows it: the words in which a mapping to a protocol is written.
+"""The base class for log mappings: a subclass translates the log lines of one node into steps of a protocol.
 
     class MyNode(LoggedNode[Node, Server]):
         def explain(self, event, following):
@@ -54,7 +54,7 @@ class Incomplete(Exception):
 
 @define(eq=False)
 class Sent:
-    """A message under way: what it means, from whom it is, and from which turn of its sender.
+    """A message under way: what it means, its sender, and the sender's turn that sent it.
 
     A `promise` is sent only after the turn is written, as a vote is.
     """

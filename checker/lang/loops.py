@@ -1,4 +1,4 @@
-"""Functions made in a loop: whether the loop still runs, so that they see the round in which they were made.
+"""Detects late binding: a function that was made in a finished loop sees only the last value of the loop variable.
 
     tests = [lambda s: s.done[i] for i in range(3)]
 

@@ -1,4 +1,4 @@
-"""How many values a finite type has, as a power of ten: the numbers themselves may have no room anywhere."""
+"""Counts the values of a finite type as a power of ten, because the exact count may be too large to store."""
 
 from __future__ import annotations
 

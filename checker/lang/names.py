@@ -23,7 +23,7 @@ HOOKS = ("begin_history", "remember", "may_fire", "lanes", "lane_event")
 """Methods of the environment that a node protocol may well define."""
 
 DRAWING = ("lane_state", "label")
-"""Hints for whoever draws a model.  A spec may use these names for itself: `checker.lang.drawing` tells them apart."""
+"""Hints for drawing a model.  A spec may use these names for itself: `checker.lang.drawing` tells them apart."""
 
 
 def check_names(cls: type[Any], marked: Marked) -> None:

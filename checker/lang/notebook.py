@@ -1,4 +1,4 @@
-"""What a notebook shows of a result: the report draws it, and the result does not know the report.
+"""A mixin that displays a result in a notebook; it imports the report lazily, so results do not depend on reports.
 
 A notebook asks the value itself, by the method `_repr_html_`.  Rooms that hold results import no reports, so the
 report is found by its name, and only when a notebook is there to ask.

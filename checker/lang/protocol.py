@@ -5,7 +5,7 @@
 Time is an event, randomness is a choice that an event carries, and effects are data.  The same
 `step` is explored in an environment (`checker.lang.cluster`) and run on real sockets and disks.
 
-The order of effects is a contract.  Whoever runs a step first writes the durable fields of the new
+The order of effects is a contract.  After a step, the runtime first writes the durable fields of the new
 state to stable storage, and only then sends and answers, in the order of the effects.  So a message
 never says what a crash could make untrue.
 """

@@ -53,7 +53,7 @@ _FUNCTIONS = {
 """Single functions that do, of modules that are harmless otherwise."""
 
 _HARMLESS = {("random", "Random"), ("time", "sleep")}
-"""A generator of numbers with a seed gives the same ones again, and who waits learns nothing."""
+"""A generator of numbers with a seed gives the same ones again, and `sleep` returns no information."""
 
 
 @frozen

@@ -1,4 +1,4 @@
-"""Which code belongs to a model, and which names it reads: what tells a method in use from one that is forgotten."""
+"""Finds the code of a model and the names that this code reads, to tell used methods from forgotten methods."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """A sequence that behaves as a tuple, and shares its items with those that it grew from.
 
-A protocol says `log + (entry,)`, and a tuple copies the whole log for that.  Whoever follows a long run gives the protocol
-these instead: appending to the longest one of a family, and taking a part, cost the same whatever the length.
+A protocol says `log + (entry,)`, and a tuple copies the whole log for that.  Code that follows a long run passes
+this sequence instead: appending to the longest one of a family, and taking a part, cost the same whatever the length.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The types inside a type: which values are held by the values of it.
 
-The rule it keeps: each type that holds others has a case in `direct_parts`, and everybody who walks types asks here.
+The rule it keeps: each type that holds others has a case in `direct_parts`, and all code that walks types asks here.
 """
 
 from __future__ import annotations

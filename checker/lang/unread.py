@@ -1,4 +1,4 @@
-"""Names in a model that nothing reads, where the writer must have thought that something does.
+"""Reports names in a model that nothing reads, although the author probably expected them to have an effect.
 
 A forgotten mark, a misspelt handler or override, a constant that is nearly the name of another one.  Python allows
 each, and each can be meant, so they are notes and no errors.

@@ -44,7 +44,7 @@ def own_neighbours(known: dict[str, ModuleType]) -> Iterator[None]:
     """Give the modules that a spec imports from folders of the user names of their own, so that another spec may have a
     neighbour of the same name.
 
-    `known` are the files that earlier specs have imported this way: whoever imports such a file gets the same module.
+    `known` are the files that earlier specs have imported this way: every import of such a file gets the same module.
     """
     finding = finder()
     modules = set(sys.modules)

@@ -1,4 +1,4 @@
-"""Statements that compute something and keep nothing of it: values never change in place.
+"""Finds statements that discard their result, which is a mistake because values never change in place.
 
 A list, a set or a dict does change, so its methods are left alone, and so is everything whose type is not known.
 """

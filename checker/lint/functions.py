@@ -136,7 +136,7 @@ def _looked(
 def _hints(function: FunctionType, given: dict[Any, Any]) -> dict[str, Hint]:
     try:
         return {name: substitute(hint, given) for name, hint in function_hints(function).items()}
-    except Exception:  # one that cannot be read: who needs the type says so
+    except Exception:  # an unreadable annotation: the code that needs the type reports it
         return {}
 
 

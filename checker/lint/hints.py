@@ -1,6 +1,6 @@
 """Types as annotations have them: what a value may be, and whether two values can be equal.
 
-`Any` stands for what is not known.  Whoever asks about it gets no finding.  Beside Python's own types there
+`Any` stands for an unknown type.  A check on `Any` reports no finding.  Beside Python's own types there
 are four for values that an annotation never names: `Lazy`, `View`, `Uncalled` and `Named`.
 """
 

@@ -1,4 +1,4 @@
-"""Code that runs, and yet says less than it seems: half of what was written has no say in the answer."""
+"""Finds code in which a part cannot affect the result, such as `x <= x` or `... or True`."""
 
 from __future__ import annotations
 

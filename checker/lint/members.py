@@ -1,4 +1,4 @@
-"""What the values of a class have under a name: fields, properties, methods, and what these give."""
+"""Looks up the fields, properties and methods of a class by name, with their types."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The audit: while a native search runs, CPython looks over its shoulder.
+"""The audit: compares generated code with CPython on sampled states while a native search runs.
 
 Random behaviours are walked; in each of their states the generated code and the spec's own
 functions must agree on every transition and every predicate.  Where they do not, the fault is ours,

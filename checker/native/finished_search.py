@@ -1,4 +1,4 @@
-"""What the graph of a search is made from: the search itself, which is over but not closed, and what CPython says of its states."""
+"""The input for building a state graph: a finished search that is still open, and CPython's answers on its states."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""CPython in place of generated code: what a spec's own functions make of the steps of a state, or of its atoms."""
+"""Falls back to CPython for the steps and atoms of a state that generated code could not compute."""
 
 from __future__ import annotations
 

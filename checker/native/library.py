@@ -217,7 +217,7 @@ class Library:
         return [tuple(room[place * width : (place + 1) * width]) for place in range(states)]
 
     def begin_with(self, words: Words) -> None:
-        """Let every search begin with one state; whoever asks for that has a library to himself."""
+        """Let every search begin with one state; the caller must have its own copy of the library."""
         self.call("begin_with", self.packed(words))
 
     def initials(self) -> list[Listed]:

@@ -13,7 +13,7 @@ from checker.lang.errors import CallError
 
 
 def copied(path: Path) -> Path:
-    """A copy of a library, which gets variables of its own when it is loaded; whoever loads it may delete it then."""
+    """A copy of a library, which gets variables of its own when it is loaded; the caller may delete it after loading."""
     handle, name = tempfile.mkstemp(suffix=path.suffix, dir=path.parent)
     os.close(handle)
     return Path(shutil.copyfile(path, name))

@@ -1,4 +1,4 @@
-"""What helps on this machine where C does not compile: found out by compiling small programs, not guessed.
+"""Finds a remedy when C does not compile on this machine, by compiling small test programs.
 
 The rule it keeps: no remedy names a compiler that has just failed, and a compiler of this machine is named only after it
 has compiled something.

@@ -1,4 +1,4 @@
-"""Questions about behaviours for a search that goes back from the last level: automata as numbered places.
+"""Encodes automata as numbered places for the retrograde search, which works backwards from the last level.
 
 What such a search is, `runtime/graph_retrograde.c` tells; `graph_questions.h` has the structures that are mirrored here.
 The search knows only behaviours that come to an end.  So for each letter that an automaton tells apart, it is told where the

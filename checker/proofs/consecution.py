@@ -1,4 +1,4 @@
-"""What follows over one step from what: claims and the conjuncts that they rest on, asked once each.
+"""Consecution queries, with cached answers: whether some conjuncts imply that a claim holds after one step.
 
 There is one solver for each action, which lives as long as the search, so that formulas are taken in once.
 An answer is kept in the form that says the most: a claim that follows from some conjuncts follows from any

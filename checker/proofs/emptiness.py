@@ -1,4 +1,4 @@
-"""Whether a proof is about anything: a state within the boundary in which behaviours begin, and steps from there.
+"""Checks that a proof is not vacuous: an initial state lies within the boundary, and steps lead on from there.
 
 All that is shown of every behaviour is shown for nothing where there is none.  CPython is asked, before anything
 is proved.  What is wrong with a spec is left to the methods of proof, which show the place.

@@ -1,4 +1,4 @@
-"""Finding lemmas, second half: of many candidates those that are inductive together, and of those few.
+"""The second half of lemma inference: finds the candidates that are inductive together, then keeps a few of them.
 
 Houdini (Flanagan and Leino, "Houdini, an annotation assistant for ESC/Java", FME 2001): assume all
 candidates, and drop those that do not follow, until all do.  What is left is the largest inductive

@@ -1,4 +1,4 @@
-"""Few of the lemmas that were found: those that a proof rests on, and no single one that can be left out.
+"""Reduces the inferred lemmas to a minimal set: the proof needs every lemma that remains.
 
 What goals rest on is followed from claim to claim, as far as it goes; the rest is not needed.  Then lemmas
 are dropped, the costliest half first, then halves of halves, down to single ones, as long as the goals

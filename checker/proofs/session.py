@@ -105,7 +105,7 @@ class Session:
         return min(limits, default=None)
 
     def solver(self, circuit: Circuit) -> Z3Solver:
-        """A new solver, to be closed by who asked for it."""
+        """A new solver, which the caller must close."""
         return Z3Solver(circuit, seed=self.seed, memory_mb=self.memory_mb, stopped=self.stopped)
 
     def ask(self, solver: Z3Solver, assumptions: Sequence[Lit], most_s: float | None = None) -> Answer:

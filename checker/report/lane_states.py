@@ -1,4 +1,4 @@
-"""What stands beside the words of each step in a chart: what its node is after it, and the logs of all.
+"""Lays out the states beside each step of a chart: the state of the acting node, and the logs of all nodes.
 
     n1: [c1 t1]  is a row of boxes, as a log is.  `leader t1` are words.
 

@@ -1,4 +1,4 @@
-"""What larger bounds came to, as one sentence and as data."""
+"""Reports the checks with larger bounds, as one sentence and as data."""
 
 from __future__ import annotations
 

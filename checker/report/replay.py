@@ -1,4 +1,4 @@
-"""A replay as text: how far it got, where it parted from the spec, why, and what there was instead."""
+"""A replay as text: how far it got, where and why it diverged from the spec, and what the spec allows instead."""
 
 from __future__ import annotations
 

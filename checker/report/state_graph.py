@@ -1,7 +1,7 @@
 """The graph of all states of a small model as a picture: a row for each number of steps from the start, violations in red.
 
-A state shows its fields where there are few states, and its number otherwise; whoever points at a state or a step reads
-all of it.  Within a row states are ordered so that few steps cross.
+A state shows its fields where there are few states, and its number otherwise; a tooltip on each state and step shows
+the full text.  Within a row states are ordered so that few steps cross.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What a table says of the properties of one model, and what these come to together."""
+"""The cells of a result table: the outcome of each property of one model, and their combined verdict."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def undecided(name: str) -> Cell:
 class VerdictOfCells:
     """The verdict on a model in a table, whatever the table is about.
 
-    Who derives from it has these fields: `stopped` says what ran out, and `error` why the model could not be looked at.
+    A subclass has these fields: `stopped` says what ran out, and `error` why the model could not be looked at.
     """
 
     __slots__ = ()

@@ -16,8 +16,8 @@ NOTHING_HAPPENS = (
 def remarks_of(
     exploration: Exploration, judged: Sequence[PropertyResult], declaration: Declaration
 ) -> list[str]:
-    """How the search went, and what is left out because other properties were named: that is no doubt, since who
-    names them knows it."""
+    """How the search went, and what is left out because other properties were named: that is no doubt, since the
+    user named them."""
     remarks = []
     if exploration.abandoned:
         remarks.append(

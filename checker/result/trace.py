@@ -32,7 +32,7 @@ LaneState = tuple[str | tuple[str, ...], ...]
 class Step:
     """One state of a trace, and the action with its arguments that led there; None at the start.
 
-    `types` are those of the arguments, for whoever writes them down.  `lanes` says of each lane of the trace what
+    `types` are those of the arguments, for the code that serialises them.  `lanes` says of each lane of the trace what
     matters of it in this state, where the model gives a hint.
     """
 

@@ -1,4 +1,4 @@
-"""How far a search came whose budget ran out, and what that says of the rest."""
+"""The progress of a search whose budget ran out, and estimates for the unexplored states."""
 
 from __future__ import annotations
 

@@ -53,5 +53,5 @@ def _tell(naming: Naming, asker: str, found: dict[type[Sort], str]) -> None:
 
 
 def _words(asker: str, named: Named) -> str:
-    """Who tells members apart; what a closure or an argument holds stands in the title already."""
+    """Names the code that tells members apart; what a closure or an argument holds stands in the title already."""
     return f"{asker.removesuffix(',')}, which {named.how}{named.at}," if named.at else asker

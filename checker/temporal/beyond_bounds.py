@@ -1,4 +1,4 @@
-"""What a bound may hide: behaviours that leave it, and break a property unless they go on in the right way.
+"""Looks for violations that a bound may hide, in behaviours that leave the bound.
 
 A search for lassos takes no step beyond a bound, so a behaviour that would go on there is none.  Where no other
 refutes a property, it holds, and perhaps for no other reason.  So the question is put once more, of behaviours

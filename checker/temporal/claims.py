@@ -1,4 +1,4 @@
-"""From what a model declares to what is looked for: the negation of each property, under its assumptions.
+"""Turns a model's temporal properties into search goals: the negation of each property, under its assumptions.
 
 A property is split into claims: one for each value of its parameters and each part of a conjunction.  What
 refutes a claim is a fair behaviour that satisfies its negation.  Fairness that stands as a premise, in

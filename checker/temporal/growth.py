@@ -1,4 +1,4 @@
-"""Whether one state is another one, only more of it: the sign of a behaviour without end that no state repeats.
+"""Detects that a state is an earlier state with larger numbers or collections, a sign of unbounded growth.
 
 A counter goes on counting, a log gets longer, messages gather; all else is as it was.  What led from the one state
 to the other may then lead on and on (Karp and Miller, "Parallel program schemata", 1969).

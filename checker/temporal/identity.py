@@ -1,4 +1,4 @@
-"""When two predicates are surely the same: one code over the same values.
+"""Decides when two predicates are certainly the same: they have the same code and capture the same values.
 
 Formulas repeat their predicates, each time as a function of its own.  Engines ask each predicate once, so two that
 are the same are to be known for it.  Two that differ must never be: 1 is not True here, as deep as it may lie.

@@ -1,4 +1,4 @@
-"""What a lasso that is already there says of a temporal property: is it false of it, and is it fair?
+"""Evaluates a temporal property on a recorded lasso: whether the lasso violates the property, and whether it is fair.
 
 For replays.  Nothing is searched: the definitions are asked, under the fairness that the model has now.
 """

@@ -1,4 +1,4 @@
-"""What a property is like at the end of a behaviour that was followed to there, or of a lasso as a whole.
+"""Evaluates a property at the end of a replayed behaviour, or on a whole lasso.
 
 For replays: nothing is searched.  It does not know where the behaviour is from.
 """

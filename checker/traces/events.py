@@ -1,4 +1,4 @@
-"""From the lines of logs to what they say of the steps of a model.
+"""Parses log lines into events, which describe steps of a model.
 
     {"constants": {…}, "initial": {…}}                                       the first line, if at all
     {"action": "rm_prepares", "arguments": {"rm": "rm1"}, "state": {…}}      each of which may be missing

@@ -1,4 +1,4 @@
-"""Kinds of logs, and who judges each: `format` in the first line says which kind a log is of.
+"""Selects the validator for a log: `format` in the first line names the kind of the log.
 
 A kind is a module with a function `judge(asked) -> Validation`.  It is imported when a log of its kind is
 there, and knows no other.

@@ -1,4 +1,4 @@
-"""Which conditions of a protocol say no: a rule is asked once more, and whatever it asks is listened to.
+"""Finds the guards that disable a rule of a protocol, by calling the rule again and recording its conditions.
 
 It knows no protocol.  A condition is a method of the rules that gives a truth value.
 """

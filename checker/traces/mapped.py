@@ -238,7 +238,7 @@ def _incomplete(what: str, told: Told) -> CallError:
 
 
 def _mistaken(node: LoggedNode[Any, Any], error: Exception, told: Told) -> SpecError:
-    """A mapping that names what there is not: no log is to blame for that."""
+    """The error for a mapping that names something that does not exist.  The log is not at fault."""
     return SpecError(
         "action/raises",
         f"`{type(node).__name__}` raises {type(error).__name__}: {error}",

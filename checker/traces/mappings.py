@@ -20,7 +20,7 @@ Mapping = type[LoggedNode[Any, Any]]
 
 
 def mapping_for(spec: type[Model[Any]], named: str) -> Mapping:
-    """The mapping with a name, for a spec; an error that says what there is."""
+    """The mapping with a name, for a spec; otherwise an error that lists the available mappings."""
     file, _, name = named.rpartition(":") if ".py:" in named else (named, "", "")
     module = load_file(Path(file), named) if is_path(file) else _in_library(spec, named)
     found = {cls.__name__: cls for cls in vars(module).values() if _is_mapping(cls, module)}

@@ -1,4 +1,4 @@
-"""Whether what running nodes wrote down is a behaviour of their protocol.
+"""Checks that the journals of running nodes are a behaviour of their protocol.
 
 Each node is followed by itself: the protocol's own `step` must do upon each event what the log says, timers fire only if
 they are set, and a restart finds what was written, after which each instance begins with its start.  Then the logs are put

@@ -1,4 +1,4 @@
-"""The objects that a log holds, of which each part knows where it stands.
+"""The parsed objects of a log, with the position in the file of every part.
 
 The rule it keeps: whatever is read from a log can be pointed at, down to the column.  It does not know what the objects mean,
 nor in which forms logs have them (`checker.traces.lines`).

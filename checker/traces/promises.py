@@ -1,4 +1,4 @@
-"""What a spec promises of states and steps, asked along a behaviour that explains a log.
+"""Checks the `always` properties of a spec along a behaviour that explains a log.
 
 Temporal properties and refinements are not asked: a log ends somewhere, and a behaviour does not.
 """

@@ -1,4 +1,4 @@
-"""Journals of running nodes as a log for ShiViz, which draws who could know of what: each event has a vector clock.
+"""Exports the journals of running nodes for ShiViz, which draws causality: each event has a vector clock.
 
 A clock counts the steps of each node that a step can know of.  A message brings the clock of its sender.  The journals
 have no common time, so steps are put in an order in which messages are sent before they arrive, where the journals

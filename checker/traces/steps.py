@@ -88,7 +88,7 @@ class _Case:
     # -- reports --
 
     def _report(self, way: Way) -> Validation:
-        """What there is to say of any behaviour."""
+        """The fields of the report that every behaviour has."""
         moves = [taken.move for taken in way if taken.move is not None]
         alone = [taken.event is None for taken in way if taken.move is not None]
         return Validation(

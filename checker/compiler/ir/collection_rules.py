@@ -1,4 +1,4 @@
-"""What the nodes about sequences, sets, maps and bags demand, and those that range over them.
+"""Typing rules for the IR nodes that operate on or range over sequences, sets, maps and bags.
 
 The other half of `checker.compiler.ir.rules`, with the same rule: one node, and the types of its operands.
 """

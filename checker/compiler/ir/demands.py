@@ -1,4 +1,4 @@
-"""What a rule of the IR may demand of types, and how it says that it does not get it.
+"""Type checks that the rules of the IR share, and the exception that a failed check raises.
 
 A demand raises `Wrong` with what does not fit.  The rules themselves, one for each class of node, are in
 `checker.compiler.ir.rules` and `checker.compiler.ir.collection_rules`.

@@ -1,4 +1,4 @@
-"""What each node demands of its operands' types and of its own: one row for each class.
+"""Typing rules of the IR: one rule for each node class, on the types of the node and of its operands.
 
 A rule looks at one node and the types written on its operands; names, scopes and what a program is made
 of are `checker.compiler.ir.verify`'s.  The rules of collections are in `checker.compiler.ir.collection_rules`.

@@ -56,7 +56,7 @@ class _Unclear(Exception):
 
 
 def following(call: FrameType) -> Follower | None:
-    """Somebody who follows a call for a second, in a thread of its own; None where it cannot be made again."""
+    """A follower that traces a call for a second, in its own thread; None if the call cannot be repeated."""
     made = _again(call)
     if made is None or _catches_everything(call.f_code.co_filename):
         return None
@@ -137,7 +137,7 @@ class Follower:
         advancing = _advancing(frame.f_code.co_filename)
         seen = _Seen()
         before = -1
-        generates = bool(frame.f_code.co_flags & _GENERATES)  # who takes its values may go on
+        generates = bool(frame.f_code.co_flags & _GENERATES)  # the consumer of its values may go on
         frame.f_trace_opcodes = ROUNDS == "opcode"
 
         def step(frame: FrameType, event: str, _: Any) -> Any:

@@ -1,4 +1,4 @@
-"""Whether values belong to their types, asked again and again by a search.
+"""Checks that values belong to their types, with a cache for the repeated checks of a search.
 
 `checker_of(kind)` gives the same answer as `kind.fault`, and remembers the parts of values that it
 has seen to be valid: from one state to the next, most records and sets are the same.

@@ -150,7 +150,7 @@ class Watchdog:
         self._rest.acquire()
         if (
             sys.platform != "emscripten"
-        ):  # there are no threads in a browser, and whoever waits ends the whole worker
+        ):  # a browser has no threads; there the page stops a check by ending the whole worker
             self._watching = True
             threading.Thread(target=self._watch, args=(base,), name="quorate-watchdog", daemon=True).start()
         try:
@@ -244,7 +244,7 @@ class Watchdog:
 
 @define
 class _Latest:
-    """The call of the spec that runs now, since when, and who follows it to see whether it can end."""
+    """The call of the spec that runs now, its start time, and the follower that tests whether the call can end."""
 
     call: FrameType | None = None
     since: float = 0.0

@@ -126,7 +126,7 @@ class _Search:
     def _all_twins(self) -> dict[int, int]:
         """For each identity that has others of its colour, the first of its twins.
 
-        All of them at once, at the root: the shape of the tree depends on who are twins.
+        All of them at once, at the root: the shape of the tree depends on which identities are twins.
         """
         twins: dict[int, int] = {}
         for cell in _cells(self.root):

@@ -1,4 +1,4 @@
-"""How identities are seen in a value when all that is known of each is its colour.
+"""Computes the signatures for colour refinement: describes a value by the colours of its identities alone.
 
 `looker(kind, places)` makes a function of a value and a colouring.  It gives the *form* of the
 value, a number that tells what is left of the value when identities are replaced by their colours,

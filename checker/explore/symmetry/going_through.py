@@ -1,4 +1,4 @@
-"""What going through the values of a type gives, and whether the order of that depends on names of identities."""
+"""The item types that iteration over a value yields, and whether their order depends on the names of identities."""
 
 from __future__ import annotations
 

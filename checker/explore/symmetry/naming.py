@@ -72,7 +72,7 @@ MADE_IN_PYTHON = 1 << 9
 
 @frozen
 class Named:
-    """Who names members of a sort, how, and where; `at` is empty for what a closure or an argument holds."""
+    """The code that names members of a sort, how, and where; `at` is empty for what a closure or an argument holds."""
 
     who: str
     how: str
@@ -83,7 +83,7 @@ class Named:
 
 
 def named_by(declaration: Declaration, asked: Sequence[Predicate]) -> dict[type[Sort], Named]:
-    """The sorts of which something that a search relies on names members: who, how and where.
+    """The sorts of which something that a search relies on names members: which code, how and where.
 
     That is how the model begins and goes on, and the predicates that are asked; of a refinement also the
     abstract model.
@@ -137,9 +137,9 @@ class Naming:
     found: dict[type[Sort], Named] = field(factory=dict)
     """The sorts of which something names members, with the first that does."""
     choices: dict[str, None] = field(factory=dict)
-    """Who takes one of several by their order, how and where."""
+    """The functions that pick an item by iteration order, each with how and where."""
     _asked: dict[str, tuple[str, str]] = field(factory=dict)
-    """The attributes that are read of values not known here: who reads them first, and where."""
+    """The attributes that are read of values not known here: the first function that reads each, and where."""
     _seen: dict[int, Any] = field(factory=dict)
     _waiting: list[tuple[Any, str, str]] = field(factory=list)
 

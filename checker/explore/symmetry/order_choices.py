@@ -1,4 +1,4 @@
-"""Where a function takes one of several by the order in which Python comes to them.
+"""Finds code that picks an item by Python's iteration order, which can break symmetry.
 
 A set, a bag or a map of identities has an order in Python and none in the language: `next(iter(nodes))`,
 `min(nodes, key=...)` where several are least, `tuple(nodes)[0]` and an unconditional `return` out of a loop over

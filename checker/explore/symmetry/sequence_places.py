@@ -1,4 +1,4 @@
-"""Who depends on the places of items in a sequence: `nodes[0]` does, `len(nodes)` and `n in nodes` do not.
+"""Decides whether code depends on positions in a sequence: `nodes[0]` does, `len(nodes)` and `n in nodes` do not.
 
 Given is an expression and what it is part of.  What the sequence was made of is no matter here.  What is returned, or
 given to a function, is not followed: a node sends one message to each of the others, in whatever order.

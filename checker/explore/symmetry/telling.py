@@ -1,4 +1,4 @@
-"""States in the words of a message: whole where they are short, and otherwise by what is different in them."""
+"""Formats states for messages: a short state in full, a long state by its differences."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a type says of the identities in its values, before any value is seen.
+"""Static facts about a type: how many identities its values may hold, and whether two can occur together.
 
 `occurrences` is how many identities a value may hold, as far as it matters;
 `is_joint` says whether a value can put two identities into one member of a set, so that what is

@@ -98,7 +98,7 @@ class SequentialObject(ABC):
         """What the operation does; None if nothing can be learned from it.  CallError if it means nothing."""
 
     def alike(self, operation: Operation) -> Any:
-        """Something equal for two operations without answer that do the same, whoever called them."""
+        """A key that is equal for two unanswered operations with the same effect, whichever process called them."""
         return None
 
     def touches(self, operation: Operation) -> tuple[int | None, set[Any], set[Any]] | None:

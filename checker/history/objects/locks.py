@@ -23,7 +23,7 @@ class Lock(SequentialObject):
     """A lock that one process holds at a time.
 
     `acquire` may answer with a fencing token, a number that grows from holder to holder.  `release` with the token
-    as its value frees the lock for whoever held it with that: so a lease that ran out is a `release` by somebody else.
+    as its value frees the lock that was held with that token.  So an expired lease is a `release` by another process.
     """
 
     name: ClassVar[str] = "lock"

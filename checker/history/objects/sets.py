@@ -191,7 +191,7 @@ Link = tuple[Any, Operation, Iterable[Any]]
 """An operation, by what others call it, and those that have to come before it."""
 
 Reached = dict[Any, tuple[int, Operation]]
-"""For each operation how far the set had grown at least when it took effect, and who says so."""
+"""For each operation how far the set had grown at least when it took effect, and the operation that shows this."""
 
 
 @frozen
@@ -241,7 +241,7 @@ class Growth:
     def placed(self, there: Iterable[Link], reached: Reached) -> tuple[Operation, ...] | Contradiction:
         """All operations in order, each as early as it can be; `there` has those that come first in front.
 
-        A value that is there already can be added again, so only one of those who add it has to be in its place.
+        A value that is there already can be added again, so only one of its adds has to be in its place.
         """
         order: list[tuple[int, float, Operation]] = []
         late: dict[Hashable, tuple[Operation, Operation]] = {}

@@ -191,7 +191,7 @@ class Transactions(SequentialObject):
         ]
 
     def arrange(self, given: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
-        """By who read what of whom, where no value was written twice."""
+        """By the dependencies between transactions, where no value was written twice."""
         return arrange(self, given, order, meter)
 
     def explain(

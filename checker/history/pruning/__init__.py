@@ -1,1 +1,1 @@
-"""Sees early that a search for an order has gone wrong, a module for each kind of object."""
+"""Pruning rules for the search for an order of operations, one module for each kind of object."""

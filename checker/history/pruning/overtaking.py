@@ -1,4 +1,4 @@
-"""Sees without a search that a queue was not first in, first out; two patterns that need no more than two operations to show.
+"""Detects two FIFO violations of a queue without a search; two operations are enough to show each violation.
 
 A value was put in, and nobody can have taken it out yet; but somebody found the queue empty, or took out what was put in later.
 Those are two of the four patterns by which Henzinger, Sezgin and Vafeiadis (CONCUR 2013) describe all such queues; `objection` of
@@ -20,7 +20,7 @@ from checker.history.operations import Operation, same
 def overtaken(
     bound: Sequence[Operation], free: Sequence[Operation], start: Iterable[Hashable]
 ) -> Contradiction | Undecided:
-    """Somebody who put something in, and somebody who cannot have missed it."""
+    """An enqueue, and a dequeue that missed its value although the value must have been in the queue."""
     into = Counter([*start, *(same(each.value) for each in chain(bound, free) if each.f == "enqueue")])
     taken: dict[Hashable, float] = {}
     anything = inf
@@ -43,7 +43,7 @@ def overtaken(
 def _witnesses(
     bound: Sequence[Operation], free: Sequence[Operation], into: Counter[Hashable]
 ) -> list[tuple[float, Operation]]:
-    """Who took out what was put in by a call at this moment or later, or found nothing in a call at this moment."""
+    """Dequeues, each with a moment: the call of its value's enqueue, or its own call if it found the queue empty."""
     called = {same(each.value): each.called for each in chain(bound, free) if each.f == "enqueue"}
     found = []
     for each in bound:

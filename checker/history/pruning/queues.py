@@ -1,4 +1,4 @@
-"""Sees early that something was put into a queue too soon: something else has to come out before it, and is not in yet.
+"""Prunes an order that enqueues a value too soon: a value that must be dequeued before it is not yet enqueued.
 
 That holds in real time alone, and where every value is put in once.
 """

@@ -1,4 +1,4 @@
-"""Sees early that a search has gone wrong: a value is given up that somebody still has to see, and nobody writes again.
+"""Prunes an order that overwrites a value which a later operation must see and no remaining operation writes.
 
 That is what makes long histories of registers short work: a write that is put in order too early is noticed at once, and
 not when the read comes that misses the value.
@@ -21,7 +21,7 @@ Place = tuple[int | None, Hashable]
 
 @frozen
 class _Value:
-    """Who has to see a value, and who may write it, bound and free."""
+    """The operations that must see a value, and the bound and free operations that may write it."""
 
     needed: list[int] = field(factory=list)
     written: list[int] = field(factory=list)
@@ -29,7 +29,7 @@ class _Value:
 
 
 class RegisterPruning:
-    """The values of a task by who needs and who writes them; for objects that say so by `touches`."""
+    """The values of a task, with the operations that need and write each; for objects that define `touches`."""
 
     def __init__(self, thing: Any, bound: tuple[Operation, ...], free: tuple[Operation, ...]) -> None:
         self._values: defaultdict[Place, _Value] = defaultdict(_Value)

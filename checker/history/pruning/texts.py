@@ -1,4 +1,4 @@
-"""Sees early that a text has gone wrong: somebody still has to read it otherwise.
+"""Prunes an order in which a later read of the text cannot return its value.
 
 Where each value was written once, and an answer can be cut into values in one way only, it says what each of these writes left: all
 of the answer up to there.  And what begins such an answer must not be lost before it is read, for it does not come back.
@@ -24,7 +24,7 @@ class TextPruning:
         writes = [each.value for each in (*bound, *free) if each.f != "get"]
         written = Counter([*writes, initial] if initial else writes)
         self._clear: list[tuple[int, str, frozenset[int]]] = []
-        """The answers of which it is clear who wrote them, and where each write ended."""
+        """The answers whose writes are unambiguous, and where each write ended."""
         self._left: dict[str, set[str]] = {}
         """For each value in them the text that it was the end of; two of them cannot be."""
         for place, text in self._answers:

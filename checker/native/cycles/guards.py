@@ -1,7 +1,7 @@
 """What automata and fairness ask of letters, as C reads it: rows of bits, and guards that test their words.
 
-The structures mirror those of `graph_view.h`, which static asserts check.  How wide rows are is told by whoever has
-them: a graph, or the letters of a run.
+The structures mirror those of `graph_view.h`, which static asserts check.  The owner of the rows gives their
+width.  The owner is a graph, or the letters of a run.
 """
 
 from __future__ import annotations

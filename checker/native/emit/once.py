@@ -1,4 +1,4 @@
-"""Calls that give the same for many witnesses of an action: computed when the first of them asks, and then kept.
+"""Caches a call whose result is the same for many witnesses of an action; the first use computes the result.
 
 A step of a node is the same whichever of its messages are lost.  The rule kept: what Python never evaluates is not
 evaluated here either, since that may escape; so a flag says whether the value is there.  Calls with scalar results are

@@ -1,4 +1,4 @@
-"""Loops of C over what a name ranges over: collections that exist, and collections that need not.
+"""Emits the C loop over a domain: a stored collection, or a collection that is enumerated without being built.
 
 The rule kept: all items of a type, ranges, keys of maps, pairs of place and item are never built, only
 counted through.  Every member of a set and every different member of a bag comes once, every place of

@@ -1,7 +1,7 @@
 """The translation unit of one model: what it consists of, in which order, and what refers to what.
 
 Functions are emitted when something calls them, before their caller; so whether one may escape is known
-to all who call it.  Constants of the spec that are no scalars become static data.
+to all its callers.  Constants of the spec that are no scalars become static data.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""What an expression has become in C: a piece of text with what is known about it.
+"""A compiled expression: its C text, with its type and the facts known about its value.
 
 A scalar is a C expression; an aggregate is always an lvalue that keeps its content as long as it
 is in scope.  Integers carry the interval in which they surely lie, so that only operations that may

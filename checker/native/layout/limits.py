@@ -82,7 +82,7 @@ class Limits:
             table[shape] = max(table.get(shape, 0), limit)
 
     def _note_display(self, node: Expr) -> None:
-        """Whoever writes down a collection with so many items has use for so much room."""
+        """A collection that the spec writes out item by item needs room for that many items."""
         if not isinstance(node.type, Collection):
             return
         if not isinstance(node, READING):

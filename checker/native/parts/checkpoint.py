@@ -1,4 +1,4 @@
-"""What a folder says of the search whose states it holds: `search.json`.
+"""The checkpoint file `search.json`, which describes the search whose states a folder holds.
 
 The rule it keeps: the file is replaced as a whole, after everything that it mentions has reached the disk.  What other files
 have beyond the lengths named here was written later, and is cut off.

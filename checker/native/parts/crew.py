@@ -1,4 +1,4 @@
-"""Keepers that search together: how their leader calls all of them.
+"""The interface by which the leader of a distributed search calls its keepers, the workers that hold the states.
 
 `LocalCrew` has them in this process, one after the other; `checker.native.parts.ray_crew` has each in a process of its own,
 on one machine or on many.  The leader cannot tell them apart.

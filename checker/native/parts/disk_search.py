@@ -1,7 +1,7 @@
 """The native engine with its states on disk: a search that may be larger than memory, and that can be resumed.
 
-The same questions are asked of the same generated code as in `NativeSearch`.  What differs is who decides between levels
-(`Turns`), and that the counts of the whole search are not those of the process that ends it.
+The same questions are asked of the same generated code as in `NativeSearch`.  Two things differ: `Turns` decides
+between levels, and the counts of the whole search are not those of the process that ends it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Whose search a folder has: that of the same spec, in the same version."""
+"""Claims the folder of a search on disk, and checks that a saved search is of the same spec and version."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """One of several processes that search together: it keeps some parts of the states in memory.
 
-A keeper knows no spec.  It is given generated code, and what that code leaves to CPython goes back to whoever leads the
+A keeper knows no spec.  It is given generated code, and what that code leaves to CPython goes back to the leader of the
 search.  All that goes in and out are numbers, texts and bytes.
 """
 

@@ -1,4 +1,4 @@
-"""Where the states go that one part has found for another: to files, from which they are taken in when the next level begins.
+"""Parcels: files with the states that one part found for another part, which reads them when the next level begins.
 
 While all parts are in memory, nothing leaves; only what finds no room there waits in the runtime, until there are files.
 """

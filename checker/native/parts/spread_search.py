@@ -46,7 +46,7 @@ ASK_EVERY_S = 1.0
 
 @frozen
 class Team:
-    """Who searches: so many keepers, made by `muster`; `neighbours` of them share a machine."""
+    """The processes of a search: `muster` makes `keepers` of them, and `neighbours` of them share a machine."""
 
     keepers: int
     muster: Callable[[Job, Callable[[Crew], None]], Crew]

@@ -335,7 +335,7 @@ class Turns:
         return pause_after(self._save_s + self.writer.took_s)
 
     def save_end(self) -> None:
-        """Save a search that has a result: whoever resumes it comes to the same one."""
+        """Save a search that has a result: resuming the search gives the same result."""
         if self.told:
             self.counted = self._tally()
             self.write()

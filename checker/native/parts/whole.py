@@ -1,4 +1,4 @@
-"""The whole of a search of which this process has only a part, for whoever reads its outcome."""
+"""Presents a divided search as a whole to the code that reads its outcome, although this process holds only a part."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How the identities in a value are seen: `look_`, which adds to the mark of each what is seen of it.
+"""Generates the `look_` functions for colour refinement, which add to each identity's mark where it occurs in a value.
 
 Where an identity occurs is told by a `context`, a number that its mark grows by: the context of a
 value changes from field to field and from item to item of a sequence, and from one member of a set to

@@ -1,4 +1,4 @@
-"""States in which every bit belongs to one identity or to none: their columns.
+"""Splits a packed state into one column of bits for each identity, if every bit belongs to at most one identity.
 
 The *column* of an identity is its bits of the packed state in order.  Where each bit has at most one
 owner, and exchanging two identities does nothing but exchange their columns, a state is a multiset of

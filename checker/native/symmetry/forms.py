@@ -1,4 +1,4 @@
-"""Forms: what is left of a value when its identities are replaced by their colours, as a number.
+"""Generates the `form_` functions, which encode a value as a number with its identities replaced by their colours.
 
 The rule kept: exchange identities in the value and, in the same way, in the colouring, and the form
 stays.  So members of sets, bags and maps are summed, never taken in some order, and an identity

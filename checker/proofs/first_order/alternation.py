@@ -1,4 +1,4 @@
-"""Which sorts lead to which: "for each ballot there is a quorum" leads from ballots to quorums.
+"""The quantifier alternation graph: "for each ballot there is a quorum" is an edge from ballots to quorums.
 
 Where such steps form a cycle, a solver may make new members for ever.  Where they form none, questions are in a
 fragment that solvers decide (EPR), and in practice soon.

@@ -36,7 +36,7 @@ def prove_each(
 ) -> Generator[Proved | str, None, None]:
     """For each claim in turn its proof by one of its conditions, the most likely one first; or why there is none.
 
-    Reads a few claims ahead.  Whoever does not want all answers closes the generator, which ends Z3's work.
+    Reads a few claims ahead.  A caller that does not need all answers closes the generator, which ends Z3's work.
     """
     new = (_Search(session, signature, conditions, efforts) for conditions in claims)
     searches: deque[_Search] = deque()

@@ -1,4 +1,4 @@
-"""Terms that are defined, such as the greatest of some numbers, as constants where they stand for one thing.
+"""Replaces a defined term, such as the maximum of a set, by a constant where the term denotes a single value.
 
 `max(m.bal for m in heard)` is a function of what the set depends on.  Said of every argument, its definition makes a
 solver look for the greatest number of sets that nobody asks about.  Most questions are about one such set.  There the term

@@ -1,4 +1,4 @@
-"""How much is tried to refute one question, and in which order.
+"""The schedule of attempts to refute one query: the encoding, step limit and seed of each attempt.
 
 Whether Z3 finds a refutation soon hangs on the order in which it tries things.  So it is asked several times for a short
 while, each time with another seed, before it is asked for longer.  Effort is counted in Z3's own steps: a slow machine

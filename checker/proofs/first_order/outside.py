@@ -1,4 +1,4 @@
-"""What no first-order formula here says, with the place and what to write instead."""
+"""Errors for expressions that have no first-order translation, with the location and what to write instead."""
 
 from __future__ import annotations
 

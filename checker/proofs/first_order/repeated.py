@@ -1,4 +1,4 @@
-"""Formulas that occur several times as relations, of which nothing else is known.
+"""Abstracts subformulas that occur several times into uninterpreted relations.
 
 `is_chosen(s, rm, value)` says that there are a ballot and a majority, all of whose members voted.  Where one formula says
 that a value is chosen and another that not two are, no solver needs to look at ballots.  So what says that something exists

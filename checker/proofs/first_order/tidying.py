@@ -1,4 +1,4 @@
-"""Formulas that have to hold together, said with fewer constants: each one that is of no use makes solvers slower.
+"""Simplifies a conjunction of formulas to use fewer constants, because each needless constant slows solvers down.
 
 What exists gets a name.  A name that equals a term gives way to the term.  That something exists is left out where the
 other formulas name it already.

@@ -1,4 +1,4 @@
-"""Symbolic values of a model of any size: what an expression can stand for while nobody knows how many there are.
+"""Symbolic values for a model of any size, in which the number of members of a sort is unknown.
 
 A value comes in cases, each with the formula under which it applies.  Of the cases of one value, exactly one applies.
 Values know what they are (`tag`), so that a record and a union that has it as an option need no conversion.

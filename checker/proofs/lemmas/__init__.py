@@ -1,1 +1,1 @@
-"""Candidates for lemmas: words of a spec, clauses of them, and which of these hold where it is small."""
+"""Candidates for lemmas: the atoms of a spec, clauses over these atoms, and the clauses that hold in a small instance."""

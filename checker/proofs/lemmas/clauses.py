@@ -1,7 +1,7 @@
 """The search for candidates: from atoms and states to the simplest clauses that hold in all of them.
 
 For each choice of variables the truth of its atoms becomes a table, and the table's minimal clauses are
-what there is to say.  Four kinds are left out: those that do not use all the variables, for a smaller
+the candidates.  Four kinds are left out: those that do not use all the variables, for a smaller
 choice has them; the second of two that differ in the names of variables alone; those with `a != b`, which
 say it of one variable in a roundabout way; and those that never fail in random states either, for they say
 nothing about the protocol.

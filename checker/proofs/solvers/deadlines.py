@@ -1,4 +1,4 @@
-"""Waiting for a solver without being its prisoner: deadlines, a hook that asks to stop, Ctrl-C.
+"""Runs a solver so that a deadline, a stop hook or Ctrl-C can interrupt it.
 
 A solver's C function gives Python no chance to act, so it runs in a thread of its own, with a stack for
 deep formulas, while the caller's thread waits, looks at the clock and interrupts.  Python delivers

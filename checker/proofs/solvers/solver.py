@@ -22,7 +22,7 @@ class Answer:
     """What a check came to.
 
     For "sat", `assignment` gives the truth of the variables that were taken in; a variable that is not
-    in it may have either value, and counts as false.  Who needs gates uses `Circuit.evaluate`.  For
+    in it may have either value, and counts as false.  `Circuit.evaluate` gives the gates.  For
     "unsat", `core` are assumptions that cannot hold together with what is required: none of them if
     what is required cannot hold at all.  For "unknown", `reason` says what ran out.
     """

@@ -1,8 +1,8 @@
 """Circuits on the bits of integers: two's complement, the lowest bit first and the sign last.
 
 A sum is one idea: bits with weights, which are powers of two or their negations, plus a constant, modulo
-a power of two.  Sums, differences, products and counts differ in which bits they weigh.  Whoever asks for
-a sum says how wide it is, and must ask for enough (`width`): nothing here overflows unasked.
+a power of two.  Sums, differences, products and counts differ in which bits they weigh.  The caller gives
+the width of a sum, and must ask for enough (`width`): nothing here overflows unasked.
 
 Nothing here knows cases, or what an integer is for.
 """

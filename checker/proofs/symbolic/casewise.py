@@ -1,4 +1,4 @@
-"""Integers by cases: under which condition it is which.
+"""Symbolic integers as case lists: each possible value, with the condition under which the integer has that value.
 
 One case of a number holds wherever the number has a meaning, so what all cases share is `TRUE`, and the
 condition of many cases may be written as that of the few others negated.  Elsewhere anything may come

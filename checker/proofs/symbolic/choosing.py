@@ -1,7 +1,7 @@
 """Selection: one of several symbolic values, by conditions of which no two hold at once.
 
-Where no condition holds, or only that of a value that is nowhere, the result means nothing: whoever asks
-has noted that.  Values that are equal are taken together first, so that choosing between states that
+Where no condition holds, or only that of a value that is nowhere, the result means nothing: the caller
+has recorded that case.  Values that are equal are taken together first, so that choosing between states that
 differ in one field makes gates for that field only.
 """
 

@@ -22,7 +22,7 @@ TRUE: Lit = 1
 FALSE: Lit = -1
 
 POLL_MASK = 1023
-"""Whoever waits is asked once for so many gates plus one."""
+"""A circuit calls `poll` once for every `POLL_MASK + 1` variables and gates."""
 
 
 class TooLarge(Exception):

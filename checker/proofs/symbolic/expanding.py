@@ -1,4 +1,4 @@
-"""Expansion: a symbolic value as one of some Python values, under which condition which."""
+"""Expands a symbolic value into its possible Python values, each with the condition under which it applies."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""New symbolic values: a type with variables in it, and the condition under which they make sense.
+"""Creates a fresh symbolic value of a type, with the condition under which its variables encode a valid value.
 
 Sets and bags over a small universe have a condition for each possible member; over a larger one as many
 symbolic members as their capacity.  Variables are named after the part of the value that they decide, so

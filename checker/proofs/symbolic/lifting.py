@@ -1,4 +1,4 @@
-"""Between Python's values and symbolic ones.
+"""Converts Python values to symbolic values and back.
 
 `lift` gives the symbolic value of a Python value, `decode` the Python value under an assignment.
 """

@@ -1,4 +1,4 @@
-"""Rows for nodes that evaluate all their operands first: nowhere where one of them is."""
+"""Evaluation rules for strict nodes, which evaluate all operands first and are undefined if an operand is undefined."""
 
 from __future__ import annotations
 

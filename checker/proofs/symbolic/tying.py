@@ -1,4 +1,4 @@
-"""New values tied to others: conditions under which a new value is a given one.
+"""Builds the constraints that make a fresh symbolic value equal to a given value.
 
 A condition for equality may be asked for in both directions, and then every way to write down equal values
 counts.  A new value is under nobody's control but the tie's: part by part and place by place is enough, and

@@ -124,7 +124,7 @@ def _taken(declaration: Declaration, move: Move) -> str:
     try:
         lanes = declaration.model.lanes(move.state)
         event = event_drawn(declaration.model, action.name, arguments, move.state) if lanes else None
-    except (Exception, OutOfBudget):  # whoever draws the trace says what is wrong with the model's words
+    except (Exception, OutOfBudget):  # the code that draws the trace reports errors in the model's hints
         event = None
     if event is None:
         return _called(action, move.arguments)

@@ -28,7 +28,7 @@ class _Task:
 
 
 def spread(spec: str, constants: tuple[str, ...], limits: Limits, stopped: Callable[[], bool]) -> Others:
-    """Who checks the models of this spec: processes side by side, on a cluster if this process is connected to one."""
+    """A function that checks this spec's models in parallel processes, on a cluster if this process is connected to one."""
 
     def others(assumptions: Sequence[Assumption], names: Sequence[str]) -> Iterator[WithoutOne]:
         tasks = [_Task(spec, constants, one.name, tuple(names), limits) for one in assumptions]

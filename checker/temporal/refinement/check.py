@@ -1,4 +1,4 @@
-"""The refinements that one run looks at: what a search asks, and what is asked of initial states before it."""
+"""Prepares the refinements of one run: the checks for the search, and the check of initial states before the search."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tries only the key at which two maps differ, where a quantifier asks whether a change at some key makes one of the other.
+"""Narrows a quantifier to the key at which two maps differ, if it asks whether one update turns one map into the other.
 
 A refinement asks of each step `any(guard(k) and before.set(k, value) == after for k in every(Key))`.  If the maps differ, only
 a key at which they differ can be the witness.  That test comes first, and rules out all keys but one.  A solver would gain

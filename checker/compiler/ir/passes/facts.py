@@ -1,4 +1,4 @@
-"""What is surely so of an expression, whatever the state: that it is never stuck, and stays in bounds.
+"""Static analysis of an expression: whether it has a value in every state, and whether that value stays in bounds.
 
 Both are conservative.  *Within*: the value, where there is one, lies within the bounds of the type that
 the node has; integers are computed without bounds, so this is followed from states, choices and literals,

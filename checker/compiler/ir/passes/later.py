@@ -1,4 +1,4 @@
-"""Lets choices that no domain depends on wait until the costly domains are enumerated.
+"""Reorders the choices of an action: a choice that no domain depends on moves behind the costly domains.
 
 `for v in Value, for q in quorums(s)` asks for the quorums once for each v; `for q, for v` asks once.  The
 transitions are the same, in another order: so this is for engines that show no arguments, and is not
