@@ -180,7 +180,7 @@ static bool only_the_prepared_are_heard(const State *s)
 }
 
 /* lemma the_prepared_work_no_more (two_phase_commit.py:191):
- * Whoever has said that it is prepared is no longer working. */
+ * A resource manager that has said that it is prepared is no longer working. */
 static bool the_prepared_work_no_more(const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
@@ -194,7 +194,8 @@ static bool the_prepared_work_no_more(const State *s)
 }
 
 /* lemma the_prepared_abort_only_if_told (two_phase_commit.py:197):
- * Whoever has said that it is prepared has not aborted, unless that is the decision. */
+ * A resource manager that has said that it is prepared has not aborted, unless that is the
+ * decision. */
 static bool the_prepared_abort_only_if_told(const State *s)
 {
     if (s->decision == 2 /* Outcome.ABORT */) return true;
