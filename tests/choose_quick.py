@@ -23,7 +23,7 @@ from tests.probed_runs import Coverage, copied, faults_by_room, pytest, record, 
 from tests.probes import ROOT, block_of
 
 LIST = "tests/quick.txt"
-BUDGET_S = 90
+BUDGET_S = 63
 """Processor time of the quick tests, with the import of their files."""
 ROUNDS = (2.5, 1.3)
 """The choices that are measured, as multiples of the budget.  A test costs more if none before has filled a cache for it."""
