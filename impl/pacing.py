@@ -12,7 +12,7 @@ from typing import Any
 
 from impl.node import Instance
 
-PACE_S = 0.05
+PACE_S = 0.1
 """Seconds, at most, for which a message waits.  A write may wait as long when a node fails."""
 
 
