@@ -16,6 +16,7 @@ from attrs import define, evolve, field
 from checker.explore.exploration import Exploration
 from checker.explore.storage import DiskOptions
 from checker.explore.system import OutOfBudget
+from checker.lang.errors import InternalError
 from checker.native.audit import Audit
 from checker.native.engine import PATIENCE_MS, NativeSearch, processors, share_of_level
 from checker.native.library import Options, Reason, Running, Status
@@ -152,7 +153,17 @@ class DiskSearch(NativeSearch):
             self._stopped_for = error.reason if isinstance(error, OutOfBudget) else not_written(error)
         if not turns.told:
             self._tell_all()
+        if self._ended is Reason.EXHAUSTED:
+            self._must_have_counted_all()
         return self._stopped_for
+
+    def _must_have_counted_all(self) -> None:
+        """Raise InternalError unless an action has counted each state.  The tally also holds the violations that were met."""
+        turns = self._turns
+        stored = turns.running.counts().distinct if turns.told else turns.saved.states
+        added = sum(new for _, new in turns.running.actions())
+        if added != stored:
+            raise InternalError(f"the search has stored {stored:,} states, but its tally has {added:,}")
 
     def _until_aside(self) -> Reason:
         """Wait until the search is set aside or has ended; answer, audit, watch the budgets."""

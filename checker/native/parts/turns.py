@@ -358,10 +358,10 @@ class Turns:
         """Begin a checkpoint of a search whose states are written for this purpose only."""
         began = time.monotonic()
         self.counted = self._tally()
+        self._give()  # at once: the checkpoint needs only a copy
         self.write()
         self.begin_save()
         self._save_s = self.saved_at - began
-        self._give()
 
     def save(self) -> None:
         """Let all that was written count: a search that is resumed goes on from here."""

@@ -14,7 +14,7 @@ import pytest
 from checker.api import check
 from checker.explore.budget import Meter
 from checker.explore.storage import DiskOptions
-from checker.lang.errors import CallError
+from checker.lang.errors import CallError, InternalError
 from checker.lang.model import Model
 from checker.native.parts import checkpoint, disk_search, parcel_filter, part_files, turns
 from checker.native.parts.loaded_parts import LoadedParts
@@ -389,3 +389,12 @@ def test_a_search_that_could_not_write_says_whose_counts_it_has(tmp_path: Path) 
         "the disk budget of 48.8 KiB ran out (the last checkpoint counts)",
         1,
     )
+
+
+def test_a_search_that_has_lost_a_part_of_its_tally_gives_no_verdict(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The part may have held a violation."""
+    monkeypatch.setattr(Turns, "_give", lambda turns: None)
+    with pytest.raises(InternalError, match="has stored 8,832 states, but its tally has 8,831"):
+        native(MODELS["two-phase commit"], symmetry=False, disk=tmp_path / "states")
