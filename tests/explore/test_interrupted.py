@@ -7,6 +7,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Annotated, Any
@@ -15,6 +16,7 @@ import pytest
 
 from checker import check, simulate
 from checker.explore.behaviour import Behaviours
+from checker.explore.budget import Meter
 from checker.explore.reference import watchdog
 from checker.explore.reference.watchdog import Watchdog
 from checker.explore.system import OutOfBudget
@@ -36,6 +38,7 @@ from checker.lang import (
 from checker.lang.errors import SpecError
 from checker.native.behaviour import Rebuilder
 from checker.result.result import Evidence
+from specs.transactions.transaction_commit import TransactionCommit
 from tests.more_time import with_more_time
 
 Small = Annotated[int, Between(0, 5)]
@@ -441,3 +444,40 @@ def test_a_violation_stays_though_its_behaviour_cannot_be_found_again(
     violated = result["is_small"]
     assert violated.trace is None
     assert violated.evidence.startswith("a counterexample of 3 steps, left out: interrupted in ")
+
+
+class Slow:
+    """A callback of a caller that takes long at first, and notes in which threads it runs."""
+
+    def __init__(self) -> None:
+        self.threads: list[str] = []
+
+    def __call__(self) -> bool:
+        self.threads.append(threading.current_thread().name)
+        time.sleep(0.6 * (len(self.threads) == 1))
+        return False
+
+    def method(self) -> bool:
+        return self()
+
+    def changes(self, given: list[int]) -> bool:
+        return self()
+
+
+@pytest.mark.parametrize("form", [lambda slow: slow.method, lambda slow: partial(slow.method)])
+def test_a_slow_callback_is_not_called_again(form: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A call of a spec that lasts long is repeated in another thread, to see whether it can end."""
+    monkeypatch.setattr(watchdog, "SUSPICIOUS_S", 0.0)
+    monkeypatch.setattr(Meter, "due", lambda meter: True)
+    slow = Slow()
+    assert check(TransactionCommit(), engine="python", stopped=form(slow)).holds
+    assert slow.threads
+    assert "quorate-follower" not in slow.threads
+
+
+def test_a_call_with_a_changeable_argument_is_not_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A wrapper around a method of a search took its counts away for a second time."""
+    monkeypatch.setattr(watchdog, "SUSPICIOUS_S", 0.0)
+    slow = Slow()
+    Watchdog().run(partial(slow.changes, []))
+    assert slow.threads == [threading.current_thread().name]

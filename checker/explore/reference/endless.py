@@ -14,10 +14,12 @@ import linecache
 import sys
 import threading
 import time
+from collections.abc import Hashable
 from enum import Enum
-from functools import cache
+from functools import cache, partial
 from types import BuiltinFunctionType, CellType, CodeType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
+from weakref import WeakSet
 
 import attrs
 from attrs import define, frozen
@@ -55,6 +57,17 @@ class _Unclear(Exception):
     """A variable holds something that changes without becoming another value."""
 
 
+_CALLBACKS: WeakSet[CodeType] = WeakSet()
+
+
+def never_repeat(callback: object) -> None:
+    """Note that a function is a caller's callback.  It lies in a user's file as a spec does, but it may have effects."""
+    while isinstance(callback, partial):
+        callback = callback.func
+    if isinstance(code := getattr(callback, "__code__", None), CodeType):
+        _CALLBACKS.add(code)
+
+
 def following(call: FrameType) -> Follower | None:
     """A follower that traces a call for a second, in its own thread; None if the call cannot be repeated."""
     made = _again(call)
@@ -79,6 +92,8 @@ def _again(call: FrameType) -> tuple[FunctionType, list[Any], dict[str, Any]] | 
         return None
     if any(name not in there for name in (*names, *code.co_freevars)) or set(names) & _bound_in(code):
         return None
+    if code in _CALLBACKS or not all(isinstance(there[name], Hashable) for name in names):
+        return None  # a function of a spec gets only values, which a second call cannot change
     closure = tuple(CellType(there[name]) for name in code.co_freevars)
     function = FunctionType(code, call.f_globals, code.co_name, None, closure)
     first = code.co_argcount

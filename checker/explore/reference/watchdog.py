@@ -26,7 +26,7 @@ from typing import Any, ParamSpec, TypeVar, cast
 import attrs
 from attrs import define
 
-from checker.explore.reference.endless import Follower, following
+from checker.explore.reference.endless import Follower, following, never_repeat
 from checker.explore.reference.interrupt import raise_in
 from checker.explore.reference.where_interrupted import Stuck, never_returns, stuck_at, unfinished
 from checker.explore.system import NO_MEMORY, OutOfBudget
@@ -97,6 +97,8 @@ def in_time(function: Callable[P, R]) -> Callable[P, R]:
     @wraps(function)
     def ending(*args: P.args, **given: P.kwargs) -> R:
         stopped = cast("Callable[[], bool] | None", given.get("stopped"))
+        for callback in filter(callable, given.values()):
+            never_repeat(callback)
         watchdog = Watchdog(cast("float | None", given.get("timeout_s")), stopped)
         if listens:
             given["stopped"] = watchdog
