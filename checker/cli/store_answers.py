@@ -19,6 +19,7 @@ from checker.cli.streams import reports
 if TYPE_CHECKING:
     import httpx
 
+    from impl.cluster.client import Unanswered
     from impl.store.client import StoreClient
 
 KEEP = ("store", "causal-store", "failover")
@@ -69,20 +70,21 @@ def serves(service: str, *services: str) -> None:
         )
 
 
+def _effect(error: Unanswered) -> str:
+    if error.done is None:
+        return "The request may or may not have taken effect."
+    return "The request had no effect."
+
+
 @contextmanager
-def unanswered() -> Iterator[None]:
-    """End with 3 where no node answers."""
+def unanswered(advice: Callable[[Unanswered], str] = _effect) -> Iterator[None]:
+    """End with 3 where no node answers.  `advice` is the line below the error, if it is not empty."""
     from impl.cluster.client import Unanswered
 
     try:
         yield
     except Unanswered as error:
-        known = (
-            "The request may or may not have taken effect."
-            if error.done is None
-            else "The request had no effect."
-        )
-        click.echo(f"{error}\n{known}", err=True)
+        click.echo("\n".join(filter(None, (str(error), advice(error)))), err=True)
         click.get_current_context().exit(3)
 
 

@@ -12,7 +12,7 @@ import click
 from checker.cli.arguments import Taking
 from checker.cli.cluster import folder
 from checker.cli.quoting import shown
-from checker.cli.store_answers import at_node, serves
+from checker.cli.store_answers import at_node, serves, unanswered
 from checker.cli.streams import reports
 
 
@@ -44,7 +44,6 @@ def watch(
     it has printed, misses nothing.  With --format json, each line has a revision and all of its changes.
     """
     from impl.cluster import local, settings
-    from impl.cluster.client import Unanswered
     from impl.store.client import StoreClient
     from impl.store.watch_client import Forgotten, Refused, Watching
 
@@ -58,22 +57,19 @@ def watch(
     try:
         with StoreClient(folder, node=node) as store:
             watching = Watching(store, text, prefix=key is None, after=after)
-            for line in islice(watching, count):
-                _tell(line, form)
-    except Unanswered as error:
-        advice = (
-            ""
-            if watching.revision is None
-            else f"\nTo miss nothing, go on with `--after {watching.revision}`."
-        )
-        click.echo(f"{error}{advice}", err=True)
-        click.get_current_context().exit(3)
+            with unanswered(lambda _: _way_on(watching.revision)):
+                for line in islice(watching, count):
+                    _tell(line, form)
     except Refused as error:
         advice = f": `quorate kv list`, then `--after {error.since}`" if isinstance(error, Forgotten) else ""
         click.echo(f"{error}{advice}", err=True)
         click.get_current_context().exit(1)
     except KeyboardInterrupt:
         return
+
+
+def _way_on(revision: int | None) -> str:
+    return "" if revision is None else f"To miss nothing, go on with `--after {revision}`."
 
 
 def _tell(line: dict[str, Any], form: str) -> None:
