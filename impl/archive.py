@@ -18,9 +18,12 @@ from checker.lang import NodeProtocol, evolve
 from checker.lang.hints import durability, field_hints
 from impl.codec import Codec, Divided
 from impl.node import Batch, Changes, Instance, Records
+from impl.prefixes import Prefix, share_a_list
 from impl.tables import Table
 
 PREFIX = "state/"
+Items = tuple[Any, ...] | Prefix[Any]
+SEQUENCES = (tuple, Prefix)
 
 
 class Archive:
@@ -62,6 +65,7 @@ class Archive:
         """The fields of one instance that were ever written."""
         fields: dict[str, Any] = {}
         pieces: dict[str, dict[str, bytes]] = {}
+        items: dict[str, list[Any]] = {}
         for key in keys:
             _, _, name, *position = key.split("/")
             if isinstance(getattr(self._fresh, name), Table):
@@ -77,8 +81,8 @@ class Archive:
                 fields[name] = self._codec.unpack(records[key], self._fields[name])
                 continue
             self._first.setdefault((instance, name), int(position[0]))
-            item = self._codec.unpack(records[key], item_type(self._fields[name]))
-            fields[name] = (*fields.get(name, ()), item)
+            items.setdefault(name, []).append(self._codec.unpack(records[key], item_type(self._fields[name])))
+        fields.update({name: tuple(found) for name, found in items.items()})
         for name, found in pieces.items():
             divided = self._divided(name, getattr(self._fresh, name))
             assert divided is not None
@@ -87,7 +91,7 @@ class Archive:
 
     def _divided(self, name: str, value: Any) -> Divided[Any] | None:
         """How a field is stored in pieces; None if it is stored whole.  A sequence has a record for each item instead."""
-        return None if isinstance(value, tuple) else self._codec.divided(plain_type(self._fields[name]))
+        return None if isinstance(value, SEQUENCES) else self._codec.divided(plain_type(self._fields[name]))
 
     # -- to records --
 
@@ -127,7 +131,7 @@ class Archive:
 
     def _field(self, instance: Instance, name: str, old: Any, new: Any) -> Changes:
         key = f"{PREFIX}{instance}/{name}"
-        if isinstance(old, tuple) and isinstance(new, tuple):
+        if isinstance(old, SEQUENCES) and isinstance(new, SEQUENCES):
             return self._items((instance, name), key, old, new)
         if isinstance(old, Table) and isinstance(new, Table):
             return self._entries(name, key, old, new)
@@ -145,18 +149,19 @@ class Archive:
             changes[f"{key}/{self._codec.pack(place, key_type).hex()}"] = packed
         return changes
 
-    def _items(
-        self, place: tuple[Instance, str], key: str, old: tuple[Any, ...], new: tuple[Any, ...]
-    ) -> Changes:
+    def _items(self, place: tuple[Instance, str], key: str, old: Items, new: Items) -> Changes:
         """The items that were removed at both ends of a sequence, and the items that were appended."""
         first = self._first.get(place, 0)
-        cut = removed_in_front(old, new)
-        same = common(old[cut:], new)
+        if share_a_list(old, new):
+            cut, same = 0, min(len(old), len(new))
+        else:
+            cut = removed_in_front(old, new)
+            same = common(old[cut:], new)
         gone = [*range(cut), *range(cut + same, len(old))]
         changes: dict[str, bytes | None] = {f"{key}/{first + position:012}": None for position in gone}
         kind = item_type(self._fields[place[1]])
-        for position in range(same, len(new)):
-            changes[f"{key}/{first + cut + position:012}"] = self._codec.pack(new[position], kind)
+        for position, item in enumerate(new[same:], first + cut + same):
+            changes[f"{key}/{position:012}"] = self._codec.pack(item, kind)
         self._first[place] = first + cut
         return changes
 
@@ -179,14 +184,17 @@ def plain_type(hint: Any) -> Any:
     return hint
 
 
-def removed_in_front(old: tuple[Any, ...], new: tuple[Any, ...]) -> int:
+def removed_in_front(old: Items, new: Items) -> int:
     """The number of items that were removed from the beginning of a sequence."""
     if not old or (new and new[0] is old[0]):
         return 0
-    return next((place for place, item in enumerate(old) if new and item is new[0]), len(old))
+    if not new:
+        return len(old)
+    front = new[0]
+    return next((place for place, item in enumerate(old) if item is front), len(old))
 
 
-def common(old: tuple[Any, ...], new: tuple[Any, ...]) -> int:
+def common(old: Items, new: Items) -> int:
     """The length of the longest common beginning of two sequences."""
     shorter = min(len(old), len(new))
     if old[:shorter] == new[:shorter]:

@@ -10,11 +10,12 @@ where its other configurations are.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from attrs import field, frozen
 
+from impl.prefixes import Prefix
 from specs.consensus.raft_membership import Configuration
 from specs.consensus.raft_server import Entry
 
@@ -77,7 +78,7 @@ Changes = tuple[tuple[int, Configuration], ...]
 """Configurations, each with the index of its entry."""
 
 
-def changes_in(entries: tuple[Entry, ...], before: int) -> Changes:
+def changes_in(entries: Iterable[Entry], before: int) -> Changes:
     """The configurations among some entries, which follow the index `before`."""
     return tuple(
         [
@@ -88,12 +89,16 @@ def changes_in(entries: tuple[Entry, ...], before: int) -> Changes:
     )
 
 
+def _prefix(entries: Iterable[Entry]) -> Prefix[Entry]:
+    return entries if isinstance(entries, Prefix) else Prefix.of(entries)
+
+
 @frozen(eq=False)
 class CompactedLog:
     """A log as a server holds it: a snapshot, and the entries that follow.  It stands for the tuple of all entries."""
 
     snapshot: Applied
-    entries: tuple[Entry, ...] = ()
+    entries: Prefix[Entry] = field(default=(), converter=_prefix)
     changes: Changes = field(repr=False)
 
     @changes.default
@@ -111,7 +116,7 @@ class CompactedLog:
         return self.changes[-1][0] if self.changes else 0
 
     def __len__(self) -> int:
-        return self.snapshot.length + len(self.entries)
+        return self.snapshot.length + self.entries.length
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, CompactedLog):
@@ -125,15 +130,19 @@ class CompactedLog:
         """The last covered entry and those that follow; slices of what follows; and the log up to an entry."""
         covered, entries = self.snapshot.length, self.entries
         if isinstance(part, int):
-            if part >= covered or (part == -1 and entries):
-                return entries[part - covered if part >= 0 else part]
+            place = entries.length - 1 if part == -1 else part - covered
+            if 0 <= place < entries.length:
+                return entries.items[place]
+            if place >= entries.length:
+                raise IndexError(f"{part} of a log of {len(self)} entries")
             if part in (-1, covered - 1) and self.snapshot.last is not None:
                 return self.snapshot.last
         elif part.step is None and part.start is None and part.stop is not None and part.stop >= covered:
             changes = tuple([change for change in self.changes if change[0] <= part.stop])
-            return CompactedLog(self.snapshot, entries[: part.stop - covered], changes)
+            return CompactedLog(self.snapshot, entries.first(part.stop - covered), changes)
         elif part.step is None and part.start is not None and part.start >= covered:
-            return entries[part.start - covered : None if part.stop is None else max(0, part.stop - covered)]
+            end = entries.length if part.stop is None else min(entries.length, max(0, part.stop - covered))
+            return tuple(entries.items[part.start - covered : end])
         raise IndexError(f"{part} of a log whose first {covered} entries are in its snapshot")
 
     __iter__ = None  # otherwise Python would iterate over the indices

@@ -37,7 +37,7 @@ def stored(server: Compacted) -> StoredServer:
         current_term=server.current_term,
         voted_for=server.voted_for,
         snapshot=log.snapshot,
-        log=log.entries,
+        log=cast(Any, log.entries),
         role=server.role,
         commit_index=server.commit_index,
         votes=server.votes,
