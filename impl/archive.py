@@ -4,6 +4,7 @@
     state/<instance>/<field>/<position>    an item of a field that is a sequence
     state/<instance>/<field>/<key>         an item of a field that is a table
     state/<instance>/<field>/<piece>       a piece of a field that is stored in pieces (`impl.codec.Divided`)
+    state/<instance>/<field>/unfinished    the pieces of this field were written ahead, and do not count yet
 
 If a sequence grows, or is cut at either end, only the records of the changed items are written.  The same holds for a table.
 The protocol's `recover` decides the state after a restart.  A state may be written as another record (`impl.codec.Form`).  This module does not know how records are stored.
@@ -11,6 +12,7 @@ The protocol's `recover` decides the state after a restart.  A state may be writ
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from itertools import groupby
 from typing import Annotated, Any, get_args, get_origin
 
@@ -22,6 +24,11 @@ from impl.prefixes import Prefix, share_a_list
 from impl.tables import Table
 
 PREFIX = "state/"
+UNFINISHED = "unfinished"
+PORTION = 1 << 19
+"""Bytes of the pieces that are written ahead at once, roughly."""
+RECORD = 500
+"""Bytes that each piece counts besides its own: to write a short one takes about as long."""
 Items = tuple[Any, ...] | Prefix[Any]
 SEQUENCES = (tuple, Prefix)
 
@@ -48,6 +55,8 @@ class Archive:
         self._fields = _kept(self._form.record, whole=whole)
         self._written: dict[Instance, Any] = {}
         self._first: dict[tuple[Instance, str], int] = {}
+        self._ahead: set[str] = set()  # the fields whose pieces were written ahead of the next changes
+        self._left_over: list[str] = []  # records that were written ahead before a restart, in vain
 
     # -- from records --
 
@@ -84,6 +93,9 @@ class Archive:
             items.setdefault(name, []).append(self._codec.unpack(records[key], item_type(self._fields[name])))
         fields.update({name: tuple(found) for name, found in items.items()})
         for name, found in pieces.items():
+            if UNFINISHED in found:
+                self._left_over += [f"{PREFIX}{instance}/{name}/{piece}" for piece in found]
+                continue
             divided = self._divided(name, getattr(self._fresh, name))
             assert divided is not None
             fields[name] = divided.joined(found)
@@ -103,14 +115,34 @@ class Archive:
             for name in self._kept
         )
 
+    def ahead(self, batch: Batch) -> Iterator[Changes]:
+        """The first value of a field that is stored in pieces, in portions.  Write all of them in their order, and then `changes`.
+
+        The portions count only with that last write.  After a crash before it, the field has its value of before.
+        """
+        for instance, state in latest_states(batch).items():
+            before, after = self._written.get(instance, self._fresh), self._form.written(state)
+            for name in self._fields:
+                old, new = getattr(before, name), getattr(after, name)
+                divided = self._divided(name, new)
+                if divided and divided.all_pieces and new != old == getattr(self._fresh, name):
+                    key = f"{PREFIX}{instance}/{name}"
+                    yield {**self._sweep(), f"{key}/{UNFINISHED}": b""}
+                    yield from in_portions(key, divided.all_pieces(new))
+                    self._ahead.add(key)
+
+    def _sweep(self) -> dict[str, bytes | None]:
+        """The changes that delete what was written ahead in vain."""
+        keys, self._left_over = self._left_over, []
+        return dict.fromkeys(keys)
+
     def changes(self, batch: Batch) -> dict[str, bytes | None]:
         """The records in which durable fields differ from what was written last, and those of forgotten instances."""
-        latest = {step.instance: step.after for step in batch.steps if step.instance not in batch.forgotten}
-        changes: dict[str, bytes | None] = {}
+        changes = self._sweep()
         for instance in batch.forgotten:
             changes.update(dict.fromkeys(self._keys(instance)))
             self._written.pop(instance, None)
-        for instance, state in latest.items():
+        for instance, state in latest_states(batch).items():
             after = self._form.written(state)
             before = self._written.get(instance, self._fresh)
             for name in self._fields:
@@ -135,6 +167,9 @@ class Archive:
             return self._items((instance, name), key, old, new)
         if isinstance(old, Table) and isinstance(new, Table):
             return self._entries(name, key, old, new)
+        if key in self._ahead:
+            self._ahead.remove(key)
+            return {f"{key}/{UNFINISHED}": None}
         if divided := self._divided(name, new):
             return {f"{key}/{piece}": packed for piece, packed in divided.pieces(new, old).items()}
         return {} if old == new else {key: self._codec.pack(new, self._fields[name])}
@@ -164,6 +199,24 @@ class Archive:
             changes[f"{key}/{position:012}"] = self._codec.pack(item, kind)
         self._first[place] = first + cut
         return changes
+
+
+def latest_states(batch: Batch) -> dict[Instance, Any]:
+    """The states after a batch, of the instances that took steps and are not forgotten."""
+    return {step.instance: step.after for step in batch.steps if step.instance not in batch.forgotten}
+
+
+def in_portions(key: str, pieces: Iterable[tuple[str, bytes]]) -> Iterator[Changes]:
+    """The pieces of a field as records, a few at a time."""
+    portion, length = dict[str, bytes](), 0
+    for piece, packed in pieces:
+        portion[f"{key}/{piece}"] = packed
+        length += RECORD + len(packed)
+        if length >= PORTION:
+            yield portion
+            portion, length = {}, 0
+    if portion:
+        yield portion
 
 
 def _kept(record: type[Any], *, whole: bool) -> dict[str, Any]:

@@ -14,7 +14,7 @@ limit.  Data that do not fit the annotations raise `Malformed`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, partial
 from operator import eq
 from types import NoneType, UnionType
@@ -45,10 +45,14 @@ class NotYet(Exception):
 
 @frozen
 class Divided(Generic[V]):
-    """How a large value is stored in pieces: `pieces` returns the changes against an older value, and `joined` returns the value."""
+    """How a large value is stored in pieces: `pieces` returns the changes against an older value, and `joined` returns the value.
+
+    With `all_pieces`, which makes the pieces of a value one after another, the first value can be written in portions.
+    """
 
     pieces: Callable[[V, V], Mapping[str, bytes | None]]
     joined: Callable[[Mapping[str, bytes]], V]
+    all_pieces: Callable[[V], Iterable[tuple[str, bytes]]] | None = None
 
 
 @frozen
@@ -127,6 +131,15 @@ class Codec:
             return (msgpack.packb(plain),)
         except TypeError:  # it knows no `Parts`
             return (*in_parts(plain),)
+
+    def plainer(self, kind: Any) -> Callable[[Any], Any]:
+        """`plain` for many values of a type."""
+        return self._converter.get_unstructure_hook(kind)
+
+    def packer(self, kind: Any) -> Callable[[Any], bytes]:
+        """`pack` for many values of a type, which contain no `Parts`.  Only one thread may use the result."""
+        plain, pack = self.plainer(kind), msgpack.Packer().pack
+        return lambda value: pack(plain(value))
 
     def unpack(self, packed: bytes, kind: Any) -> Any:
         """The value for some bytes.

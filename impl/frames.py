@@ -21,9 +21,10 @@ import zlib
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from contextlib import suppress
 from enum import IntEnum
-from typing import Any
+from typing import Any, cast
 
 from impl.codec import Malformed
+from impl.throttle import PORTION_S, UNTHROTTLED, Throttle
 
 HEADER = 4
 """Bytes of the length of a frame."""
@@ -38,6 +39,8 @@ REST_S = 1.0
 """Seconds, at least, before the same long message is sent again: the receiver has to read and to store it."""
 READS = 4 << 20
 """Bytes that a slow receiver reads and stores in a second."""
+THROTTLED = 30
+"""How many times as long a receiver may take if the message can wait: that receiver throttles its work too."""
 
 
 class Holds(IntEnum):
@@ -72,7 +75,12 @@ def cut(parts: Sequence[bytes]) -> Iterator[memoryview]:
 class FrameWriter:
     """Writes frames to one peer."""
 
-    def __init__(self, writer: asyncio.StreamWriter) -> None:
+    def __init__(
+        self, writer: asyncio.StreamWriter, throttle: Callable[[], Throttle | None] = lambda: None
+    ) -> None:
+        """`throttle` returns the throttle for the next long message, if that message can wait."""
+        self.progress = 0, 0  # of the last message in pieces: the bytes that are sent, and all its bytes
+        self._throttle = throttle
         self.takes_pieces = False  # whether the peer knows pieces of messages
         self._writer = writer
         self._long: Any = None  # the last long message, and ...
@@ -93,8 +101,12 @@ class FrameWriter:
         if self._pouring is not None:
             return False
         self._long = message
-        pour = self._pour_pieces if self.takes_pieces else self._pour
-        self._pouring = asyncio.create_task(self._rest_after(pour(parts), length))
+        throttle = self._throttle()
+        pouring = (
+            self._pour_pieces(parts, throttle or UNTHROTTLED) if self.takes_pieces else self._pour(parts)
+        )
+        reads_s = length / READS * (THROTTLED if throttle else 1)
+        self._pouring = asyncio.create_task(self._rest_after(pouring, reads_s))
         return True
 
     def end(self) -> None:
@@ -105,13 +117,13 @@ class FrameWriter:
         """Send an introduction."""
         self._writer.writelines([header(len(introduction), Holds.INTRODUCTION), introduction])
 
-    async def _rest_after(self, pouring: Coroutine[Any, Any, None], length: int) -> None:
-        """Send a long message, as fast as the peer reads it."""
+    async def _rest_after(self, pouring: Coroutine[Any, Any, None], reads_s: float) -> None:
+        """Send a long message, and wait before it is sent again: the peer may need `reads_s` seconds for it."""
         began = time.monotonic()
         with suppress(OSError):  # the connection has ended
             await pouring
         now = time.monotonic()
-        self._rests_until = now + max(REST_S, now - began, length / READS)
+        self._rests_until = now + max(REST_S, now - began, reads_s)
         self._pouring = None
 
     async def _pour(self, parts: Sequence[bytes]) -> None:
@@ -120,17 +132,28 @@ class FrameWriter:
             self._writer.write(piece)
             await self._writer.drain()
 
-    async def _pour_pieces(self, parts: Sequence[bytes]) -> None:
+    async def _pour_pieces(self, parts: Sequence[bytes], throttle: Throttle) -> None:
         length = checksum = 0
+        whole, worked_s = sum(map(len, parts)), 0.0
         for piece in cut(parts):
+            began = time.thread_time()
             length, checksum = length + len(piece), zlib.crc32(piece, checksum)
             self._writer.writelines([header(len(piece), Holds.PIECE), piece])
+            self.progress = length, whole
+            worked_s += time.thread_time() - began
             await self._writer.drain()
+            if worked_s >= PORTION_S:
+                await asyncio.sleep(throttle.rest_s(worked_s))
+                worked_s = 0.0
         self._writer.writelines([header(2 * HEADER, Holds.END), ending(length, checksum)])
 
     def announce(self) -> None:
         """Announce a message that takes long."""
         self._writer.write(bytes(HEADER))
+
+    def end_rest(self) -> None:
+        """Allow the last long message again: the answer to it may be lost."""
+        self._rests_until = 0.0
 
     def repeats(self, message: Any) -> bool:
         """Whether this long message is being sent, or the peer has not had as much time to read it as the sending took."""
@@ -146,8 +169,7 @@ class FrameReader:
         """`alive` is called for each part of a long message, and for its announcement."""
         self._reader = reader
         self._alive = alive
-        self._pieces: list[bytes] = []
-        self._length = 0
+        self._pieces = bytearray()
         self._checksum = 0
 
     async def greeting(self, most: int) -> bytes:
@@ -188,20 +210,19 @@ class FrameReader:
     async def _piece(self, length: int) -> None:
         if not length:
             raise Malformed("an empty piece of a message")
-        if self._length + length > MAX_FRAME:
+        if len(self._pieces) + length > MAX_FRAME:
             raise Malformed(f"a message of more than {MAX_FRAME} bytes")
         piece = await self._read(length, PART)
-        self._pieces.append(piece)
-        self._length += length
+        self._pieces += piece
         self._checksum = zlib.crc32(piece, self._checksum)
         self._alive()
 
     def _joined(self, end: bytes) -> bytes:
         """The message that has ended, if its length and its checksum are right."""
-        if not self._pieces or end != ending(self._length, self._checksum):
+        if not self._pieces or end != ending(len(self._pieces), self._checksum):
             raise Malformed("the pieces of a message do not fit together")
-        pieces, self._pieces, self._length, self._checksum = self._pieces, [], 0, 0
-        return b"".join(pieces)
+        message, self._pieces, self._checksum = self._pieces, bytearray(), 0
+        return cast(bytes, message)  # a copy would take as long as to unpack it
 
     async def _number(self) -> int:
         return int.from_bytes(await self._reader.readexactly(HEADER), "big")

@@ -9,13 +9,16 @@ New entries of a leader leave while they are written, and earlier ones are answe
 A large write can take longer than the other nodes wait for a heartbeat, and a node sends nothing new before the write
 is complete.  So the node repeats its last heartbeats meanwhile.  Networks repeat messages too, and protocols with
 heartbeats allow that.
+
+A new node writes its first snapshot in portions, and may rest in between (`Archive.ahead`).  One long write would hold up all others on
+the same disk.
 """
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Collection, Container, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
 from random import SystemRandom
 from typing import Any
 
@@ -28,6 +31,7 @@ from impl.journal import Journal, Silence
 from impl.metrics import Figures
 from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
 from impl.pacing import PACE_S, Pacing
+from impl.throttle import Throttle
 from impl.timers import Delays, Timers
 
 MAX_WAITING = 10_000
@@ -58,13 +62,15 @@ class Host:
         journal: Journal | Silence,
         patient: Collection[Any] = (),
         heartbeat: Any = None,
+        throttle: Callable[[], Throttle | None] = lambda: None,
     ) -> None:
         """`send` gives a message to the network: the receiver's name, the instance, the message.
 
         `patient` are the timers that wait for messages of other nodes.  `heartbeat` is the timer upon which the node
-        sends its heartbeats.
+        sends its heartbeats.  `throttle` returns a throttle as long as the node is new.
         """
         self._patient = patient
+        self._throttle = throttle
         self._journal = journal
         self.node = node
         self.service = service
@@ -184,6 +190,8 @@ class Host:
         records = {**self._journal.add(batch), **records}
         if not records and not self._archive.may_change(batch):
             return
+        if throttle := self._throttle():
+            await self._write_ahead(self._archive.ahead(batch), throttle)
         self._send_early(batch.early)
         began = self.figures.write_began = time.perf_counter()
         writing = self._thread.run(self._store, batch, records)
@@ -194,6 +202,20 @@ class Host:
         self.figures.write_began = None
         if has_written:
             self._loop.call_soon(self.figures.writes.took, time.perf_counter() - began)  # messages go first
+
+    async def _write_ahead(self, portions: Iterator[Changes], throttle: Throttle) -> None:
+        """Write some portions, with a rest after each."""
+
+        def write_next() -> bool:
+            portion = next(portions, {})
+            self._disk.write(portion)
+            return bool(portion)
+
+        while True:
+            began = self.figures.write_began = time.perf_counter()
+            if not await self._thread.run(write_next):
+                return
+            await asyncio.sleep(throttle.rest_s(time.perf_counter() - began))
 
     def _send_early(self, steps: Sequence[Step]) -> None:
         """Send the messages that need not wait for the write, if this node takes part."""

@@ -45,12 +45,14 @@ from impl.node import Batch, Changes, Records
 
 FILE = "journal.jsonl"
 FORMAT = "quorate-journal"
-VERSION = 4
+VERSION = 5
 """All versions have the same format.  Their steps are those of different protocols of the store."""
 EARLIER = 2
 """The released version, whose store knows no pre-votes and no changes of members."""
 PROBING = 4
 """The first version whose leaders probe followers that lag behind."""
+PORTIONS = 5
+"""The first version whose leaders send a long log to a learner in portions."""
 VERSIONS = range(EARLIER, VERSION + 1)
 LAST = "journal/last"
 """The record with the number of the last line whose steps are on the disk."""

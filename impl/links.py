@@ -38,6 +38,7 @@ from impl.metrics import Traffic
 from impl.peers import TRUSTING, Guard, Roster
 from impl.reconnection import Reconnection
 from impl.system import limit_queue, limit_silence
+from impl.throttle import Throttle
 from impl.tls import ENDS, SAYS, Refused, Security, owner
 
 CONNECT_S = 3
@@ -64,8 +65,12 @@ class Links:
         log: Log,
         guard: Guard = TRUSTING,
         for_released: Callable[[Any], Any] = lambda message: message,
+        throttle_of: Callable[[str], Throttle | None] = lambda name: None,
     ) -> None:
-        """Messages are of type `kind`.  `for_released` says what nodes of a released version get in place of a message; None is nothing."""
+        """Messages are of type `kind`.  `for_released` says what nodes of a released version get in place of a message; None is nothing.
+
+        `throttle_of` returns the throttle for long messages to a node, if these can wait.
+        """
         self.me = me
         self.traffic = Traffic()
         self._peers: Mapping[str, Address] = peers
@@ -77,6 +82,7 @@ class Links:
         self._log = log
         self._guard = guard
         self._for_released = for_released
+        self._throttle_of = throttle_of
         self.released: dict[
             str, Any
         ] = {}  # connected nodes that run an earlier version, with their connections
@@ -142,6 +148,10 @@ class Links:
         """The nodes without one."""
         return frozenset(self._peers) - self.connected() - {self.me}
 
+    def progress(self, name: str) -> tuple[int, int]:
+        """How far the last long message to a node is: the bytes that are sent, and all its bytes."""
+        return self._lines[name].progress if name in self._lines else (0, 0)
+
     def memories(self) -> dict[str, Any]:
         """What operators have to know of the memories of all nodes."""
         return self._guard.status(self._peers)
@@ -191,7 +201,7 @@ class Links:
             )
         try:
             self._check(name, writer)
-            line = FrameWriter(writer)
+            line = FrameWriter(writer, partial(self._throttle_of, name))
             line.write(None, greeting(self.me, self._address))
             limit_silence(writer.get_extra_info("socket"), SILENCE_MS)
             limit_queue(writer.get_extra_info("socket"), MAX_QUEUED)
@@ -287,6 +297,8 @@ class Links:
         if introduction is not None:
             await self._meet(name, introduction)
         self._heard[name] = writer
+        if name in self._lines:  # what the other node has sent without a connection is lost
+            self._lines[name].end_rest()
         try:
             await self._inbox.listen(name, frames, released=introduction is None)
         finally:

@@ -34,12 +34,14 @@ class Latency:
 
     def __init__(self, name: str, what: str) -> None:
         self.histogram = Histogram(f"quorate_{name}_seconds", what, registry=None)
+        self.count = 0
         self._latest: deque[float] = deque(maxlen=SHOWN)
 
     def took(self, seconds: float) -> None:
         """Add a latency."""
         self.histogram.observe(seconds)
         self._latest.append(seconds)
+        self.count += 1
 
     def within_ms(self, share: float) -> float | None:
         """A quantile of the latest latencies, in milliseconds; None if there are none."""
@@ -68,6 +70,7 @@ class Figures:
     refusals: Mapping[int, int] = Factory(dict)  # answers that were errors, by status
     connected: Callable[[], Collection[str]] = tuple  # the other nodes with a connection
     missing: Callable[[], Collection[str]] = tuple  # and those without
+    progress: Callable[[str], tuple[int, int]] = lambda name: (0, 0)  # of a snapshot: `Links.progress`
     certificate_ends: datetime | None = None
     write_began: float | None = None  # on the clock of `time.perf_counter`, while the node waits for its disk
 

@@ -64,6 +64,17 @@ class Standing:
         """Whether a member votes."""
         return bool(self.members[label]["votes"])
 
+    def progress(self, label: str) -> str:
+        """How far a new member is."""
+        match self.members[label]:
+            case {"has": has, "lacks": lacks} if has:
+                return f"{lacks:,} entries to go"
+            case {"snapshot": {"sent": sent, "bytes": whole}} if sent < whole:
+                return f"{sent / 1e6:,.0f} of {whole / 1e6:,.0f} MB copied"
+            case {"snapshot": {"bytes": whole}}:
+                return f"stores {whole / 1e6:,.0f} MB"
+        return f"{self.bytes / 1e6:,.0f} MB to copy"
+
     def told(self) -> str:
         """How many there are, and how many have to agree."""
         votes = sum(map(self.votes, self.members))
@@ -257,7 +268,7 @@ def _catch_up(operator: Operator, name: str, label: str, say: Say) -> None:
             raise local.does_not_start(operator.folder, name, [], [])
         if time.monotonic() - told > TELLS_S:
             told = time.monotonic()
-            say(f"{lacks:,} entries to go ... " if has else f"{there.bytes / 1e6:,.0f} MB to copy ... ")
+            say(f"{there.progress(label)} ... ")
         time.sleep(LOOKS_S)
 
 

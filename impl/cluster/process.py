@@ -115,12 +115,24 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
         journal_of(folder / name, cluster, label, parts, log),
         parts.patient,
         parts.heartbeat,
+        partial(parts.throttle_of, label),
     )
 
     routes = cluster.routes.get(name, {})
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
     guard = TRUSTING if parts.forgets else guard_of(host, disk, owner, log)
-    links = Links(label, peers, secure, parts.codec, parts.message, host, log, guard, parts.for_released)
+    links = Links(
+        label,
+        peers,
+        secure,
+        parts.codec,
+        parts.message,
+        host,
+        log,
+        guard,
+        parts.for_released,
+        parts.throttle_of,
+    )
     parts.service.released = links.released
     with listening(name, "peers", own.peers):
         await links.open(own.peers)
@@ -133,7 +145,7 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
         server = server_at(own.clients, application, stem if cluster.tls else None)
     host.figures.traffic, host.figures.memories = links.traffic, links.memories
     host.figures.connected, host.figures.missing = links.connected, links.missing
-    host.figures.refusals = server.refusals
+    host.figures.refusals, host.figures.progress = server.refusals, links.progress
 
     async def connect_again() -> None:
         await links.close()

@@ -51,7 +51,7 @@ class Membership:
         summary: The members of the cluster, with the first nodes, and how many committed entries each member has and lacks
         responses:
           200:
-            description: a member is named by its name, and if it has joined later by a point and its number as well
+            description: a member is named by its name, and if it has joined later by a point and its number as well.  `snapshot` says how many bytes of its snapshot a new member has got
             fields: {members: {type: object}, began_with: {type: array, items: {type: string}}, bytes: integer}
           409: a change is under way, and not committed
           307:
@@ -67,6 +67,7 @@ class Membership:
                 "has": min(server.commit_index, self._has(server, node)),
                 "lacks": max(0, server.commit_index - self._has(server, node)),
                 **there.get(node, {}),
+                **self._snapshot(server, node),
             }
             for node in sorted(now.all, key=number_of)
         }
@@ -204,6 +205,11 @@ class Membership:
     def _has(self, server: Any, node: Node) -> int:
         """How many entries a member has, as far as the leader knows."""
         return len(server.log) if node == self._host.node.me else int(server.match_index.get(node, 0))
+
+    def _snapshot(self, server: Any, node: Node) -> dict[str, Any]:
+        """How far the snapshot for a member without entries is, once the leader has begun to send it."""
+        sent, whole = self._host.figures.progress(self._roster.names[node])
+        return {"snapshot": {"sent": sent, "bytes": whole}} if whole and not self._has(server, node) else {}
 
     async def _change(
         self, change: Callable[[Members], Members], stops: frozenset[Node] = frozenset()

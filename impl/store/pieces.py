@@ -9,6 +9,7 @@ So the cost of a new snapshot depends on the changes since the last one, and not
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from typing import Any, get_args, get_origin
 
 from checker.lang.hints import field_hints
@@ -32,18 +33,38 @@ Head = tuple[int, Entry | None, dict[str, int]]
 
 def pieces(snapshot: Applied, older: Applied) -> Changes:
     """The pieces that differ between a snapshot and an older one."""
-    state = snapshot.state
-    rest = {name: getattr(state, name) for name in REST}
-    changes: dict[str, bytes | None] = {HEAD: CODEC.pack((snapshot.length, snapshot.last, rest), Head)}
+    changes: dict[str, bytes | None] = {HEAD: _head(snapshot)}
     if snapshot.configuration is not older.configuration:
         changes[MEMBERS] = CODEC.pack(snapshot.configuration, Command)
-    for name, (key_kind, value_kind) in TABLES.items():
-        table = getattr(state, name)
-        for key in table.set_since(getattr(older.state, name)):
-            value = table[key]
-            place = f"{name}/{CODEC.pack(key, key_kind).hex()}"
-            changes[place] = None if value is None else CODEC.pack(value, value_kind)
+    for name in TABLES:
+        table, old = getattr(snapshot.state, name), getattr(older.state, name)
+        # In a leader's snapshot all keys count as set, but its follower has most of the values.
+        if changed := [key for key in table.set_since(old) if table[key] != old[key]]:
+            changes.update(_items(name, table, changed))
     return changes
+
+
+def all_pieces(snapshot: Applied) -> Iterator[tuple[str, bytes]]:
+    """The pieces of a snapshot, one after another.  Keys come in their order, so that a few pieces change few pages of the database."""
+    yield HEAD, _head(snapshot)
+    if snapshot.configuration is not None:
+        yield MEMBERS, CODEC.pack(snapshot.configuration, Command)
+    for name in TABLES:
+        table = getattr(snapshot.state, name)
+        yield from _items(name, table, sorted(table))
+
+
+def _items(name: str, table: Table[Any, Any], keys: Iterable[Any]) -> Iterator[tuple[str, Any]]:
+    """The pieces for some keys of a table; None for a key that is absent."""
+    pack_key, pack_value = map(CODEC.packer, TABLES[name])
+    for key in keys:
+        value = table[key]
+        yield f"{name}/{pack_key(key).hex()}", None if value is None else pack_value(value)
+
+
+def _head(snapshot: Applied) -> bytes:
+    rest = {name: getattr(snapshot.state, name) for name in REST}
+    return CODEC.pack((snapshot.length, snapshot.last, rest), Head)
 
 
 def joined(apply: Apply, records: Records) -> Applied:

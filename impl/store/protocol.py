@@ -2,26 +2,25 @@
 
 from __future__ import annotations
 
-import time
-from collections.abc import Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from bisect import bisect_right
+from collections.abc import Mapping
 from functools import lru_cache, partial
 from hashlib import blake2b
-from itertools import accumulate, takewhile
+from itertools import accumulate
 from typing import Any, cast, get_args
 
 from checker.lang import evolve, frozen
-from impl.codec import Codec, Divided, Names, NotYet, Values, exactly
-from impl.packing import Parts, Rows, in_parts
+from impl.codec import Codec, Divided, Names, Values
+from impl.journal import PORTIONS, PROBING, VERSION
 from impl.store import machine
 from impl.store import operations as op
-from impl.store.digests import AT_ONCE
 from impl.store.members import COMMANDS, nodes_named, size_of
-from impl.store.pieces import HINTS, TABLES, joined, pieces
+from impl.store.packed_states import STATES, whole_states
+from impl.store.pieces import all_pieces, joined, pieces
 from impl.store.running_membership import RunningMembership
 from impl.store.snapshot import Applied, CompactedLog
+from impl.store.spare_followers import PORTION
 from impl.store.stored import form_of
-from impl.tables import Table
 from specs.consensus.raft_membership import MembershipServer
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import Command, Entry, Node, Timer
@@ -33,16 +32,7 @@ MAX_ENTRIES = 4 << 20
 """Bytes of commands in one message."""
 BEHIND = 16
 """Committed entries that a follower lacks, at least, when its leader begins to probe it."""
-PLAIN = Codec({})
-
-
-def state_to_data(state: machine.State) -> Any:
-    """A state as plain data, without fields that the released version lacks, as long as they are empty."""
-    data = PLAIN.plain(state, machine.State)
-    return {name: part for name, part in data.items() if part or name not in machine.ADDED}
-
-
-REQUESTS = Codec({}, {machine.State: Values(state_to_data, lambda data: PLAIN.value(data, machine.State))})
+REQUESTS = Codec({}, {machine.State: STATES})
 """The codec of requests, and of states.  Commands are requests as bytes, since servers do not read them."""
 
 
@@ -50,15 +40,15 @@ def storing(
     server: type[SnapshotServer],
     usual: type[HintingServer[Any, Any, Any]] = StoreServer,
     *,
-    probes: bool = True,
+    journal: int = VERSION,
 ) -> type[SnapshotServer]:
     """The same protocol on logs whose beginning is the state of the store.
 
-    It also does what the usual servers of the store do, unless its own rules say otherwise.  Without `probes` it is the
-    protocol of journals before version 4.
+    It also does what the usual servers of the store do, unless its own rules say otherwise.  With `journal` it is the
+    protocol of that version of journals.
     """
 
-    probes = probes and issubclass(usual, StoreServer)  # others do not note who has answered
+    version = journal if issubclass(usual, StoreServer) else 0  # others know neither backers nor learners
     whole = server if issubclass(server, usual) else frozen(type(server.__name__, (server, usual), {}))
     if issubclass(whole, MembershipServer):
         whole = frozen(type(server.__name__, (RunningMembership, whole), {}))
@@ -89,24 +79,27 @@ def storing(
             return super().follower_of(follower, leader)
 
         def append_to(self, leader: StoreState, peer: Node) -> Any:
-            """A follower that lags behind and has not answered lately gets a probe: the first entry that it lacks.
+            """A node that lags behind may get only the first entries that it lacks."""
+            if leader.covered < leader.next_index[peer] <= leader.commit_index - BEHIND:
+                leader = evolve(leader, log=leader.log[: self.last_to_send(leader, peer)])
+            return super().append_to(leader, peer)
 
-            Otherwise each write would cost as much as all entries that a stopped follower has missed.
+        def last_to_send(self, leader: StoreState, peer: Node) -> int:
+            """The index of the last entry for a node that lags behind.  Otherwise each write would cost as much as all that it lacks.
+
+            A node that has not answered lately gets one entry, as a probe.  A learner gets a portion, which grows with the new entries.
             """
             first = leader.next_index[peer]
-            if (
-                probes
-                and leader.covered < first <= leader.commit_index - BEHIND
-                and peer not in leader.backers
-            ):
-                leader = evolve(leader, log=leader.log[:first])
-            return super().append_to(leader, peer)
+            if version >= PROBING and peer not in leader.backers:
+                return first
+            if version >= PORTIONS and peer in self.configuration(leader).learners:
+                return first - 1 + PORTION + 2 * (len(leader.log) - leader.commit_index)
+            return len(leader.log)
 
         def in_one_message(self, entries: Entries) -> Entries:
             """The first entries, up to some megabytes; the next heartbeat sends more."""
-            sizes = accumulate(size_of(entry.command) for entry in entries)
-            fitting = takewhile(lambda size: size <= MAX_ENTRIES, sizes)
-            return entries[: max(1, sum(1 for _ in fitting))]
+            sizes = [*accumulate([size_of(entry.command) for entry in entries])]
+            return entries[: max(1, bisect_right(sizes, MAX_ENTRIES))]
 
     Storing.__name__ = Storing.__qualname__ = f"Storing{server.__name__}"
     return Storing
@@ -156,58 +149,7 @@ EMPTY = Applied(apply, machine.State())
 """The store before any request."""
 
 
-class Packing:
-    """Packs the state of the last snapshot that was sent.  A large state is packed in a thread, which often lets others run.
-
-    The snapshot cannot be sent meanwhile.  For the leader that is a lost message, and it sends the snapshot again.
-    """
-
-    def __init__(self) -> None:
-        self._thread = ThreadPoolExecutor(1, thread_name_prefix="packing")
-        self._snapshot: Applied | None = None
-
-    def __call__(self, snapshot: Applied) -> Parts:
-        """The state in parts.
-
-        Raises:
-            NotYet: if it takes a while.
-        """
-        if snapshot is not self._snapshot:
-            self._snapshot = snapshot
-            self._packed = self._thread.submit(self._pack, snapshot.state)
-        if snapshot.state.size > AT_ONCE and not self._packed.done():
-            raise NotYet
-        return self._packed.result()
-
-    def _pack(self, state: machine.State) -> Parts:
-        parts = []
-        for part in in_parts(plain_rows(state)):
-            parts.append(part)
-            time.sleep(0)  # the thread that serves clients goes first
-        return Parts(parts)
-
-
-def plain_rows(state: machine.State) -> dict[str, Any]:
-    """A state as plain data.  The items of its tables are converted while they are packed, since there are many."""
-    tables = {name: getattr(state, name) for name in TABLES}
-    nothing: dict[str, Any] = dict.fromkeys(tables, Table())
-    rest = REQUESTS.plain(evolve(state, **nothing), machine.State)
-    rows = {name: Rows(len(table), row(table, *TABLES[name])) for name, table in tables.items() if len(table)}
-    return {name: rows.get(name, rest.get(name)) for name in HINTS if name in rows or name in rest}
-
-
-def row(table: Table[Any, Any], key_kind: Any, value_kind: Any) -> Iterator[tuple[Any, Any]]:
-    """The items of a table as plain data."""
-    for key, value in table.items():
-        yield REQUESTS.plain(key, key_kind), REQUESTS.plain(value, value_kind)
-
-
-packed = Packing()
-
-
-WHOLE: Values[Applied] = Values(
-    packed, lambda data: Applied(apply, REQUESTS.unpack(exactly(bytes, data), machine.State))
-)
+WHOLE = whole_states(apply)
 """The state of a snapshot in a message."""
 
 
@@ -243,7 +185,9 @@ def codec_of(names: Names, content: Values[Applied] = WHOLE) -> Codec:
         Command: COMMANDS,
         Node: nodes,
         Entries: Values(log_to_data, log_from_data),
-        Applied: Values(snapshot_to_data, snapshot_from_data, Divided(pieces, partial(joined, apply))),
+        Applied: Values(
+            snapshot_to_data, snapshot_from_data, Divided(pieces, partial(joined, apply), all_pieces)
+        ),
         Command | Read: REQUESTED,
         StoreRequest: REQUESTED,
         Timer | Compaction: TIMERS,

@@ -19,12 +19,13 @@ from impl.store.early_entries import HEARTBEAT, early_steps
 from impl.store.members import size_of
 from impl.store.roster import Roster
 from impl.store.snapshot import Applied
-from impl.store.spare_followers import NEARLY, FollowerCompactions, spare_followers
+from impl.store.spare_followers import NEARLY, FollowerCompactions, late_learners, spare_followers
 from impl.store.timing import (
     MAX_BYTES,
     MAX_LOG,
     MOST_KEPT,
     PATIENCE,
+    catches_up,
     compactions,
     compacts_soon,
     heartbeats,
@@ -40,6 +41,7 @@ from specs.consensus.raft_server import (
     Role,
     Timer,
 )
+from specs.consensus.raft_snapshots import Compaction
 from specs.consensus.raft_store import Candidacy
 
 
@@ -80,11 +82,13 @@ class Replicated(Service):
             self._roster.follow(server.log.configuration, is_settled=settled)
 
     def before_write(self, batch: Batch) -> Iterable[Input]:
-        """New requests are sent to the other servers at once."""
+        """New requests are sent to the other servers at once.  A learner that catches up writes only their result."""
         if self._roster is not None:
             for step in batch.steps:  # each may send to nodes that only the log of that moment names
                 if step.after.log is not step.before.log:
                     self._roster.expect(step.after.log.configuration)
+            if self._node.me not in self._roster.members.voters and any(map(catches_up, batch.steps)):
+                return [Input("", Timeout(Compaction.COMPACTION))]
         return heartbeats(self._node.states[""], self._sent) if batch.steps else []
 
     def waits_for_more(self, batch: Batch) -> bool:
@@ -96,15 +100,19 @@ class Replicated(Service):
         return early_steps(batch)
 
     def unhurried(self, step: Step) -> Container[Any]:
-        """Followers that the next commit does not need.  Reads and compactions need all of them."""
+        """Followers that the next commit does not need.  Reads and compactions need all voters."""
         me, leader, protocol = self._node.me, step.after, cast(Any, self._node.protocol)
-        if step.event != HEARTBEAT or leader.role is not Role.LEADER or leader.read_index is not None:
-            return ()
-        if self._follower_compactions.may_follow(leader.commit_index, self.max_log):
+        if step.event != HEARTBEAT or leader.role is not Role.LEADER:
             return ()
         if compacts_soon(me, leader, *self._limits(leader, lacking=NEARLY)):
             return ()
-        return spare_followers(me, leader, protocol.configuration(leader))
+        members = protocol.configuration(leader)
+        late = late_learners(leader, members, self._sent) if members.learners else ()
+        if leader.read_index is not None or self._follower_compactions.may_follow(
+            leader.commit_index, self.max_log
+        ):
+            return late
+        return [*spare_followers(me, leader, members), *late]
 
     def during_write(self, batch: Batch) -> None:
         """A leader answers the clients whose requests are committed: all of these are on its disk if it sends early."""
@@ -157,17 +165,18 @@ class Replicated(Service):
         return self._bytes, self.max_log, self.patience, self._worth_of_snapshot(server, lacking)
 
     def _worth_of_snapshot(self, server: Any, lacking: int) -> int:
-        """How many entries a leader should rather keep than send another snapshot: as many as the store has keys.
+        """How many entries a leader should rather keep than send another snapshot: two for each key or kilobyte of the store.
 
-        A server that takes over many keys would otherwise need the next snapshot as soon as it has the last one.
+        A server that takes over a large store would otherwise need the next snapshot as soon as it has the last one.
         Only servers count that are `lacking` more than so many committed entries.
         """
-        if server.commit_index - server.covered < self.max_log * self.patience or self._roster is None:
+        if 2 * (server.commit_index - server.covered) < self.max_log * self.patience or self._roster is None:
             return 0
         names, connected = self._roster.names, self.connected()
         late = (node for node, index in server.match_index.items() if index < server.commit_index - lacking)
-        catches_up = any(names.get(node) in connected for node in late)
-        return min(MOST_KEPT, len(self.applied.state.entries)) if catches_up else 0
+        is_there = any(names.get(node) in connected for node in late)
+        state = self.applied.state
+        return min(MOST_KEPT, 2 * max(len(state.entries), state.size // 1000)) if is_there else 0
 
     def _notice(self, step: Step) -> None:
         """A server that sends entries in the present term leads it."""

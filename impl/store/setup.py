@@ -7,7 +7,7 @@ from typing import Any
 
 from impl.cluster.assembly import Assembly, Place, fitting
 from impl.host import Host
-from impl.journal import EARLIER, PROBING
+from impl.journal import EARLIER
 from impl.labels import name_in
 from impl.node import Node
 from impl.store import http
@@ -16,10 +16,12 @@ from impl.store.earlier_versions import readable
 from impl.store.export_route import ExportRoute
 from impl.store.leadership import Leadership, Observed
 from impl.store.membership_route import Membership
-from impl.store.protocol import EMPTY, codec_of, storing
+from impl.store.packed_states import whole_states
+from impl.store.protocol import EMPTY, apply, codec_of, storing
 from impl.store.roster import Roster
 from impl.store.server import StoreNode, leave
 from impl.store.short_way import ShortWay
+from impl.store.takeover import Takeover
 from impl.store.watch_route import Watch
 from impl.web import application
 from specs.consensus.raft_server import Node as Server
@@ -33,14 +35,17 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
     """A server of Raft with a state machine, and HTTP in front of it."""
     names = place.members(Server)
     usual: type[Any] = HintingServer if place.journal == EARLIER else StoreServer
-    server = storing(fitting(spec or usual, SnapshotServer), usual, probes=place.journal >= PROBING)
+    server = storing(fitting(spec or usual, SnapshotServer), usual, journal=place.journal)
     protocol = server(nodes=len(names))
     roster = Roster(names, place.urls)
     service = Observed(EMPTY, Leadership(name_in(place.name), roster.name, place.log), roster)
+    node = Node(protocol, place.member(Server))
+    takeover = Takeover(node, service, roster)
 
     def app(host: Host) -> Any:
         store = StoreNode(host, service, roster)
         service.connected = lambda: host.figures.connected()
+        takeover.answers = lambda: host.figures.answers.count
         routes = [
             *http.Store(store.ask).routes,
             *Watch(store).routes,
@@ -59,10 +64,14 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
         made.state.short_way = ShortWay(store, place.token)
         return made
 
+    async def stop(host: Host) -> None:
+        takeover.end()
+        await leave(host)
+
     return Assembly(
-        node=Node(protocol, place.member(Server)),
+        node=node,
         service=service,
-        codec=codec_of(names),
+        codec=codec_of(names, whole_states(apply, takeover.sending, takeover.storing)),
         noted=codec_of(names, DIGEST),
         brief=codec_of(names, NOTHING),
         names=roster.names,
@@ -75,7 +84,8 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
         heartbeat=Timer.HEARTBEAT,
         application=app,
         for_released=readable,
-        leave=leave,
+        leave=stop,
         runs=SnapshotServer,
         roster=roster,
+        throttle_of=takeover.throttle_of,
     )

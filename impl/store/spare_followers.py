@@ -18,18 +18,29 @@ from specs.consensus.raft_server import Node
 
 NEARLY = 1000
 """Entries that a node may lack, and soon have: clients may add entries all the time."""
+PORTION = 256
+"""Entries in one message to a learner that lags behind, if the leader has no new entries."""
 
 
 def spare_followers(me: Node, leader: Any, members: Configuration) -> Collection[Node]:
-    """The voters beyond a majority, and the learners that are far behind.  A learner needs all entries to get its vote.
+    """The voters beyond a majority.
 
     A follower that has not answered since the last check of the quorum may get a probe, which should not wait.
     """
     has = leader.match_index
     furthest_first = sorted(members.voters - {me}, key=lambda node: (-has[node], number_of(node)))
     needed = len(members.voters) // 2 + (me not in members.voters)
-    behind = [node for node in members.learners if has[node] < leader.commit_index - NEARLY]
-    return [node for node in (*furthest_first[needed:], *behind) if node in leader.backers]
+    return [node for node in furthest_first[needed:] if node in leader.backers]
+
+
+def late_learners(leader: Any, members: Configuration, sent: int) -> Collection[Node]:
+    """The learners that are far behind, if their next portion of entries can wait.  The last heartbeat had the log up to `sent`.
+
+    A portion goes at once whenever the log has grown by half a portion.  So a learner catches up, however fast clients write.
+    """
+    if 2 * len(leader.log) // PORTION != 2 * sent // PORTION:
+        return ()
+    return [node for node in members.learners if leader.match_index[node] < leader.commit_index - NEARLY]
 
 
 class FollowerCompactions:

@@ -13,7 +13,7 @@ from checker.lang import Receive, Request, Send, Timeout
 from checker.lang.values import number_of
 from impl.node import Input, Node, Step
 from impl.store.spare_followers import NEARLY
-from specs.consensus.raft_server import RequestVote, Role, Timer, VoteReply
+from specs.consensus.raft_server import AppendEntries, RequestVote, Role, Timer, VoteReply
 from specs.consensus.raft_snapshots import Compaction
 
 MAX_LOG = 1024
@@ -23,7 +23,7 @@ MAX_BYTES = 16 << 20
 PATIENCE = 16
 """The factor by which the log of a leader may grow beyond these limits while another server lacks some entries."""
 MOST_KEPT = 1 << 18
-"""Entries, at most, that a leader keeps for a server that is about to get them.  Each step takes longer with a long log."""
+"""Entries, at most, that a leader keeps for a server that is about to get them."""
 MOST_GATHERED = 256
 """Requests at which a leader writes, although it cannot send them yet."""
 
@@ -61,6 +61,17 @@ def only_gathers(steps: Sequence[Step], sent: int) -> bool:
     )
 
 
+def catches_up(step: Step) -> bool:
+    """Whether a server has taken entries in a step, and still lacks many committed entries.
+
+    A learner then compacts its log before the write.  So the entries never reach its disk, which halves their cost.
+    """
+    match step.event:
+        case Receive(_, AppendEntries(leader_commit=committed)):
+            return bool(step.before.commit_index < step.after.commit_index < committed - NEARLY)
+    return False
+
+
 def compactions(me: Any, server: Any, size: int, max_log: int, patience: int, worth: int = 0) -> list[Input]:
     """Compaction, once the log is long, or has so many bytes (`size`).
 
@@ -74,8 +85,7 @@ def compactions(me: Any, server: Any, size: int, max_log: int, patience: int, wo
         return []
     others = (index for node, index in server.match_index.items() if node != me)
     complete = not leads or all(index >= server.commit_index for index in others)
-    is_short = length < max(patience * max_log, worth) and size < patience * MAX_BYTES
-    waits = not complete and is_short
+    waits = not complete and not is_too_long(length, size, max_log, patience, worth)
     return [] if waits else [Input("", Timeout(Compaction.COMPACTION))]
 
 
@@ -86,6 +96,9 @@ def compacts_soon(me: Any, leader: Any, size: int, max_log: int, patience: int, 
         return False
     others = (index for node, index in leader.match_index.items() if node != me)
     all_near = all(index >= leader.commit_index - NEARLY for index in others)
-    return (
-        all_near or 4 * length >= 3 * max(patience * max_log, worth) or 4 * size >= 3 * patience * MAX_BYTES
-    )
+    return all_near or is_too_long(length * 4 // 3, size * 4 // 3, max_log, patience, worth)
+
+
+def is_too_long(length: int, size: int, max_log: int, patience: int, worth: int) -> bool:
+    """Whether a leader compacts a log of so many entries and bytes, although another server lacks some of them."""
+    return length >= max(patience * max_log, worth) or size >= patience * MAX_BYTES

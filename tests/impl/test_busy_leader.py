@@ -60,12 +60,6 @@ def test_the_voters_beyond_a_majority_are_spare(voters, have, spare):
     assert {*spare_followers(ONE, leader_with(5, *have), members)} == nodes(*spare)
 
 
-@pytest.mark.parametrize(("lacks", "spare"), [(NEARLY, ()), (NEARLY + 1, (2,))])
-def test_a_learner_is_spare_until_it_is_about_to_get_its_vote(lacks, spare):
-    members = Configuration(nodes(1), nodes(2))
-    assert {*spare_followers(ONE, leader_with(5000, 5000 - lacks), members)} == nodes(*spare)
-
-
 def unhurried(parts, *events):
     return [[*parts.service.unhurried(step)] for step in written_together(parts, *events).steps]
 
@@ -152,9 +146,8 @@ def test_a_leader_knows_when_it_is_about_to_compact(length, slowest, size, soon)
     assert compacts_soon(ONE, leader_with(length, length, slowest), size, 2000, 4) is soon
 
 
-def test_a_spare_follower_takes_the_place_of_one_that_stops(tmp_path, monkeypatch):
+def test_a_spare_follower_takes_the_place_of_one_that_stops(tmp_path):
     """No timer of the protocol fires here."""
-    monkeypatch.setattr(host, "PACE_S", 3600)
 
     async def live():
         hosts = Hosts(tmp_path)
@@ -163,6 +156,7 @@ def test_a_spare_follower_takes_the_place_of_one_that_stops(tmp_path, monkeypatc
         await hosts.until(
             lambda: hosts.state("n1").match_index[TWO] == hosts.state("n1").match_index[THREE] == 1
         )
+        hosts.up["n1"]._pacing._interval_s = 3600  # only now: the first entry may have waited too
         for _ in range(3):
             await ask(hosts.up["n1"], "", WRITE)
         assert [len(hosts.state(name).log) for name in NODES] == [4, 4, 1]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -20,6 +21,7 @@ from impl.cluster.creation import make
 from impl.cluster.membership import Operator
 from impl.journal import FILE
 from impl.store.client import StoreClient
+from impl.store.timing import MAX_LOG
 from impl.torture.clients import Clients
 
 ANSWERS = 60
@@ -37,10 +39,10 @@ def run(folder: Path, command: str, code: int = 0) -> str:
 
 
 @contextmanager
-def cluster_in(folder: Path, nodes: int = 3) -> Iterator[Path]:
-    """A running cluster whose nodes keep journals."""
+def cluster_in(folder: Path, nodes: int = 3, *, journal: bool = True) -> Iterator[Path]:
+    """A running cluster whose nodes usually keep journals."""
     make(folder, [f"n{number}" for number in range(1, nodes + 1)], "store")
-    cluster = evolve(settings.read(folder), journal=True)
+    cluster = evolve(settings.read(folder), journal=journal)
     settings.write(folder, cluster)
     try:
         local.start(folder, cluster, [*cluster.nodes])
@@ -157,3 +159,30 @@ def test_an_interrupted_change_goes_on(tmp_path: Path) -> None:
         assert run(folder, "add n4") == "n4: votes already. 4 nodes, 3 are a majority"
         run(folder, "remove n4")
         assert "n4: removed. 3 nodes, 2 are a majority" in run(folder, "remove n4")
+
+
+@pytest.mark.slow
+def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None:
+    """The learner starts late, and then it alone has to tell what the store holds."""
+    with cluster_in(tmp_path / "cluster", journal=False) as folder, StoreClient(folder) as store:
+        values = {f"long {number}": os.urandom(100_000) for number in range(30)}
+        place = {"name": "n4", "peers": "127.0.0.1:19993", "clients": "127.0.0.1:19994", "replaces": None}
+        for key, value in values.items():
+            store.put(key, value)
+        for number in range(2 * MAX_LOG + 500):
+            if number == MAX_LOG + 100:
+                with Operator(folder) as operator:
+                    operator.changed("POST", "/v1/members", json=place)
+            values[f"short {number % 50}"] = b"%d" % number
+            store.put(f"short {number % 50}", b"%d" % number)
+        run(folder, "add n4")
+        local.stop(folder, ["n4"])
+        run(folder, f"export {tmp_path / 'n4.jsonl'} --from-folder {folder / 'n4'}")
+    again = tmp_path / "again"
+    run(again, f"init --from {tmp_path / 'n4.jsonl'}")
+    run(again, "start")
+    try:
+        with StoreClient(again) as store:
+            assert {key: store.get(key).content for key in values} == values
+    finally:
+        run(again, "stop")

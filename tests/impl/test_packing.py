@@ -11,7 +11,8 @@ from impl.codec import NotYet
 from impl.packing import MANY, PART, Parts, in_parts
 from impl.store import operations as op
 from impl.store.machine import State
-from impl.store.protocol import REQUESTS, Packing, apply, command_of
+from impl.store.packed_states import Packing
+from impl.store.protocol import REQUESTS, apply, command_of
 from impl.store.snapshot import Applied
 from specs.consensus.raft_server import Entry
 

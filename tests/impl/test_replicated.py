@@ -179,7 +179,7 @@ def test_a_server_that_votes_alone_comes_to_rest_after_its_start(entries: int) -
     assert parts.node.states[""].covered == entries + 2
 
 
-@pytest.mark.parametrize(("connected", "most"), [("n3", 10), ("n2", 4)])
+@pytest.mark.parametrize(("connected", "most"), [("n3", 20), ("n2", 4)])
 def test_a_leader_keeps_entries_for_whoever_takes_over_many_keys(connected: str, most: int) -> None:
     """Otherwise that server needs the next snapshot once it has the last one.  One that is away may need it anyway."""
     service = Replicated(EMPTY, 2, Roster(NAMES, {}))
