@@ -34,8 +34,8 @@ def main(seconds: float) -> None:
         asyncio.run(load(store, CLIENTS, 1))  # writes the keys
         headers = f"Host: a\r\nAuthorization: Bearer {(folder / TOKEN).read_text().strip()}\r\n"
 
-        def get(number: int) -> bytes:
-            return f"GET /v1/kv/k{number} HTTP/1.1\r\n{headers}\r\n".encode()
+        def get(key: str, value: bytes) -> bytes:
+            return f"GET /v1/kv/{key} HTTP/1.1\r\n{headers}\r\n".encode()
 
         reads = Store("reads", store.port, store.tls, get)
         processes = [int((folder / name / PID).read_text()) for name in NODES]

@@ -3,8 +3,8 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `large`, `proofs`, `any-size`, `liveness`, `changes`, `histories`, `stores` and
-`reference`.  By default all are measured.
+The sections are `searches`, `large`, `proofs`, `any-size`, `liveness`, `changes`, `histories`, `stores`,
+`takeover` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -34,6 +34,7 @@ from tests.benchmarks import (
     reference_engine,
     stores,
     table,
+    takeover,
 )
 from tests.benchmarks.measure import Peer, Run, Unavailable, WrongResult, checked_run, warm_memory
 from tests.benchmarks.peers.ceiling import Ceiling
@@ -50,6 +51,7 @@ SECTIONS = (
     "changes",
     "histories",
     "stores",
+    "takeover",
     "reference",
 )
 
@@ -241,6 +243,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from recorded(runs, cache, quick=quick)
         case "stores":
             yield from stores.section(cache, runs=runs, quick=quick)
+        case "takeover":
+            yield from takeover.section(cache, runs=runs, quick=quick)
         case "reference":
             yield from reference_engine.section(runs, quick=quick)
 

@@ -12,24 +12,22 @@ import math
 import shutil
 import ssl
 import subprocess
-import sys
 import time
 from base64 import b64encode
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from itertools import cycle, islice
+from itertools import cycle, islice, repeat
 from pathlib import Path
 from statistics import median
-from typing import Any
+from tempfile import mkdtemp
 
 import httpx
 from attrs import evolve, frozen
 
-from checker.lang.errors import counted
-from impl.cluster import local, membership, settings
+from impl.cluster import local, settings
 from impl.cluster.creation import LOCAL, free_ports, make
 from impl.cluster.files import AUTHORITY, TOKEN
-from impl.cluster.status import leader, survey
+from impl.cluster.status import leader
 from impl.store.client import StoreClient
 from tests.benchmarks.measure import Unavailable
 from tests.benchmarks.table import head, row
@@ -50,26 +48,33 @@ class Served:
 
 @frozen
 class Store:
-    """A running store: how a client puts its own key."""
+    """A running store: how a client puts a key."""
 
     name: str
     port: int
     tls: ssl.SSLContext | None
-    request: Any  # from a client's number to the bytes of its request
+    put: Callable[[str, bytes], bytes]  # the request for a key and a value
+
+    def own_writes(self, client: int) -> Iterator[bytes]:
+        """The requests of a client that writes its own key again and again."""
+        return repeat(self.put(f"k{client}", VALUE))
 
 
 async def writes(
-    store: Store, number: int, all_there: asyncio.Barrier, goes_on: Callable[[], bool], took: list[float]
+    store: Store,
+    requests: Iterator[bytes],
+    all_there: asyncio.Barrier,
+    goes_on: Callable[[], bool],
+    took: list[float],
 ) -> None:
-    """A client writes its own key again and again, once all are connected, and notes how long each write took."""
+    """A client sends one write after another, once all are connected, and notes how long each write took."""
     reader, writer = await asyncio.open_connection(
         LOCAL, store.port, ssl=store.tls, server_hostname=LOCAL if store.tls else None
     )
-    request = store.request(number)
     await all_there.wait()
     while goes_on():
         began = time.perf_counter()
-        writer.write(request)
+        writer.write(next(requests))
         headers = (await reader.readuntil(b"\r\n\r\n")).lower()
         assert b" 200 " in headers[:15], headers
         await reader.readexactly(int(headers.partition(b"content-length: ")[2].partition(b"\r")[0]))
@@ -82,7 +87,9 @@ async def load(store: Store, clients: int, seconds: float) -> Served:
     took: list[float] = []
     end, all_there = math.inf, asyncio.Barrier(clients + 1)
     tasks = [
-        asyncio.create_task(writes(store, number, all_there, lambda: time.perf_counter() < end, took))
+        asyncio.create_task(
+            writes(store, store.own_writes(number), all_there, lambda: time.perf_counter() < end, took)
+        )
         for number in range(clients)
     ]
     await all_there.wait()
@@ -90,36 +97,6 @@ async def load(store: Store, clients: int, seconds: float) -> Served:
     await asyncio.gather(*tasks)
     took.sort()
     return Served(len(took) / seconds, 1000 * median(took), 1000 * took[len(took) * 99 // 100])
-
-
-async def joining(store: Store, folder: Path, clients: int, seconds: float) -> tuple[float, float]:
-    """The share of their rate that writes keep while a new node takes over the store, and how many seconds that takes."""
-    took: list[float] = []
-    goes_on, all_there = True, asyncio.Barrier(clients + 1)
-    tasks = [
-        asyncio.create_task(writes(store, number, all_there, lambda: goes_on, took))
-        for number in range(clients)
-    ]
-    await all_there.wait()
-    await asyncio.sleep(seconds)
-    usual = len(took) / seconds
-    began, before = time.perf_counter(), len(took)
-    await asyncio.to_thread(membership.add, folder, "n4", None, lambda text: None)
-    lasted = time.perf_counter() - began
-    share = (len(took) - before) / lasted / usual
-    goes_on = False
-    await asyncio.gather(*tasks)
-    return share, lasted
-
-
-def beside_a_busy_process(store: Store, clients: int, seconds: float) -> float:
-    """The share of their rate that writes keep while another process only computes.  A new node shares the cores in the same way."""
-    usual = asyncio.run(load(store, clients, seconds))
-    with subprocess.Popen([sys.executable, "-c", "while True: pass"]) as busy:
-        try:
-            return asyncio.run(load(store, clients, seconds)).per_s / usual.per_s
-        finally:
-            busy.kill()
 
 
 def post(path: str, body: bytes, headers: str = "") -> bytes:
@@ -145,7 +122,7 @@ def ours(folder: Path, *, tls: bool) -> Iterator[Store]:
         secure = context(folder) if tls else None
         token = f"Authorization: Bearer {(folder / TOKEN).read_text().strip()}\r\n"
         port = cluster.nodes[leads].clients.port
-        yield Store("Quorate", port, secure, lambda number: post(f"PUT /v1/kv/k{number}", VALUE, token))
+        yield Store("Quorate", port, secure, lambda key, value: post(f"PUT /v1/kv/{key}", value, token))
     finally:
         local.stop(folder, [*settings.read(folder).nodes])
 
@@ -153,50 +130,53 @@ def ours(folder: Path, *, tls: bool) -> Iterator[Store]:
 @contextmanager
 def etcd(folder: Path, *, tls: bool) -> Iterator[Store]:
     """Three nodes of etcd, as Debian has it, with certificates of the same kind as ours."""
-    program = shutil.which("etcd")
-    if program is None:
+    if shutil.which("etcd") is None:
         raise Unavailable("there is no `etcd`; on Debian: apt-get install etcd-server")
     ports = free_ports(6)
     scheme = "https" if tls else "http"
     make(folder, NODES, "store")  # for its certificates
     peers = {name: f"{scheme}://{LOCAL}:{ports[place]}" for place, name in enumerate(NODES)}
-    cluster = ",".join(f"{name}={url}" for name, url in peers.items())
-    running = []
-    for place, (name, url) in enumerate(peers.items()):
-        clients = f"{scheme}://{LOCAL}:{ports[3 + place]}"
-        shown = {"cert-file": folder / name / "node.pem", "key-file": folder / name / "node.key"}
-        secure = {
-            **shown,
-            **{f"peer-{option}": file for option, file in shown.items()},
-            "peer-trusted-ca-file": folder / AUTHORITY,
-            "peer-client-cert-auth": "true",
-        }
-        options = {
-            "name": name, "data-dir": folder / f"{name}.etcd", "log-level": "error", "initial-cluster": cluster,
-            "listen-peer-urls": url, "initial-advertise-peer-urls": url,
-            "listen-client-urls": clients, "advertise-client-urls": clients,
-        }  # fmt: skip
-        options |= secure if tls else {}
-        words = [f"--{option}={value}" for option, value in options.items()]
-        running.append(
-            subprocess.Popen([program, *words], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        )
+    running = [
+        etcd_node(folder, name, peers, f"{scheme}://{LOCAL}:{port}")
+        for name, port in zip(NODES, ports[3:], strict=True)
+    ]
     try:
         secure_client = context(folder) if tls else None
         port = etcd_leader(scheme, ports[3:], secure_client)
-        value = b64encode(VALUE).decode()
 
-        def put(number: int) -> bytes:
-            return post(
-                "POST /v3/kv/put",
-                json.dumps({"key": b64encode(b"k%d" % number).decode(), "value": value}).encode(),
-            )
+        def put(key: str, value: bytes) -> bytes:
+            body = {"key": b64encode(key.encode()).decode(), "value": b64encode(value).decode()}
+            return post("POST /v3/kv/put", json.dumps(body).encode())
 
         yield Store("etcd", port, secure_client, put)
     finally:
         for process in running:
             process.terminate()
             process.wait()
+
+
+def etcd_node(
+    folder: Path, name: str, peers: Mapping[str, str], clients: str, *, joins: bool = False
+) -> subprocess.Popen[bytes]:
+    """Start a node of etcd.  A node that joins begins without data, and shows the certificate of the first node."""
+    own = folder / (NODES[0] if joins else name)
+    shown = {"cert-file": own / "node.pem", "key-file": own / "node.key"}
+    secure = {
+        **shown,
+        **{f"peer-{option}": file for option, file in shown.items()},
+        "peer-trusted-ca-file": folder / AUTHORITY,
+        "peer-client-cert-auth": "true",
+    }
+    options = {
+        "name": name, "data-dir": mkdtemp(prefix=name, dir=folder), "log-level": "error",
+        "initial-cluster": ",".join(f"{other}={url}" for other, url in peers.items()),
+        "initial-cluster-state": "existing" if joins else "new",
+        "listen-peer-urls": peers[name], "initial-advertise-peer-urls": peers[name],
+        "listen-client-urls": clients, "advertise-client-urls": clients,
+        **(secure if clients.startswith("https") else {}),
+    }  # fmt: skip
+    words = [f"--{option}={value}" for option, value in options.items()]
+    return subprocess.Popen(["etcd", *words], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
 
 def etcd_leader(scheme: str, ports: Sequence[int], tls: ssl.SSLContext | None) -> int:
@@ -226,28 +206,6 @@ def outages(folder: Path, times: int) -> list[float]:
             found.append(time.perf_counter() - began)
             local.start(folder, cluster, [*cluster.nodes])
     return found
-
-
-def joins(store: Store, folder: Path, *, quick: bool) -> str:
-    """What writes notice of a new node, as a sentence."""
-    megabytes, clients = (10, 8) if quick else (100, 16)
-    with StoreClient(folder) as client:
-        for number in range(10 * megabytes):
-            client.put(f"filling {number}", bytes(100_000))
-    seconds = 0.5 if quick else 4.0
-    asyncio.run(load(store, clients, seconds))  # the filling goes into the snapshots
-    control = beside_a_busy_process(store, clients, seconds)
-    before = term(folder)
-    share, lasted = asyncio.run(joining(store, folder, clients, seconds))
-    return (
-        f"A new node took over {megabytes} MB in {lasted:.1f} s, with {counted(term(folder) - before, 'election')}. "
-        f"Writes of {clients} clients kept {share:.2f} of their rate meanwhile, and {control:.2f} beside a process that only computes."
-    )
-
-
-def term(folder: Path) -> int:
-    """The latest term of the nodes that answer."""
-    return max(int(row.get("term", 0)) for row in survey(folder))
 
 
 def without_a_follower(store: Store, folder: Path, seconds: float) -> str:
@@ -282,7 +240,6 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
                 ]
             if tls:
                 alone = without_a_follower(own, folder / security, seconds)
-                joined = joins(own, folder / security, quick=quick)
                 silent = outages(folder / security, 2 if quick else 20)
     return [
         *lines,
@@ -291,8 +248,6 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
         f"{max(silent):.1f} s at most.",
         "",
         alone,
-        "",
-        joined,
     ]
 
 

@@ -1,0 +1,228 @@
+"""The section on a new node: what writes notice while it takes over a large store, ours beside etcd's.
+
+Clients write all the time.  In each round a fourth node joins, catches up, gets its vote, and is removed again.  The usual rate
+is the mean of the rates before and after, since the speed of a machine drifts.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import shutil
+import time
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from itertools import pairwise
+from pathlib import Path
+from random import Random
+from statistics import median
+from typing import Any, Protocol
+
+import httpx
+from attrs import frozen
+
+from impl.cluster import membership
+from impl.cluster.creation import LOCAL, free_ports
+from impl.cluster.status import survey
+from tests.benchmarks.stores import Store, etcd, etcd_node, ours, writes
+from tests.benchmarks.table import head, row
+
+CLIENTS = 16
+NEW = "n4"
+SETTLES_S = 2.0
+"""Seconds after a change of the members in which the rate is not measured."""
+
+
+@frozen
+class Takeover:
+    """What writes have noticed of one new node.  Shares are those of the usual rate."""
+
+    seconds: float
+    share: float
+    share_in_slowest_second: float
+    longest_pause_s: float  # between two answers, until `SETTLES_S` after the vote
+    elections: int
+
+
+class Members(Protocol):
+    """How a fourth node comes and goes."""
+
+    def add(self) -> None:
+        """Add the node, and wait until it votes."""
+
+    def remove(self) -> None:
+        """Remove the node."""
+
+    def term(self) -> int:
+        """The latest term."""
+
+
+@frozen
+class OurMembers:
+    """The members of a cluster of ours."""
+
+    folder: Path
+
+    def add(self) -> None:
+        membership.add(self.folder, NEW, None, lambda text: None)
+
+    def remove(self) -> None:
+        membership.remove(self.folder, NEW, lambda text: None)
+
+    def term(self) -> int:
+        return max(int(node.get("term", 0)) for node in survey(self.folder))
+
+
+class EtcdMembers:
+    """The members of a cluster of etcd: a new one joins as a learner."""
+
+    def __init__(self, folder: Path, store: Store, client: httpx.Client) -> None:
+        self._folder = folder
+        self._url = f"https://{LOCAL}:{store.port}/v3"
+        self._client = client
+
+    def _ask(self, path: str, **body: Any) -> Any:
+        """Ask until etcd agrees: it refuses changes while a learner lags behind, or a connection is new."""
+        for _ in range(3000):
+            answer = self._client.post(f"{self._url}/{path}", json=body)
+            if answer.is_success:
+                return answer.json()
+            time.sleep(membership.LOOKS_S)
+        raise TimeoutError(answer.text)
+
+    def add(self) -> None:
+        peers, clients = (f"https://{LOCAL}:{port}" for port in free_ports(2))
+        added = self._ask("cluster/member/add", peerURLs=[peers], isLearner=True)
+        self._id = added["member"]["ID"]
+        cluster = {member.get("name", NEW): member["peerURLs"][0] for member in added["members"]}
+        self._process = etcd_node(self._folder, NEW, cluster, clients, joins=True)
+        try:
+            self._ask("cluster/member/promote", ID=self._id)
+        except BaseException:
+            self._process.kill()
+            raise
+
+    def remove(self) -> None:
+        try:
+            self._ask("cluster/member/remove", ID=self._id)
+        finally:
+            self._process.kill()
+            self._process.wait()
+
+    def term(self) -> int:
+        return int(self._ask("maintenance/status")["raftTerm"])
+
+
+async def fill(store: Store, keys: int, length: int) -> None:
+    """Write so many keys, with random values of a length."""
+    random = Random(0)
+    clients = min(64, keys)
+    all_there = asyncio.Barrier(clients)
+
+    async def share(client: int) -> None:
+        names = [f"filling-{number}" for number in range(client, keys, clients)]
+        took: list[float] = []
+        requests = (store.put(name, random.randbytes(length)) for name in names)
+        await writes(store, requests, all_there, lambda: len(took) < len(names), took)
+
+    await asyncio.gather(*map(share, range(clients)))
+
+
+class Answers(list[float]):
+    """When writes were answered.  `writes` adds how long each took, which does not matter here."""
+
+    def append(self, took: float) -> None:
+        super().append(time.perf_counter())
+
+    def rate(self, began: float, ended: float) -> float:
+        """Writes a second between two moments."""
+        return (bisect_left(self, ended) - bisect_left(self, began)) / (ended - began)
+
+
+async def takeovers(store: Store, members: Members, runs: int, seconds: float) -> list[Takeover]:
+    """Let a node come and go so many times.  The usual rate is measured for so many seconds."""
+    answers, goes_on, all_there = Answers(), True, asyncio.Barrier(CLIENTS + 1)
+    tasks = [
+        asyncio.create_task(writes(store, store.own_writes(number), all_there, lambda: goes_on, answers))
+        for number in range(CLIENTS)
+    ]
+    await all_there.wait()
+
+    async def usual() -> float:
+        await asyncio.sleep(min(SETTLES_S, seconds))
+        began = time.perf_counter()
+        await asyncio.sleep(seconds)
+        return answers.rate(began, time.perf_counter())
+
+    found, before = [], await usual()
+    for _ in range(runs):
+        term = await asyncio.to_thread(members.term)
+        began = time.perf_counter()
+        await asyncio.to_thread(members.add)
+        ended = time.perf_counter()
+        await asyncio.sleep(min(SETTLES_S, seconds))
+        pause = max(later - one for one, later in pairwise(answers[bisect_left(answers, began) - 1 :]))
+        elections = await asyncio.to_thread(members.term) - term
+        await asyncio.to_thread(members.remove)
+        after = await usual()
+        rate, before = (before + after) / 2, after
+        starts = [began + tenth / 10 for tenth in range(max(1, int(10 * (ended - began - 1))))]
+        slowest = min(answers.rate(start, start + 1) for start in starts)
+        found.append(
+            Takeover(ended - began, answers.rate(began, ended) / rate, slowest / rate, pause, elections)
+        )
+    goes_on = False
+    await asyncio.gather(*tasks)
+    return found
+
+
+@contextmanager
+def our_cluster(folder: Path) -> Iterator[tuple[Store, Members]]:
+    """Three nodes of ours, with TLS."""
+    with ours(folder, tls=True) as store:
+        yield store, OurMembers(folder)
+
+
+@contextmanager
+def etcd_cluster(folder: Path) -> Iterator[tuple[Store, Members]]:
+    """Three nodes of etcd, with TLS."""
+    with (
+        etcd(folder, tls=True) as store,
+        httpx.Client(verify=store.tls or True, trust_env=False, timeout=30) as client,
+    ):
+        yield store, EtcdMembers(folder, store, client)
+
+
+def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
+    """The table."""
+    shapes = [(50, 100_000)] if quick else [(1000, 100_000), (100_000, 1000)]
+    folder = cache / "takeover"
+    lines = head(
+        [
+            *("data", "store", "seconds", "share of the usual rate", "lowest and highest share"),
+            *("in the slowest second", "longest pause, s", "elections"),
+        ]
+    )
+    for keys, length in shapes:
+        for cluster in (etcd_cluster, our_cluster):
+            shutil.rmtree(folder, ignore_errors=True)
+            with cluster(folder) as (store, members):
+                asyncio.run(fill(store, keys, length))
+                found = asyncio.run(takeovers(store, members, runs, 0.5 if quick else 6.0))
+            lines.append(_row(f"{keys:,} values of {length // 1000} kB", store.name, found))
+    shutil.rmtree(folder)
+    return lines
+
+
+def _row(data: str, name: str, found: Sequence[Takeover]) -> str:
+    shares = [one.share for one in found]
+    cells = [
+        *(data, name),
+        f"{median(one.seconds for one in found):.1f}",
+        f"{median(shares):.2f}",
+        f"{min(shares):.2f} to {max(shares):.2f}",
+        f"{median(one.share_in_slowest_second for one in found):.2f}",
+        f"{max(one.longest_pause_s for one in found):.2f}",
+        str(sum(one.elections for one in found)),
+    ]
+    return row(cells)
