@@ -25,7 +25,7 @@ from impl.tables import Table
 
 PREFIX = "state/"
 UNFINISHED = "unfinished"
-PORTION = 1 << 19
+PORTION_BYTES = 1 << 19
 """Bytes of the pieces that are written ahead at once, roughly."""
 RECORD = 500
 """Bytes that each piece counts besides its own: to write a short one takes about as long."""
@@ -212,7 +212,7 @@ def in_portions(key: str, pieces: Iterable[tuple[str, bytes]]) -> Iterator[Chang
     for piece, packed in pieces:
         portion[f"{key}/{piece}"] = packed
         length += RECORD + len(packed)
-        if length >= PORTION:
+        if length >= PORTION_BYTES:
             yield portion
             portion, length = {}, 0
     if portion:

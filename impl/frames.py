@@ -39,7 +39,7 @@ REST_S = 1.0
 """Seconds, at least, before the same long message is sent again: the receiver has to read and to store it."""
 READS = 4 << 20
 """Bytes that a slow receiver reads and stores in a second."""
-THROTTLED = 30
+SLOWER_BY = 30
 """How many times as long a receiver may take if the message can wait: that receiver throttles its work too."""
 
 
@@ -105,7 +105,7 @@ class FrameWriter:
         pouring = (
             self._pour_pieces(parts, throttle or UNTHROTTLED) if self.takes_pieces else self._pour(parts)
         )
-        reads_s = length / READS * (THROTTLED if throttle else 1)
+        reads_s = length / READS * (SLOWER_BY if throttle else 1)
         self._pouring = asyncio.create_task(self._rest_after(pouring, reads_s))
         return True
 

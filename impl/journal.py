@@ -51,8 +51,8 @@ EARLIER = 2
 """The released version, whose store knows no pre-votes and no changes of members."""
 PROBING = 4
 """The first version whose leaders probe followers that lag behind."""
-PORTIONS = 5
-"""The first version whose leaders send a long log to a learner in portions."""
+SPARING_LEARNERS = 5
+"""The first version whose leaders send a long log to a learner in portions, and do not ask learners to confirm reads."""
 VERSIONS = range(EARLIER, VERSION + 1)
 LAST = "journal/last"
 """The record with the number of the last line whose steps are on the disk."""

@@ -53,8 +53,8 @@ class Prefix(Generic[T]):
         return Prefix(items, len(items))
 
     def first(self, length: int) -> Prefix[T]:
-        """The first items, up to a number, without a copy."""
-        return Prefix(self.items, min(length, self.length))
+        """The first items, up to a number, without a copy.  An empty prefix does not keep the list in memory."""
+        return Prefix(self.items if length else [], min(length, self.length))
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Prefix | tuple):

@@ -67,12 +67,12 @@ class Standing:
     def progress(self, label: str) -> str:
         """How far a new member is."""
         match self.members[label]:
-            case {"has": has, "lacks": lacks} if has:
-                return f"{lacks:,} entries to go"
             case {"snapshot": {"sent": sent, "bytes": whole}} if sent < whole:
                 return f"{sent / 1e6:,.0f} of {whole / 1e6:,.0f} MB copied"
             case {"snapshot": {"bytes": whole}}:
                 return f"stores {whole / 1e6:,.0f} MB"
+            case {"has": has, "lacks": lacks} if has:
+                return f"{lacks:,} entries to go"
         return f"{self.bytes / 1e6:,.0f} MB to copy"
 
     def told(self) -> str:

@@ -51,7 +51,7 @@ class Membership:
         summary: The members of the cluster, with the first nodes, and how many committed entries each member has and lacks
         responses:
           200:
-            description: a member is named by its name, and if it has joined later by a point and its number as well.  `snapshot` says how many bytes of its snapshot a new member has got
+            description: a member is named by its name, and if it has joined later by a point and its number as well.  `snapshot` says how many bytes of its snapshot the leader has sent to a member that needs it
             fields: {members: {type: object}, began_with: {type: array, items: {type: string}}, bytes: integer}
           409: a change is under way, and not committed
           307:
@@ -207,9 +207,10 @@ class Membership:
         return len(server.log) if node == self._host.node.me else int(server.match_index.get(node, 0))
 
     def _snapshot(self, server: Any, node: Node) -> dict[str, Any]:
-        """How far the snapshot for a member without entries is, once the leader has begun to send it."""
+        """How far the snapshot for a member that needs it is, once the leader has begun to send it."""
         sent, whole = self._host.figures.progress(self._roster.names[node])
-        return {"snapshot": {"sent": sent, "bytes": whole}} if whole and not self._has(server, node) else {}
+        needs = node != self._host.node.me and server.next_index.get(node, 1) <= server.covered
+        return {"snapshot": {"sent": sent, "bytes": whole}} if whole and needs else {}
 
     async def _change(
         self, change: Callable[[Members], Members], stops: frozenset[Node] = frozenset()

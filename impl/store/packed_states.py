@@ -7,7 +7,7 @@ those that released versions write and read.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 from itertools import chain
 from typing import Any
@@ -45,6 +45,7 @@ class Packing:
         self._throttle = throttle
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="packing")
         self._snapshot: Applied | None = None
+        self._packed = Future[Parts]()
 
     def __call__(self, snapshot: Applied) -> Parts:
         """The state in parts.
@@ -54,6 +55,7 @@ class Packing:
         """
         if snapshot is not self._snapshot:
             self._snapshot = snapshot
+            self._packed.cancel()  # unless it has begun
             self._packed = self._thread.submit(self._pack, snapshot.state)
         if snapshot.state.size > AT_ONCE and not self._packed.done():
             raise NotYet

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
 from collections.abc import Mapping
 from functools import lru_cache, partial
 from hashlib import blake2b
-from itertools import accumulate
+from itertools import accumulate, takewhile
 from typing import Any, cast, get_args
 
 from checker.lang import evolve, frozen
 from impl.codec import Codec, Divided, Names, Values
-from impl.journal import PORTIONS, PROBING, VERSION
+from impl.journal import PROBING, SPARING_LEARNERS, VERSION
 from impl.store import machine
 from impl.store import operations as op
 from impl.store.members import COMMANDS, nodes_named, size_of
@@ -19,7 +18,7 @@ from impl.store.packed_states import STATES, whole_states
 from impl.store.pieces import all_pieces, joined, pieces
 from impl.store.running_membership import RunningMembership
 from impl.store.snapshot import Applied, CompactedLog
-from impl.store.spare_followers import PORTION
+from impl.store.spare_followers import portion
 from impl.store.stored import form_of
 from specs.consensus.raft_membership import MembershipServer
 from specs.consensus.raft_reads import Read
@@ -87,19 +86,27 @@ def storing(
         def last_to_send(self, leader: StoreState, peer: Node) -> int:
             """The index of the last entry for a node that lags behind.  Otherwise each write would cost as much as all that it lacks.
 
-            A node that has not answered lately gets one entry, as a probe.  A learner gets a portion, which grows with the new entries.
+            A node that has not answered lately gets one entry, as a probe.  A learner gets a portion.
             """
             first = leader.next_index[peer]
             if version >= PROBING and peer not in leader.backers:
                 return first
-            if version >= PORTIONS and peer in self.configuration(leader).learners:
-                return first - 1 + PORTION + 2 * (len(leader.log) - leader.commit_index)
+            if version >= SPARING_LEARNERS and peer in self.configuration(leader).learners:
+                return first - 1 + portion(leader, peer)
             return len(leader.log)
 
         def in_one_message(self, entries: Entries) -> Entries:
             """The first entries, up to some megabytes; the next heartbeat sends more."""
-            sizes = [*accumulate([size_of(entry.command) for entry in entries])]
-            return entries[: max(1, bisect_right(sizes, MAX_ENTRIES))]
+            sizes = accumulate(size_of(entry.command) for entry in entries)
+            fitting = takewhile(lambda size: size <= MAX_ENTRIES, sizes)
+            return entries[: max(1, sum(1 for _ in fitting))]
+
+        def ask(self, leader: StoreState) -> Any:
+            """No read waits for a learner.  Questions would fill its inbox while it stores a snapshot."""
+            asked = super().ask(leader)
+            if version < SPARING_LEARNERS or not (learners := self.configuration(leader).learners):
+                return asked
+            return tuple(send for send in asked if send.to not in learners)
 
     Storing.__name__ = Storing.__qualname__ = f"Storing{server.__name__}"
     return Storing

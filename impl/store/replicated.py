@@ -25,12 +25,12 @@ from impl.store.timing import (
     MAX_LOG,
     MOST_KEPT,
     PATIENCE,
-    catches_up,
     compactions,
     compacts_soon,
     heartbeats,
     is_better_candidate,
     only_gathers,
+    stays_far_behind,
 )
 from impl.store.waiting import Waiting
 from impl.store.watching import Watchers
@@ -87,7 +87,7 @@ class Replicated(Service):
             for step in batch.steps:  # each may send to nodes that only the log of that moment names
                 if step.after.log is not step.before.log:
                     self._roster.expect(step.after.log.configuration)
-            if self._node.me not in self._roster.members.voters and any(map(catches_up, batch.steps)):
+            if self._node.me not in self._roster.members.voters and any(map(stays_far_behind, batch.steps)):
                 return [Input("", Timeout(Compaction.COMPACTION))]
         return heartbeats(self._node.states[""], self._sent) if batch.steps else []
 

@@ -18,8 +18,10 @@ from specs.consensus.raft_server import Node
 
 NEARLY = 1000
 """Entries that a node may lack, and soon have: clients may add entries all the time."""
-PORTION = 256
-"""Entries in one message to a learner that lags behind, if the leader has no new entries."""
+PORTION_ENTRIES = 256
+"""Entries in the first message to a learner that lags behind."""
+GROWS_AFTER = 64
+"""A portion grows by one entry whenever the learner has taken so many."""
 
 
 def spare_followers(me: Node, leader: Any, members: Configuration) -> Collection[Node]:
@@ -33,12 +35,22 @@ def spare_followers(me: Node, leader: Any, members: Configuration) -> Collection
     return [node for node in furthest_first[needed:] if node in leader.backers]
 
 
+def portion(leader: Any, learner: Node) -> int:
+    """How many entries a learner gets in one message.
+
+    A learner takes one portion in each round trip, and clients may write more than a small portion in that time.  So portions grow with the
+    leader's new entries, and with the learner's progress.
+    """
+    new, taken = len(leader.log) - leader.commit_index, leader.next_index[learner] - leader.covered
+    return int(PORTION_ENTRIES + 2 * new + taken // GROWS_AFTER)
+
+
 def late_learners(leader: Any, members: Configuration, sent: int) -> Collection[Node]:
     """The learners that are far behind, if their next portion of entries can wait.  The last heartbeat had the log up to `sent`.
 
-    A portion goes at once whenever the log has grown by half a portion.  So a learner catches up, however fast clients write.
+    A portion goes at once whenever the log has grown by half a first portion.  So the wait never lets a learner fall further behind.
     """
-    if 2 * len(leader.log) // PORTION != 2 * sent // PORTION:
+    if 2 * len(leader.log) // PORTION_ENTRIES != 2 * sent // PORTION_ENTRIES:
         return ()
     return [node for node in members.learners if leader.match_index[node] < leader.commit_index - NEARLY]
 

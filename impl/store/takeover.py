@@ -5,8 +5,8 @@ No client waits for a node without a vote.  So its first snapshot gives way to c
 - The leader packs and sends the snapshot slowly while the leader has many requests.
 - The new node unpacks and stores the snapshot slowly while other programs keep its machine busy.  They may be nodes of the same cluster.
 
-The rule it keeps: only a node's first snapshot is slow, and only if the node has no vote.  A voter may be needed for the next commit.
-A second snapshot means that the leader could not keep its log for as long as the first snapshot took.
+The rule it keeps: only the first snapshot that a leader offers to a node is slow, and only if the node has no vote.  A voter may be needed
+for the next commit.  A second snapshot means that the leader could not keep its log for as long as the first snapshot took.
 """
 
 from __future__ import annotations
@@ -53,6 +53,7 @@ class Takeover:
         self._roster = roster
         self._clients = Load(lambda: self.answers(), BUSY_LEADER)
         self._machine = Load(time_of_others, BUSY_MACHINE * (os.cpu_count() or 1))
+        self._offered: dict[Server, int] = {}  # the length of the first snapshot for each new node
         self._stops = False
 
     def throttle_of(self, label: str) -> Throttle | None:
@@ -67,19 +68,27 @@ class Takeover:
         self._stops = True
 
     def _is_new(self, node: Any) -> bool:
-        """Whether a node has neither a vote nor entries, as far as this node knows."""
+        """Whether a node has neither a vote nor entries, as far as this node knows, and the leader has still the first snapshot for it."""
         if node in self._roster.members.voters:
             return False
         if node == self._node.me:
             return not len(self._service.applied)
-        return not self._node.states[""].match_index.get(node, 0)
+        leader = self._node.states[""]
+        if leader.match_index.get(node, 0):
+            return False
+        return bool(self._offered.setdefault(node, leader.covered) == leader.covered)
 
     def _sends_slowly(self) -> bool:
         """All nodes get the same packed snapshot, so packing waits only if all nodes that need it can wait."""
         leader, connected = self._node.states[""], self._service.connected()
-        lacking = [node for node, index in leader.next_index.items() if index <= leader.covered]
-        can_wait = all(self._is_new(node) for node in lacking if self._roster.names.get(node) in connected)
-        return can_wait and not self._stops and self._clients.is_high()
+        lacking = [
+            node
+            for node, index in leader.next_index.items()
+            if index <= leader.covered and self._roster.names.get(node) in connected
+        ]
+        return (
+            bool(lacking) and all(map(self._is_new, lacking)) and not self._stops and self._clients.is_high()
+        )
 
     def _stores_slowly(self) -> bool:
         return self._is_new(self._node.me) and not self._stops and self._machine.is_high()

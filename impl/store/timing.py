@@ -61,7 +61,7 @@ def only_gathers(steps: Sequence[Step], sent: int) -> bool:
     )
 
 
-def catches_up(step: Step) -> bool:
+def stays_far_behind(step: Step) -> bool:
     """Whether a server has taken entries in a step, and still lacks many committed entries.
 
     A learner then compacts its log before the write.  So the entries never reach its disk, which halves their cost.

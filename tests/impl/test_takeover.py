@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections import deque
 from random import Random
 
 import msgpack
 import pytest
 
-from checker.lang import Map, Receive, evolve
+from checker.lang import Map, Receive, Send, evolve
 from impl import archive, frames
 from impl.archive import Archive
 from impl.cluster.assembly import Place, assemble
@@ -18,7 +19,7 @@ from impl.cluster.settings import Timing
 from impl.codec import Malformed
 from impl.disk import SQLiteDisk
 from impl.host import Host
-from impl.journal import PORTIONS, VERSION, Silence
+from impl.journal import SPARING_LEARNERS, VERSION, Silence
 from impl.node import Input
 from impl.store import operations as op
 from impl.store import takeover
@@ -27,8 +28,9 @@ from impl.store.packed_states import unpack_state
 from impl.store.pieces import pieces
 from impl.store.protocol import EMPTY, NOTHING_TO_DO, REQUESTS, WHOLE, apply, command_of
 from impl.store.snapshot import CompactedLog
-from impl.store.spare_followers import NEARLY, PORTION, late_learners
+from impl.store.spare_followers import NEARLY, PORTION_ENTRIES, late_learners
 from impl.throttle import Throttle
+from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role
 from specs.consensus.raft_snapshots import InstallSnapshot
 from tests.impl.hosts import NODES
@@ -84,7 +86,7 @@ def on_disk(records):
 @pytest.mark.parametrize("ahead", [True, False])
 def test_after_a_crash_between_portions_nothing_of_the_snapshot_counts(ahead, monkeypatch):
     """The next snapshot has other keys, and none of the first remains."""
-    monkeypatch.setattr(archive, "PORTION", 3 * archive.RECORD)
+    monkeypatch.setattr(archive, "PORTION_BYTES", 3 * archive.RECORD)
     first, second = snapshot(range(10)), snapshot(range(5, 20))
     *crashes, whole = writes_of({}, first)
     assert len(crashes) == 5
@@ -108,7 +110,7 @@ def test_values_that_a_follower_has_are_not_written_again():
 
 
 def test_a_node_answers_only_after_the_last_portion(tmp_path, monkeypatch):
-    monkeypatch.setattr(archive, "PORTION", 3 * archive.RECORD)
+    monkeypatch.setattr(archive, "PORTION_BYTES", 3 * archive.RECORD)
     made, happened = snapshot(range(10)), []
 
     class Disk(SQLiteDisk):
@@ -236,7 +238,20 @@ def test_packing_is_slow_unless_a_voter_needs_the_snapshot(has, slow):
 
 
 def test_a_second_snapshot_is_not_throttled():
+    """Also if the node has not confirmed the first: otherwise no snapshot might ever be packed in time."""
     assert leader(10, {NEW: 1}, covered=5).throttle_of("n4.4") is None
+    parts = leader(10, {NEW: 0}, covered=5)
+    throttle = parts.throttle_of("n4.4")
+    assert throttle.applies()
+    parts.node.states[""] = parts.node.protocol.compacted(parts.node.states[""])
+    assert (parts.throttle_of("n4.4"), throttle.applies()) == (None, False)
+
+
+def test_a_snapshot_that_is_under_way_hurries_once_no_node_needs_it():
+    parts = leader(10, {NEW: 0}, covered=5)
+    throttle = parts.throttle_of("n4.4")
+    parts.node.states[""] = parts.node.protocol.matched(parts.node.states[""], NEW, 5)
+    assert not throttle.applies()
 
 
 def test_a_voter_that_has_joined_is_not_throttled():
@@ -251,7 +266,7 @@ def test_without_other_work_nothing_rests(label, monkeypatch):
     monkeypatch.setattr("impl.throttle.SAMPLE_S", 0)
     monkeypatch.setattr("impl.throttle.STALE_S", 3600)
     monkeypatch.setattr(takeover, "time_of_others", float)
-    throttle = (leader(10, {NEW: 0}) if label == "n1" else node(label)).throttle_of("n4.4")
+    throttle = (leader(10, {NEW: 0}, covered=5) if label == "n1" else node(label)).throttle_of("n4.4")
     assert throttle.share == (takeover.SENDING if label == "n1" else takeover.STORING)
     assert [throttle.applies(), throttle.applies()] == [True, False]
 
@@ -262,10 +277,10 @@ def test_without_other_work_nothing_rests(label, monkeypatch):
 @pytest.mark.parametrize(
     ("peer", "journal", "uncommitted", "entries"),
     [
-        (NEW, VERSION, 0, PORTION),
-        (NEW, VERSION, 7, PORTION + 14),
+        (NEW, VERSION, 0, PORTION_ENTRIES),
+        (NEW, VERSION, 7, PORTION_ENTRIES + 14),
         (TWO, VERSION, 0, 999),
-        (NEW, PORTIONS - 1, 0, 999),
+        (NEW, SPARING_LEARNERS - 1, 0, 999),
     ],
 )
 def test_a_learner_gets_a_long_log_in_portions(peer, journal, uncommitted, entries):
@@ -278,20 +293,36 @@ def test_portions_wait_until_the_learner_is_about_to_get_its_vote(lacks, late):
     assert late_learners(leader(2000, {NEW: 2000 - lacks}).node.states[""], LEARNS, 2000) == late
 
 
-@pytest.mark.parametrize("most", [1, 50, 3000])
-def test_a_learner_catches_up_however_fast_clients_write(most):
-    """No message that can wait ever leaves here.  Each round has up to `most` new entries."""
-    chance, parts = Random(most), leader(NEARLY + 2 * PORTION, {NEW: 1})
+@pytest.mark.parametrize(("most", "round_trip"), [(1, 1), (50, 1), (3000, 1), (100, 8), (40, 16)])
+def test_a_learner_catches_up_with_clients(most, round_trip):
+    """No message that can wait ever leaves here.  Each round has up to `most` new entries, and answers come some rounds later."""
+    chance, parts = Random(most), leader(3 * NEARLY, {NEW: 1})
     protocol, server = parts.node.protocol, parts.node.states[""]
+    answers = deque([0] * (round_trip - 1))
     while server.commit_index - server.match_index[NEW] > NEARLY:
         sent = len(server.log)
         server = evolve(server, log=server.log + (NOTHING,) * chance.randint(1, most))
-        if NEW not in late_learners(server, LEARNS, sent):
-            server = protocol.matched(
-                server, NEW, server.match_index[NEW] + len(protocol.append_to(server, NEW).message.entries)
-            )
-        server = evolve(server, commit_index=len(server.log))
-        assert len(server.log) < 20_000
+        waits = NEW in late_learners(server, LEARNS, sent)
+        answers.append(
+            0 if waits else server.match_index[NEW] + len(protocol.append_to(server, NEW).message.entries)
+        )
+        server = evolve(protocol.matched(server, NEW, answers.popleft()), commit_index=len(server.log))
+        assert len(server.log) < 100_000
+
+
+@pytest.mark.parametrize(
+    ("journal", "asked"), [(VERSION, {TWO, THREE}), (SPARING_LEARNERS - 1, {TWO, THREE, NEW})]
+)
+def test_a_learner_confirms_no_reads(journal, asked):
+    """A question would also take the place of a portion that waits."""
+    parts = leader(10, {}, journal=journal)
+    _, effects = parts.node.protocol.request(ONE, parts.node.states[""], Read())
+    assert {effect.to for effect in effects if isinstance(effect, Send)} == asked
+
+
+def test_a_snapshot_in_a_message_keeps_no_entries_in_memory():
+    parts = leader(10, {NEW: 0}, covered=5)
+    assert parts.node.protocol.append_to(parts.node.states[""], NEW).message.snapshot.entries.items == []
 
 
 @pytest.mark.parametrize(
