@@ -85,6 +85,7 @@ class FrameWriter:
         self._writer = writer
         self._long: Any = None  # the last long message, and ...
         self._rests_until = 0.0  # ... when it may be sent again
+        self._poured_at = 0.0  # when its last piece was sent
         self._pouring: asyncio.Task[None] | None = None
 
     def is_full(self) -> bool:
@@ -122,7 +123,7 @@ class FrameWriter:
         began = time.monotonic()
         with suppress(OSError):  # the connection has ended
             await pouring
-        now = time.monotonic()
+        now = self._poured_at = time.monotonic()
         self._rests_until = now + max(REST_S, now - began, reads_s)
         self._pouring = None
 
@@ -151,9 +152,10 @@ class FrameWriter:
         """Announce a message that takes long."""
         self._writer.write(bytes(HEADER))
 
-    def end_rest(self) -> None:
-        """Allow the last long message again: the answer to it may be lost."""
-        self._rests_until = 0.0
+    def end_rest(self, heard_since: float) -> None:
+        """Allow the last long message again, if it was sent before the peer's present connection began: the answer may be lost."""
+        if self._poured_at <= heard_since:
+            self._rests_until = 0.0
 
     def repeats(self, message: Any) -> bool:
         """Whether this long message is being sent, or the peer has not had as much time to read it as the sending took."""

@@ -20,6 +20,7 @@ This module knows no protocol, and knows nodes only by their labels.
 from __future__ import annotations
 
 import asyncio
+import time
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -297,11 +298,12 @@ class Links:
         if introduction is not None:
             await self._meet(name, introduction)
         self._heard[name] = writer
-        if name in self._lines:  # what the other node has sent without a connection is lost
-            self._lines[name].end_rest()
+        # Only a connection that lasts counts: a new node may take this one for a former node, and hang up.
+        lasts = asyncio.get_running_loop().call_later(LASTS_S, self._end_rest, name, time.monotonic())
         try:
             await self._inbox.listen(name, frames, released=introduction is None)
         finally:
+            lasts.cancel()
             if self._heard.get(name) is writer:
                 del self._heard[name]
             if self.released.get(name) is writer:  # and no newer connection
@@ -309,6 +311,10 @@ class Links:
                 self._is_released[name].clear()
                 if line := self._lines.pop(name, None):  # it may get nothing that it does not know
                     line.end()
+
+    def _end_rest(self, name: str, heard_since: float) -> None:
+        if name in self._lines:
+            self._lines[name].end_rest(heard_since)
 
     def _greeted(self, frame: bytes, writer: asyncio.StreamWriter) -> str:
         """The name of the node at the other end, checked against its certificate."""

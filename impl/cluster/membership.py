@@ -18,12 +18,13 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.lang.errors import counted
+from checker.lang.errors import CallError, counted
 from impl.addresses import Address
 from impl.cluster import certificates, files, lineage, local, settings, settings_text
 from impl.cluster.client import Client, is_of_earlier_version, reason
 from impl.cluster.creation import CLIENTS, PEERS
 from impl.cluster.lineage import NUMBER, REMOVED
+from impl.cluster.log_file import FILE as LOG
 from impl.cluster.ports import LOCAL, reserved
 from impl.cluster.settings import NodeSettings, Settings
 from impl.labels import name_in, number_in
@@ -265,7 +266,12 @@ def _catch_up(operator: Operator, name: str, label: str, say: Say) -> None:
         if has and lacks <= NEARLY:
             return
         if here and local.running(operator.folder, name) is None:
-            raise local.does_not_start(operator.folder, name, [], [])
+            raise CallError(
+                "cluster/new-node-ended",
+                f"the node `{name}` has ended before it had all data",
+                why=f"It was stopped or killed, or it has failed: {operator.folder / name / LOG} says which.",
+                instead="It is a member without a vote, and the cluster goes on without it.  The same command starts it again.",
+            )
         if time.monotonic() - told > TELLS_S:
             told = time.monotonic()
             say(f"{there.progress(label)} ... ")

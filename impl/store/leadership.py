@@ -18,6 +18,8 @@ from impl.store.snapshot import Applied
 from impl.vitals import STARTS, Vitals
 from specs.consensus.raft_server import Role
 
+TAKES_OVER = "it is a new node, and takes over the data"
+
 
 class Leadership:
     """The leader of a server.  A silence that ends before another leader is elected is no change."""
@@ -31,6 +33,13 @@ class Leadership:
         self._log = log
         self._last: tuple[str, int] | None = None  # the last leader, and its term
         self._leads = False
+        self.learns = False
+
+    def see_vote(self, *, learns: bool) -> None:
+        """Notice whether the server still has no vote."""
+        if learns != self.learns:
+            self.learns = learns
+            self._log("has no vote yet" if learns else "votes")
 
     def see(self, server: Any, heard: Any) -> None:
         """Notice the present state of the server.  `heard` is the leader whose entries it has last received."""
@@ -58,10 +67,12 @@ class Observed(Replicated):
     def __init__(self, nothing: Applied, leadership: Leadership, roster: Roster) -> None:
         super().__init__(nothing, roster=roster)
         self.leadership = leadership
+        self._learns = roster.learns
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
         """The same as ever; then the state of the server is on the disk, and may be told."""
         due = super().after_write(batch)
+        self.leadership.see_vote(learns=self._learns(self._node.me))
         self.leadership.see(self._node.states[""], self.leader)
         return due
 
@@ -70,8 +81,9 @@ class Observed(Replicated):
         if not host.figures.turns:
             return Vitals(STARTS, leads=False, limit=MAX_SIZE)
         has_leader = self.leadership.leader is not None
+        is_new = self.leadership.learns and not len(self.applied)
         return Vitals(
-            trouble="" if has_leader else "there is no leader",
+            trouble=TAKES_OVER if is_new else "" if has_leader else "there is no leader",
             leads=host.node.states[""].role is Role.LEADER,
             has_leader=has_leader,
             leader_changes=self.leadership.changes,

@@ -87,7 +87,7 @@ class Replicated(Service):
             for step in batch.steps:  # each may send to nodes that only the log of that moment names
                 if step.after.log is not step.before.log:
                     self._roster.expect(step.after.log.configuration)
-            if self._node.me not in self._roster.members.voters and any(map(stays_far_behind, batch.steps)):
+            if self._roster.learns(self._node.me) and any(map(stays_far_behind, batch.steps)):
                 return [Input("", Timeout(Compaction.COMPACTION))]
         return heartbeats(self._node.states[""], self._sent) if batch.steps else []
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from checker.lang.values import number_of
 from impl.labels import name_in, number_in
 from impl.store.members import Members, first
 from specs.consensus.raft_server import Node
@@ -88,6 +89,10 @@ class Roster:
             return number <= self.members.given and label not in {one.label for one in self.members.joined}
         node = self.node(label)
         return node is not None and node not in self.members.all
+
+    def learns(self, node: Node) -> bool:
+        """Whether a node has no vote yet.  A new node does not find itself among the members until it has the entry that names it."""
+        return node in self.members.learners or number_of(node) > self.members.given
 
     def name(self, node: Any) -> str | None:
         """The name of a node, for people; None if it is not known."""

@@ -147,7 +147,7 @@ class StoreNode:
         server = self.host.node.states[""]
         leads = server.role is Role.LEADER
         return {
-            "role": "learner" if self.host.node.me in self.roster.members.learners else server.role.value,
+            "role": "learner" if self.roster.learns(self.host.node.me) else server.role.value,
             "term": server.current_term,
             "leader": self.roster.name(self.host.node.me if leads else self.service.leader),
             "log": len(server.log),

@@ -6,13 +6,16 @@ import asyncio
 import time
 from collections import deque
 from random import Random
+from types import SimpleNamespace
 
 import msgpack
 import pytest
 
-from checker.lang import Map, Receive, Send, evolve
+from checker.lang import Map, Receive, Send, Start, evolve
+from checker.lang.errors import CallError
 from impl import archive, frames
 from impl.archive import Archive
+from impl.cluster import local, membership
 from impl.cluster.assembly import Place, assemble
 from impl.cluster.membership import Standing
 from impl.cluster.settings import Timing
@@ -23,6 +26,7 @@ from impl.journal import SPARING_LEARNERS, VERSION, Silence
 from impl.node import Input
 from impl.store import operations as op
 from impl.store import takeover
+from impl.store.leadership import TAKES_OVER
 from impl.store.members import Joined, members
 from impl.store.packed_states import unpack_state
 from impl.store.pieces import pieces
@@ -198,6 +202,26 @@ def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatc
     asyncio.run(talk())
 
 
+def test_a_connection_that_ends_at_once_repeats_no_message(secured, monkeypatch):  # noqa: F811 - the fixture
+    """A new node calls all first nodes, and hangs up where another node has taken the place of one."""
+    monkeypatch.setattr(frames, "REST_S", 3600)
+    monkeypatch.setattr("impl.links.LASTS_S", 3600)
+    long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
+
+    async def talk():
+        async with pair(secured) as (one, two, _):
+            one.links.send("n2", "", long)
+            await until(lambda: two.heard)
+            first = one.links._heard["n2"]
+            call = asyncio.create_task(two.links._connect("n1"))
+            await until(lambda: one.links._heard["n2"] is not first)
+            call.cancel()
+            await until(lambda: one.links._heard.get("n2") in {None, first})
+            assert one.links._lines["n2"].repeats(("", long))
+
+    asyncio.run(talk())
+
+
 # -- who waits --------------------------------------------------------------------------------------
 
 
@@ -353,3 +377,33 @@ def test_a_learner_that_is_far_behind_writes_only_the_result_of_entries(label, l
 def test_each_stage_has_its_words(member, told):
     standing = Standing({"n4.4": {"has": 0, "lacks": 12_000, **member}}, [], 99_000_000)
     assert standing.progress("n4.4") == told
+
+
+def test_a_new_node_says_that_it_takes_over_and_when_it_votes():
+    """Its snapshot may be older than the entry that names it."""
+    lines = []
+    place = Place(
+        "n4.4", NODES, dict.fromkeys(NODES, ""), Timing(), "", log=lambda event, **_: lines.append(event)
+    )
+    parts = assemble("store", place)
+    host = SimpleNamespace(figures=SimpleNamespace(turns=1), node=parts.node)
+    parts.service.start(parts.node, {})
+
+    def after(event):
+        parts.service.after_write(written_together(parts, event))
+        return parts.roster.learns(NEW), parts.service.vitals(host).trouble
+
+    votes = members(LEARNS.all, (), 4, LEARNS.joined)
+    assert after(Start()) == after(Receive(ONE, AppendEntries(1, 9, 1, (), 9))) == (True, TAKES_OVER)
+    assert after(installs(EMPTY.after((NOTHING,)))) == (True, "")
+    assert after(Receive(ONE, AppendEntries(1, 1, 1, (Entry(1, LEARNS),), 2))) == (True, "")
+    assert after(Receive(ONE, AppendEntries(1, 2, 1, (Entry(1, votes),), 2))) == (False, "")
+    assert lines == ["has no vote yet", "follows", "votes"]
+
+
+def test_the_command_says_that_a_new_node_has_ended(tmp_path, monkeypatch):
+    pids = iter([1, None])
+    monkeypatch.setattr(local, "running", lambda folder, name: next(pids))
+    standing = Standing({"n4.4": {"has": 0, "lacks": 9}}, [], 0)
+    with pytest.raises(CallError, match="`n4` has ended before it had all data"):
+        membership._catch_up(SimpleNamespace(folder=tmp_path, standing=lambda: standing), "n4", "n4.4", print)
