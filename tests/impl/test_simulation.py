@@ -32,6 +32,7 @@ ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, part
 IN_THE_WORLD = {
     "raft-elections-duel": "timers fire together",
     "raft-elections-hurry": "timers fire before messages arrive",
+    "raft-lost-disk-early": "a disk is lost before all nodes have met",
     "two-phase-commit-sites-stay-down": "whoever has crashed stays down",
     "three-phase-commit-sites-false-suspicion": "timers fire though nobody has crashed",
 }
