@@ -30,7 +30,8 @@ HEADER = 4
 """Bytes of the length of a frame."""
 MAX_FRAME = 256 << 20
 """The most bytes of a message.  Longer ones are neither sent nor read."""
-MAX_INTRODUCTION = 1 << 16
+MAX_INTRODUCTION = 4 << 20
+"""The most bytes of an introduction, which names every node that the cluster has ever had: enough for 20,000 nodes."""
 MAX_UNSENT = 1 << 20
 """Bytes that may wait for one peer.  If there are more, further messages are lost.  Longer messages are sent in parts."""
 PART = 1 << 16

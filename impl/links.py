@@ -214,7 +214,7 @@ class Links:
                 try:
                     await self._meet(name, introduction)
                 finally:  # if the other node must not take part, it learns why
-                    line.introduce(self._guard.introduction())
+                    line.introduce(self._guard.introduction(self._peers))
                 line.takes_pieces = True
             self._lines[name] = line
             await self._last(name, reader)
@@ -252,7 +252,7 @@ class Links:
         if await self._guard.meet(name, introduction):
             for line in self._lines.values():
                 if line.takes_pieces:
-                    line.introduce(self._guard.introduction())
+                    line.introduce(self._guard.introduction(self._peers))
 
     async def _last(self, name: str, reader: asyncio.StreamReader) -> None:
         """Wait until a connection ends.  The other side sends nothing more on it.
@@ -288,7 +288,7 @@ class Links:
             self._kept[name][0].try_now()
         if self.released.get(name) is writer:
             return self._listen(name, writer, frames, None)
-        FrameWriter(writer).introduce(self._guard.introduction())
+        FrameWriter(writer).introduce(self._guard.introduction(self._peers))
         return self._listen(name, writer, frames, await frames.introduction())
 
     async def _listen(

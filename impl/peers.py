@@ -9,8 +9,8 @@ from typing import Any, Protocol
 class Guard(Protocol):
     """Decides which nodes may take part."""
 
-    def introduction(self) -> bytes:
-        """What this node says of itself, and of others."""
+    def introduction(self, nodes: Collection[str]) -> bytes:
+        """What this node says of itself, and of others.  `nodes` are the present nodes."""
 
     async def meet(self, name: str, introduction: bytes) -> bool:
         """Compare the introduction of another node with what is known.  Returns whether there was any news, which is on the disk then.
@@ -33,7 +33,7 @@ class Guard(Protocol):
 class Trusting:
     """Lets every node take part: for protocols without promises that a node could forget."""
 
-    def introduction(self) -> bytes:
+    def introduction(self, nodes: Collection[str]) -> bytes:
         """Nothing."""
         return b"\x80"
 

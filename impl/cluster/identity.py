@@ -120,11 +120,15 @@ class Identities:
         """Whether this node has heard that it had another memory."""
         return len(self.known[self.me].born) > 1
 
-    def introduction(self) -> Introduction:
-        """What this node tells others.  If it has lost its memory, nothing that they could take over."""
+    def introduction(self, nodes: Collection[str]) -> Introduction:
+        """What this node tells others.  If it has lost its memory, nothing that they could take over.
+
+        It tells whom a node knows only of the present `nodes`.  Otherwise the size would be the square of the number of all former nodes.
+        """
         if self.has_lost_memory():
             return Introduction(self.me, self.cluster, lost=True)
-        return Introduction(self.me, self.cluster, self.known)
+        known = {name: one if name in nodes else Identity(one.born) for name, one in self.known.items()}
+        return Introduction(self.me, self.cluster, known)
 
     # -- others --
 

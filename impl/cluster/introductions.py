@@ -34,9 +34,9 @@ class Introductions:
         if identities.has_lost_memory():
             self._stop(str(identities.refusal(identities.me)))
 
-    def introduction(self) -> bytes:
+    def introduction(self, nodes: Collection[str]) -> bytes:
         """What this node knows."""
-        return self._identities.introduction().packed()
+        return self._identities.introduction(nodes).packed()
 
     async def meet(self, name: str, introduction: bytes) -> bool:
         """Write down who the other node is.  Returns whether that was news.

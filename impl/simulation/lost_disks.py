@@ -23,7 +23,7 @@ class Memory:
         if self._identities.is_new():
             self._write(self._identities.begin(f"{me}/{life}"))
         self._met: dict[str, Introduction] = {}
-        self._mine = self._identities.introduction()
+        self._mine = self._identities.introduction(self._nodes)
 
     @property
     def halted(self) -> bool:
@@ -52,7 +52,7 @@ class Memory:
                 return False
             if news:
                 self._write(self._identities.learn(news))
-                self._mine = self._identities.introduction()
+                self._mine = self._identities.introduction(self._nodes)
             self._met[name] = introduction
         return self._identities.refusal(name) is None
 

@@ -9,6 +9,7 @@ from attrs import evolve
 
 from impl.cluster.identity import CODEC, Forgotten, Identities, Identity, Introduction
 from impl.codec import Malformed
+from impl.frames import MAX_INTRODUCTION
 
 NODES = ("n1", "n2", "n3")
 LOST = "n2 has lost its memory: quorate cluster replace n2"
@@ -34,7 +35,7 @@ class Machine:
 
     def hears(self, other: Machine) -> None:
         """Another node introduces itself, as over a connection."""
-        told = Introduction.read(other.identities.introduction().packed())
+        told = Introduction.read(other.identities.introduction({*NODES, other.name}).packed())
         try:
             news = self.identities.news(told)
         except Forgotten as error:
@@ -151,7 +152,7 @@ def test_a_new_node_takes_the_place_of_one_that_is_refused(
 def test_what_makes_no_sense_is_no_introduction(cluster: tuple[Machine, Machine, Machine]) -> None:
     """Nothing is learnt from it."""
     one, two, _ = cluster
-    told = two.identities.introduction()
+    told = two.identities.introduction(NODES)
     for wrong, why in (
         (evolve(told, cluster="theirs"), "another cluster"),
         (evolve(told, known={}), "does not say who it is"),
@@ -168,6 +169,21 @@ def test_what_makes_no_sense_is_no_introduction(cluster: tuple[Machine, Machine,
 
 def test_later_versions_may_say_more(cluster: tuple[Machine, Machine, Machine]) -> None:
     """What this version does not know is left out."""
-    data = CODEC.plain(cluster[1].identities.introduction(), Introduction) | {"later": 1}
+    data = CODEC.plain(cluster[1].identities.introduction(NODES), Introduction) | {"later": 1}
     told = Introduction.read(CODEC.pack(data, dict))
-    assert told == cluster[1].identities.introduction()
+    assert told == cluster[1].identities.introduction(NODES)
+
+
+def test_an_introduction_grows_no_faster_than_the_number_of_former_nodes(cluster):
+    """A node is replaced again and again.  Each former node is still known by its memory."""
+    one, two, _ = cluster
+    sizes = []
+    for number in range(4, 104):
+        meet(one, two, Machine(f"n3.{number}", f"{number:016x}"))
+        sizes.append(len(one.identities.introduction(("n1", "n2", f"n3.{number}")).packed()))
+    assert sizes[-1] < 2.2 * sizes[49]
+    assert sizes[-1] * 200 < MAX_INTRODUCTION
+    late = Machine("n4.104", "late")
+    late.hears(one)
+    with pytest.raises(Forgotten):
+        late.hears(Machine("n3.4", "another"))
