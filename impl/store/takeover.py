@@ -25,9 +25,9 @@ from impl.store.roster import Roster
 from impl.throttle import Load, Throttle
 from specs.consensus.raft_server import Node as Server
 
-SENDING = 0.06
+SENDING = 0.04
 """The share of its time in which a busy leader packs and sends the snapshot.  The system's work for the socket comes on top."""
-STORING = 0.3
+STORING = 0.2
 """The share of the time in which a new node on a busy machine unpacks and stores the snapshot."""
 BUSY_LEADER = 50
 """Answers in a second beyond which a leader is busy."""
