@@ -141,8 +141,7 @@ class CompactedLog:
             changes = tuple([change for change in self.changes if change[0] <= part.stop])
             return CompactedLog(self.snapshot, entries.first(part.stop - covered), changes)
         elif part.step is None and part.start is not None and part.start >= covered:
-            end = entries.length if part.stop is None else min(entries.length, max(0, part.stop - covered))
-            return tuple(entries.items[part.start - covered : end])
+            return entries[part.start - covered : None if part.stop is None else max(0, part.stop - covered)]
         raise IndexError(f"{part} of a log whose first {covered} entries are in its snapshot")
 
     __iter__ = None  # otherwise Python would iterate over the indices
