@@ -51,12 +51,19 @@ less, and the number of writes always fits the sum.
 """
 
 COUNT = (
-    "update node set writes = writes + ?, "
-    "checksums = checksums + ? - (select coalesce(sum(checksum), 0) from record where key in ({}))"
+    "update node set writes = writes + {writes}, "
+    "checksums = checksums + {more} - (select coalesce(sum(checksum), 0) from record where key in ({keys}))"
 )
 """Adds a write and the checksums of its new records, and subtracts those of the records that it replaces or deletes."""
 DELETE = "delete from record where key in ({})"
 INSERT = "insert or replace into record (key, value, checksum) values {}"
+ONE_RECORD = (
+    "create temp view one_record as select key, value, checksum from record",
+    "create temp trigger one_record_is_written instead of insert on one_record begin "
+    f"{COUNT.format(writes=1, more='new.checksum', keys='new.key')}; "
+    f"{INSERT.format('(new.key, new.value, new.checksum)')}; end",
+)
+"""A view in memory, with which a whole write is one statement in place of four.  A single client waits for such writes."""
 
 PAGE = 1 << 12
 """Bytes of a page.  With longer pages a large write takes less time, and a short write takes more."""
@@ -154,6 +161,8 @@ class SQLiteDisk:
             self._db.execute(f"update node set {column} = ? where {column} = ''", (value,))  # noqa: S608 - our own names
         self._db.execute(f"pragma user_version = {VERSION}")
         self._db.execute("commit")
+        for statement in ONE_RECORD:
+            self._db.execute(statement)
         empty_log(self._db)  # so the database has its count, even if its first log is lost
         (self._writes,) = self._db.execute("select writes from node").fetchone()
         self._write_count.set(self._writes, wait=True)
@@ -205,23 +214,31 @@ class SQLiteDisk:
         written = [
             (key, value, checksum_of(key, value)) for key, value in changes.items() if value is not None
         ]
-        deleted = [key for key, value in changes.items() if value is None]
+        length = sum([len(value) for _, value, _ in written])
         try:
-            self._db.execute("begin immediate")
-            more = sum(checksum for _, _, checksum in written)
-            for number, keys in enumerate(in_groups([*changes])):
-                self._db.execute(filled(COUNT, "?", keys), (0, 0, *keys) if number else (1, more, *keys))
-            for keys in in_groups(deleted):
-                self._db.execute(filled(DELETE, "?", keys), keys)
-            for rows in in_groups([row for row in written if len(row[1]) <= SHORT]):
-                self._db.execute(filled(INSERT, "(?,?,?)", rows), [*chain.from_iterable(rows)])
-            if long := [row for row in written if len(row[1]) > SHORT]:
-                self._db.executemany(INSERT.format("(?,?,?)"), long)
-            self._db.execute("commit")
-            self._count(sum(map(len, (value for _, value, _ in written))))
+            if len(changes) == len(written) == 1 and length <= SHORT:
+                self._db.execute("insert into one_record values (?,?,?)", written[0])
+            else:
+                self._transact(changes, written)
+            self._count(length)
         except (OSError, sqlite3.Error) as error:
             self._failed = True  # the log may have any part of it
             raise DiskError(self._told(error)) from error
+
+    def _transact(self, changes: Changes, written: Sequence[tuple[str, bytes, int]]) -> None:
+        """Make some changes in one transaction.  `written` are the rows of those that delete nothing."""
+        self._db.execute("begin immediate")
+        more = sum(checksum for _, _, checksum in written)
+        count = COUNT.format(writes="?", more="?", keys="{}")
+        for number, keys in enumerate(in_groups([*changes])):
+            self._db.execute(filled(count, "?", keys), (0, 0, *keys) if number else (1, more, *keys))
+        for keys in in_groups([key for key, value in changes.items() if value is None]):
+            self._db.execute(filled(DELETE, "?", keys), keys)
+        for rows in in_groups([row for row in written if len(row[1]) <= SHORT]):
+            self._db.execute(filled(INSERT, "(?,?,?)", rows), [*chain.from_iterable(rows)])
+        if long := [row for row in written if len(row[1]) > SHORT]:
+            self._db.executemany(INSERT.format("(?,?,?)"), long)
+        self._db.execute("commit")
 
     def _count(self, length: int) -> None:
         """Count a write of so many bytes that is on the disk, and copy the log into the database if the log is long.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -133,6 +134,34 @@ def test_the_sum_of_checksums_follows_a_write_of_many_records(tmp_path: Path) ->
     disk.write(changes)
     disk.close()
     assert SQLiteDisk(tmp_path).load() == {key: value for key, value in changes.items() if value}
+
+
+def test_a_write_of_one_record_is_counted_like_any_other(tmp_path: Path) -> None:
+    """Such a write is a single statement.  The database does not show how it was written."""
+    writes = [{"a": b"1"}, {"b": b""}, {"a": b"2"}, {"b": None}, {"b": bytes(SHORT)}, {"b": bytes(SHORT + 1)}]
+    found = []
+    for name, more in (("one", {}), ("two", {"never there": None})):
+        disk = SQLiteDisk(tmp_path / name)
+        for changes in writes:
+            disk.write({**changes, **more})
+        disk.close()
+        with closing(sqlite3.connect(disk.path)) as raw:
+            found.append([raw.execute("select writes from node").fetchone(), *raw.iterdump()])
+    assert found[0] == found[1]
+    assert found[0][0] == (len(writes),)
+    assert SQLiteDisk(tmp_path / "one").load() == {"a": b"2", "b": bytes(SHORT + 1)}
+
+
+def test_a_write_of_one_record_to_a_full_disk_is_not_counted(tmp_path: Path) -> None:
+    disk, stored = SQLiteDisk(tmp_path), {}
+    disk._db.execute("pragma max_page_count = 8")
+    with pytest.raises(DiskError, match="full"):  # noqa: PT012 - which write fails depends on SQLite
+        for key in map(str, range(100)):
+            disk.write({key: bytes(SHORT)})
+            stored[key] = bytes(SHORT)
+    assert disk._db.execute("select writes from node").fetchone() == (len(stored),)
+    disk.close()
+    assert SQLiteDisk(tmp_path).load() == stored
 
 
 def test_long_values_share_no_statement(tmp_path: Path) -> None:
