@@ -13,6 +13,7 @@ The protocol's `recover` decides the state after a restart.  A state may be writ
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import cache
 from itertools import groupby
 from typing import Annotated, Any, get_args, get_origin
 
@@ -53,6 +54,8 @@ class Archive:
         self._fresh = self._form.written(booted)
         self._kept = [*_kept(type(booted), whole=whole)]
         self._fields = _kept(self._form.record, whole=whole)
+        fields = self._fields
+        self._item_type = cache(lambda name: item_type(fields[name]))
         self._written: dict[Instance, Any] = {}
         self._first: dict[tuple[Instance, str], int] = {}
         self._ahead: set[str] = set()  # the fields whose pieces were written ahead of the next changes
@@ -90,7 +93,7 @@ class Archive:
                 fields[name] = self._codec.unpack(records[key], self._fields[name])
                 continue
             self._first.setdefault((instance, name), int(position[0]))
-            items.setdefault(name, []).append(self._codec.unpack(records[key], item_type(self._fields[name])))
+            items.setdefault(name, []).append(self._codec.unpack(records[key], self._item_type(name)))
         fields.update({name: tuple(found) for name, found in items.items()})
         for name, found in pieces.items():
             if UNFINISHED in found:
@@ -194,7 +197,7 @@ class Archive:
             same = common(old[cut:], new)
         gone = [*range(cut), *range(cut + same, len(old))]
         changes: dict[str, bytes | None] = {f"{key}/{first + position:012}": None for position in gone}
-        kind = item_type(self._fields[place[1]])
+        kind = self._item_type(place[1])
         for position, item in enumerate(new[same:], first + cut + same):
             changes[f"{key}/{position:012}"] = self._codec.pack(item, kind)
         self._first[place] = first + cut

@@ -89,6 +89,28 @@ TEXT: Values[str] = Values(to_data=lambda value: value, from_data=partial(exactl
 """A sort whose members are texts in a running system."""
 
 
+class Hooks:
+    """The functions that convert one type.  Each is made on first use: some types are only written, or only read."""
+
+    def __init__(self, converter: cattrs.Converter, kind: Any) -> None:
+        self._converter = converter
+        self._kind = kind
+
+    @cached_property
+    def to_data(self) -> Callable[[Any], Any]:
+        """From a value to plain data."""
+        return self._converter.get_unstructure_hook(self._kind)
+
+    @cached_property
+    def from_data(self) -> Callable[[Any, Any], Any]:
+        """From plain data and the type to a value."""
+        return self._converter.get_structure_hook(self._kind)
+
+
+MOST_HOOKS = 1000
+"""Types whose hooks a codec keeps at hand.  An expression such as `Entry | None` makes another type each time."""
+
+
 class Codec:
     """Converts between values and plain data, for one cluster."""
 
@@ -102,12 +124,13 @@ class Codec:
         self._members = {(type(member), name): member for member, name in names.items()}
         self._values = values or {}
         self._forms = forms or {}
+        self._hooks: dict[int, Hooks] = {}  # by the identity of a type, since the hash of a union takes long
 
     # -- values --
 
     def plain(self, value: Any, kind: Any) -> Any:
         """A value as plain data: dicts with text as keys, lists, text, numbers, truth values, bytes, None."""
-        return self._converter.unstructure(value, unstructure_as=kind)
+        return self.plainer(kind)(value)
 
     def value(self, data: Any, kind: Any) -> Any:
         """The value for some plain data.
@@ -116,7 +139,7 @@ class Codec:
             Malformed: if they do not fit the type.
         """
         try:
-            return self._converter.structure(data, kind)
+            return self._hooks_of(kind).from_data(data, kind)
         except Exception as error:  # cattrs raises whatever its hooks and the classes raise
             raise Malformed(f"{type(error).__name__}: {error}") from error
 
@@ -134,7 +157,7 @@ class Codec:
 
     def plainer(self, kind: Any) -> Callable[[Any], Any]:
         """`plain` for many values of a type."""
-        return self._converter.get_unstructure_hook(kind)
+        return self._hooks_of(kind).to_data
 
     def packer(self, kind: Any) -> Callable[[Any], bytes]:
         """`pack` for many values of a type, which contain no `Parts`.  Only one thread may use the result."""
@@ -158,6 +181,13 @@ class Codec:
         """The record as which values of a type are written: usually themselves."""
         return self._forms.get(kind) or Form(kind, _itself, _itself)
 
+    def _hooks_of(self, kind: Any) -> Hooks:
+        if (hooks := self._hooks.get(id(kind))) is None:
+            if len(self._hooks) >= MOST_HOOKS:
+                self._hooks.clear()
+            hooks = self._hooks[id(kind)] = Hooks(self._converter, kind)
+        return hooks
+
     # -- the types that cattrs does not know --
 
     @cached_property
@@ -169,6 +199,7 @@ class Codec:
         converter.register_unstructure_hook_factory(is_map, self._map_to_data)
         converter.register_structure_hook_factory(is_map, self._map_from_data)
         converter.register_unstructure_hook_factory(is_set, self._set_to_data)
+        converter.register_structure_hook_factory(is_pair, self._pair_from_data)
         converter.register_unstructure_hook_factory(is_tagged, self._union_to_data)
         converter.register_structure_hook_factory(is_tagged, self._union_from_data)
         for kind in (int, bool, str, bytes):
@@ -198,6 +229,18 @@ class Codec:
         pairs: Any = tuple[tuple[get_args(kind)], ...]  # type: ignore[misc]  # the types of key and value
         make = get_origin(kind)
         return lambda data, _: make(self._converter.structure(data, pairs))
+
+    def _pair_from_data(self, kind: Any) -> Callable[[Any, Any], tuple[Any, Any]]:
+        """Each message is a pair, and cattrs would look for the hooks of both parts each time."""
+        first, second = get_args(kind)
+
+        def from_data(data: Any, _: Any) -> tuple[Any, Any]:
+            one, other = data
+            return self._hooks_of(first).from_data(one, first), self._hooks_of(second).from_data(
+                other, second
+            )
+
+        return from_data
 
     def _set_to_data(self, kind: Any) -> Callable[[frozenset[Any]], Any]:
         member = self._converter.get_unstructure_hook(get_args(kind)[0])
@@ -260,6 +303,11 @@ def is_map(kind: Any) -> bool:
 def is_set(kind: Any) -> bool:
     """Whether a type is a set with its type of members."""
     return get_origin(kind) is frozenset
+
+
+def is_pair(kind: Any) -> bool:
+    """Whether a type is a tuple of two parts."""
+    return get_origin(kind) is tuple and len(get_args(kind)) == 2 and ... not in get_args(kind)
 
 
 def alternatives(kind: Any) -> Sequence[type[Any]]:

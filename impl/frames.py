@@ -98,7 +98,7 @@ class FrameWriter:
         """Send a message, which is packed in some parts.  Returns False if it is long, and another long one is being sent."""
         length = sum(map(len, parts))
         if length <= MAX_UNSENT:
-            self._writer.writelines([header(length), *parts])
+            self._writer.write(b"".join([header(length), *parts]))  # TLS makes a record of each write
             return True
         if self._pouring is not None:
             return False

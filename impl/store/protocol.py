@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import lru_cache, partial
 from hashlib import blake2b
-from itertools import accumulate, takewhile
 from typing import Any, cast, get_args
 
 from checker.lang import evolve, frozen
@@ -97,9 +96,12 @@ def storing(
 
         def in_one_message(self, entries: Entries) -> Entries:
             """The first entries, up to some megabytes; the next heartbeat sends more."""
-            sizes = accumulate(size_of(entry.command) for entry in entries)
-            fitting = takewhile(lambda size: size <= MAX_ENTRIES, sizes)
-            return entries[: max(1, sum(1 for _ in fitting))]
+            size = 0
+            for fitting, entry in enumerate(entries):
+                size += size_of(entry.command)
+                if size > MAX_ENTRIES:
+                    return entries[: max(1, fitting)]
+            return entries
 
         def ask(self, leader: StoreState) -> Any:
             """No read waits for a learner.  Questions would fill its inbox while it stores a snapshot."""

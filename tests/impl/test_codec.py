@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from checker.lang import Map
-from impl.codec import BYTES, Codec, Malformed
+from impl.codec import BYTES, MOST_HOOKS, Codec, Malformed
 from impl.store import machine
 from impl.store import operations as op
 from impl.store.protocol import EMPTY, REQUESTS
@@ -76,6 +76,21 @@ def test_what_does_not_fit_is_refused(data: Any, why: str) -> None:
     """Nothing is converted, left out or added."""
     with pytest.raises(Malformed, match=why):
         CODEC.unpack(msgpack.packb(data), Message)
+
+
+@pytest.mark.parametrize("data", [[], ["a"], ["a", 1, 2], [1, "a"], None, 7])
+def test_a_pair_has_its_two_parts(data: Any) -> None:
+    assert CODEC.value(["a", 1], tuple[str, int]) == ("a", 1)
+    with pytest.raises(Malformed):
+        CODEC.value(data, tuple[str, int])
+
+
+def test_a_type_that_is_made_anew_never_gets_the_hooks_of_another() -> None:
+    """Hooks are found by the identity of a type, and Python gives the identity of a freed object to the next one."""
+    codec = Codec({})
+    for _ in range(MOST_HOOKS):
+        assert (codec.value([1], tuple[int, ...]), codec.value(["a"], frozenset[str])) == ((1,), {"a"})
+    assert len(codec._hooks) <= MOST_HOOKS
 
 
 @given(
