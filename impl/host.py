@@ -39,6 +39,8 @@ MAX_WAITING = 10_000
 MAX_BYTES = 16 << 20
 """The same limit in bytes of messages: a leader repeats messages until they are confirmed, and a slow disk confirms late."""
 
+FEW_STEPS = 2
+"""Steps in a batch of a node that is not busy: a request and its heartbeat, say.  A busy node reads requests during its writes."""
 LONGEST_WRITE_S = 10
 """Seconds for which a node sends heartbeats during a write.  After that its disk is probably broken, and another node should take over."""
 
@@ -194,7 +196,7 @@ class Host:
             await self._write_ahead(self._archive.ahead(batch), throttle)
         self._send_early(batch.early)
         began = self.figures.write_began = time.perf_counter()
-        writing = self._thread.run(self._store, batch, records)
+        writing = self._thread.run(self._store, batch, records, brief=len(batch.steps) <= FEW_STEPS)
         self._repeat_later(writing, began + LONGEST_WRITE_S)
         if self._takes_part.is_set():
             self.service.during_write(batch)

@@ -44,6 +44,7 @@ from impl.journal import Journal, Silence
 from impl.labels import name_in
 from impl.links import Links
 from impl.logs import Log, logger
+from impl.loop_driver import LoopDriver, on_signal
 from impl.peers import TRUSTING
 from impl.system import allow_files, end_with
 from impl.tls import Security
@@ -237,7 +238,7 @@ async def told_to_stop() -> None:
     """Wait for a signal to stop."""
     told = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, told.set)
+        on_signal(number, told.set)
     await told.wait()
 
 
@@ -252,7 +253,7 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
     gc.set_threshold(COLLECTS_AFTER)
     try:
         with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-            runner.run(live(folder, settings.read(folder), name, log))
+            LoopDriver(runner.get_loop()).run(live(folder, settings.read(folder), name, log))
     except DiskError as error:
         log(DISK_FAILS, level="error", why=str(error))
         return 1
