@@ -30,7 +30,7 @@ class DiskThread:
         self._driver = running_driver()
         self._jobs: deque[Job] = deque()  # those that have not begun
         self._works = Lock()  # for whichever thread does the next job
-        self._is_slow = False  # the last job was
+        self._last_was_slow = False
         self._orders: SimpleQueue[bool] = SimpleQueue()  # to the thread: do the next job, or end
         self._thread: Thread | None = None
 
@@ -38,11 +38,12 @@ class DiskThread:
         """Run a function after all earlier ones.  The future has its result, or its exception.
 
         `brief` says that the function will probably end soon, and that the event loop has nothing urgent to do until then.
+        The futures of a brief function and of the next function may be completed in either order.
         """
         future: asyncio.Future[T] = self._loop.create_future()
-        may_wait = self._jobs or self._works.locked() or self._is_slow
+        is_busy_or_slow = self._jobs or self._works.locked() or self._last_was_slow
         self._jobs.append((future, function, arguments))
-        if brief and self._driver is not None and not may_wait:
+        if brief and self._driver is not None and not is_busy_or_slow:
             self._driver.between_turns(self._do_next)
             return future
         if self._thread is None:
@@ -76,7 +77,7 @@ class DiskThread:
                 result = function(*arguments)
             except BaseException as raised:
                 error = raised
-            self._is_slow = time.monotonic() - began > BRIEF_S
+            self._last_was_slow = time.monotonic() - began > BRIEF_S
         return partial(_end, future, result, error)
 
 

@@ -1,6 +1,6 @@
 """The environment of a node on a real machine: sockets, a disk, clocks.
 
-One asyncio loop does all the work, except for writing to the disk, which has a thread.  Events that arrive during a
+One asyncio loop does all the work, except for writing to the disk (`impl.disk_thread`).  Events that arrive during a
 write become the next batch.  So a busy node writes more at once, and not more often.
 
 New entries of a leader leave while they are written, and earlier ones are answered (`early` and `during_write` of

@@ -44,7 +44,7 @@ from impl.journal import Journal, Silence
 from impl.labels import name_in
 from impl.links import Links
 from impl.logs import Log, logger
-from impl.loop_driver import LoopDriver, on_signal
+from impl.loop_driver import drive, on_signal
 from impl.peers import TRUSTING
 from impl.system import allow_files, end_with
 from impl.tls import Security
@@ -252,8 +252,7 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
     sys.setswitchinterval(SWITCHES_S)
     gc.set_threshold(COLLECTS_AFTER)
     try:
-        with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-            LoopDriver(runner.get_loop()).run(live(folder, settings.read(folder), name, log))
+        drive(live(folder, settings.read(folder), name, log), uvloop.new_event_loop)
     except DiskError as error:
         log(DISK_FAILS, level="error", why=str(error))
         return 1

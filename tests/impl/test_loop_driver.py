@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import resource
 import signal
 import subprocess
 import sys
 import threading
 import time
+from contextlib import ExitStack, suppress
+from functools import partial
 from random import Random
 
 import pytest
@@ -16,7 +20,7 @@ import uvloop
 from impl import loop_driver
 from impl.disk import SQLiteDisk
 from impl.disk_thread import DiskThread
-from impl.loop_driver import LoopDriver, on_signal
+from impl.loop_driver import on_signal
 from tests.impl.hosts import NODES, Hosts
 
 HANGS_S = 60
@@ -24,8 +28,7 @@ HANGS_S = 60
 
 @pytest.fixture(params=[uvloop.new_event_loop, asyncio.new_event_loop], ids=["uvloop", "asyncio"])
 def drive(request):
-    with asyncio.Runner(loop_factory=request.param) as runner:
-        yield LoopDriver(runner.get_loop()).run
+    return partial(loop_driver.drive, loop_factory=request.param)
 
 
 def thread_name():
@@ -90,7 +93,7 @@ def test_the_loop_goes_on_while_a_brief_job_hangs(drive):
         disk.close()
         return stand_in, done, after_slow
 
-    assert drive(main()) == ("MainThread", [(True, "loop"), (None, "disk")], "disk")
+    assert drive(main()) == ("stand-in", [(True, "loop"), (None, "disk")], "disk")
 
 
 @pytest.mark.parametrize("has_begun", [False, True])
@@ -104,6 +107,42 @@ def test_closing_waits_for_a_brief_job(drive, has_begun):
         return [*done]
 
     assert drive(main()) == [None]
+
+
+@pytest.mark.parametrize("turns", range(5))
+def test_a_run_may_end_in_any_turn_after_a_slow_job(drive, turns):
+    """The loop runs once more, to end the threads of its executor."""
+
+    async def main():
+        await asyncio.to_thread(int)
+        disk = DiskThread()
+        disk.run(time.sleep, 0.1, brief=True)
+        await asyncio.sleep(0.01)
+        disk.close()
+        time.sleep(0.01)
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        return "ends"
+
+    assert drive(main()) == "ends"
+
+
+def test_to_stand_in_takes_no_file_descriptor(drive):
+    async def main():
+        answers, limits = threading.Event(), resource.getrlimit(resource.RLIMIT_NOFILE)
+        with ExitStack() as ends:
+            ends.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+            resource.setrlimit(resource.RLIMIT_NOFILE, (64, limits[1]))
+            with suppress(OSError):
+                while True:
+                    ends.callback(os.close, os.dup(0))
+            job = DiskThread().run(answers.wait, HANGS_S, brief=True)
+            await asyncio.sleep(0.01)
+            await asyncio.sleep(0.01)
+            answers.set()
+            return await job
+
+    assert drive(main())
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -138,7 +177,7 @@ def test_jobs_keep_their_order_and_one_thread_runs_the_loop(drive, monkeypatch, 
         assert turning.cancel()
 
     drive(main())
-    assert (done, threads) == ([*range(300)], {"loop", "MainThread"})
+    assert (done, threads) == ([*range(300)], {"loop", "stand-in"})
 
 
 @pytest.mark.parametrize("hangs", [False, True])
@@ -159,17 +198,32 @@ def test_a_signal_reaches_the_loop(drive, hangs):
     assert signal.getsignal(signal.SIGHUP) is before
 
 
+def test_a_second_signal_does_not_end_the_cleanup(drive):
+    async def main():
+        on_signal(signal.SIGTERM, lambda: heard.append("SIGTERM"))
+        asyncio.get_running_loop().run_in_executor(None, signal_late)
+
+    def signal_late():
+        time.sleep(0.2)
+        os.kill(os.getpid(), signal.SIGTERM)
+        time.sleep(0.1)
+
+    heard = []
+    drive(main())
+    assert heard == ["SIGTERM"]
+
+
 @pytest.mark.parametrize(("usual", "code"), [("SIG_DFL", -signal.SIGHUP), ("SIG_IGN", 0)])
 def test_a_signal_without_an_action_has_its_usual_effect(usual, code):
     """A node in a terminal ends with the terminal, unless `nohup` has started it."""
     script = f"""
 import asyncio, signal
-from impl.loop_driver import LoopDriver
+from impl.loop_driver import drive
 async def main():
     signal.raise_signal(signal.SIGHUP)
     await asyncio.sleep({HANGS_S if code else 0.2})
 signal.signal(signal.SIGHUP, signal.{usual})
-LoopDriver(asyncio.new_event_loop()).run(main())
+drive(main(), asyncio.new_event_loop)
 """
     assert subprocess.run([sys.executable, "-c", script], check=False).returncode == code
 
@@ -193,12 +247,13 @@ def test_a_follower_confirms_nothing_while_its_brief_write_hangs(drive, tmp_path
         put = asyncio.create_task(hosts.put("n1", "late"))
         await hosts.until(hangs.is_set)
         await asyncio.sleep(0.1)
-        assert (hosts.state("n1").commit_index, thread_name()) == (committed, "MainThread")
+        meanwhile = hosts.state("n1").commit_index - committed, thread_name()
         answers.set()
         await put
-        assert hosts.state("n1").commit_index == committed + 1
+        afterwards = hosts.state("n1").commit_index - committed
         await hosts.stop(*NODES[:2])
+        return meanwhile, afterwards
 
     monkeypatch.setattr(SQLiteDisk, "write", hanging)
     monkeypatch.setattr("impl.disk_thread.BRIEF_S", HANGS_S)  # however slow this machine is
-    drive(main())
+    assert drive(main()) == ((0, "stand-in"), 1)
