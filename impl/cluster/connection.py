@@ -19,6 +19,7 @@ import httptools
 
 from impl.cluster.draining import Draining, usual_lines
 from impl.cluster.usual_head import UsualHead
+from impl.gc_tuning import ENDED
 from impl.names import MAX_IN_URL, TOO_LONG
 
 SILENCE_S = 10
@@ -150,6 +151,7 @@ class Connection(asyncio.Protocol):
         # With an error, uvicorn would leave its timer, which holds the connection.
         self._http.connection_lost(None)
         self._all.discard(self)
+        ENDED.add(self)
 
     def data_received(self, data: bytes) -> None:
         """Pass the bytes on, unless the head is too long, or the lines that may follow a body."""

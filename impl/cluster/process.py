@@ -7,7 +7,6 @@ node from running, such as a port that is in use.  The log then says why.
 from __future__ import annotations
 
 import asyncio
-import gc
 import os
 import signal
 import sys
@@ -38,6 +37,7 @@ from impl.cluster.supervisor import notify
 from impl.cluster.upkeep import Upkeep
 from impl.disk import DiskError, SQLiteDisk
 from impl.file_errors import REASONS, reason
+from impl.gc_tuning import ShortPauses
 from impl.host import Host
 from impl.integrity import Owner
 from impl.journal import Journal, Silence
@@ -45,7 +45,7 @@ from impl.labels import name_in
 from impl.links import Links
 from impl.logs import Log, logger
 from impl.loop_driver import drive, on_signal
-from impl.peers import TRUSTING
+from impl.peers import TRUSTING, Guard
 from impl.system import allow_files, end_with
 from impl.tls import Security
 from impl.whole_files import write_whole
@@ -54,8 +54,6 @@ OTHERS_S = 2.0
 """Seconds for which a node that starts waits for the other nodes, which may start as well."""
 SWITCHES_S = 0.0002
 """Seconds after which a thread lets another one run: the disk must not wait for clients to be answered, nor clients for a snapshot."""
-COLLECTS_AFTER = 20_000
-"""New objects after which Python looks for garbage.  With its usual 700 it would look through the steps of each batch."""
 MEGABYTE = 1_000_000
 DISK_FAILS = "the disk cannot be used: this node stops"
 
@@ -118,35 +116,13 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
         parts.heartbeat,
         partial(parts.throttle_of, label),
     )
-
-    routes = cluster.routes.get(name, {})
-    peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
     guard = TRUSTING if parts.forgets else guard_of(host, disk, owner, log)
-    links = Links(
-        label,
-        peers,
-        secure,
-        parts.codec,
-        parts.message,
-        host,
-        log,
-        guard,
-        parts.for_released,
-        parts.throttle_of,
-    )
-    parts.service.released = links.released
-    with listening(name, "peers", own.peers):
-        await links.open(own.peers)
-    if parts.roster:
-        links.roster = parts.roster
-        parts.roster.tell(lambda there: links.follow(addresses(there, peers, routes)))
+    links = await opened_links(cluster, label, parts, host, secure, guard, log)
 
     with listening(name, "clients", own.clients):
         application = parts.application(host)
         server = server_at(own.clients, application, stem if cluster.tls else None)
-    host.figures.traffic, host.figures.memories = links.traffic, links.memories
-    host.figures.connected, host.figures.missing = links.connected, links.missing
-    host.figures.refusals, host.figures.progress = server.refusals, links.progress
+    host.figures.refusals = server.refusals
 
     async def connect_again() -> None:
         await links.close()
@@ -162,9 +138,40 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
         application.state.vitals,
         host.figures,
     )
-    log("starts", service=cluster.service, peers=str(peers[name]), clients=str(own.clients))
+    log("starts", service=cluster.service, peers=str(own.peers), clients=str(own.clients))
     server.open()
     return Running(parts, host, links, server, upkeep)
+
+
+async def opened_links(
+    cluster: Settings, label: str, parts: Assembly, host: Host, secure: Security, guard: Guard, log: Log
+) -> Links:
+    """The links of a node.  They follow the members of its cluster, and show in its figures."""
+    name = name_in(label)
+    own, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
+    peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
+    links = Links(
+        label,
+        peers,
+        secure,
+        parts.codec,
+        parts.message,
+        host,
+        log,
+        guard,
+        parts.for_released,
+        parts.throttle_of,
+    )
+    parts.service.released = links.released
+    with listening(name, "peers", own):
+        await links.open(own)
+    if parts.roster:
+        links.roster = parts.roster
+        parts.roster.tell(lambda there: links.follow(addresses(there, peers, routes)))
+    figures = host.figures
+    figures.traffic, figures.memories, figures.progress = links.traffic, links.memories, links.progress
+    figures.connected, figures.missing = links.connected, links.missing
+    return links
 
 
 def journal_of(folder: Path, cluster: Settings, label: str, parts: Assembly, log: Log) -> Journal | Silence:
@@ -250,7 +257,7 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
     log = logger(name)
     allow_files()
     sys.setswitchinterval(SWITCHES_S)
-    gc.set_threshold(COLLECTS_AFTER)
+    ShortPauses().install()
     try:
         drive(live(folder, settings.read(folder), name, log), uvloop.new_event_loop)
     except DiskError as error:

@@ -27,6 +27,7 @@ from impl.cluster import connection
 from impl.cluster.creation import make
 from impl.cluster.files import AUTHORITY
 from impl.cluster.server import server_at
+from impl.gc_tuning import ENDED
 from impl.metrics import Figures
 from impl.vitals import Vitals
 from impl.web import WELCOME
@@ -144,7 +145,7 @@ def test_a_connection_that_was_reset_is_forgotten() -> None:
         await reader.readuntil(b"1\n")
         (connection,) = server._connections
         known = ref(connection._http)
-        del connection
+        assert connection not in ENDED
         writer.get_extra_info("socket").setsockopt(
             socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
         )
@@ -152,6 +153,8 @@ def test_a_connection_that_was_reset_is_forgotten() -> None:
         while server._connections:
             await asyncio.sleep(0.001)
         await asyncio.sleep(0.01)
+        assert connection in ENDED
+        del connection
         gc.collect()
         assert known() is None
         await server.close()
