@@ -81,9 +81,8 @@ class Observed(Replicated):
         if not host.figures.turns:
             return Vitals(STARTS, leads=False, limit=MAX_SIZE)
         has_leader = self.leadership.leader is not None
-        is_new = self.leadership.learns and not len(self.applied)
         return Vitals(
-            trouble=TAKES_OVER if is_new else "" if has_leader else "there is no leader",
+            trouble=TAKES_OVER if self.is_new() else "" if has_leader else "there is no leader",
             leads=host.node.states[""].role is Role.LEADER,
             has_leader=has_leader,
             leader_changes=self.leadership.changes,

@@ -21,6 +21,7 @@ from impl.store.roster import Roster
 from impl.store.snapshot import Applied
 from impl.store.spare_followers import NEARLY, FollowerCompactions, late_learners, spare_followers
 from impl.store.timing import (
+    KEY_BYTES,
     MAX_BYTES,
     MAX_LOG,
     MOST_KEPT,
@@ -38,6 +39,7 @@ from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import (
     AppendEntries,
     AppendReply,
+    Entry,
     Role,
     Timer,
 )
@@ -74,6 +76,10 @@ class Replicated(Service):
         if server := node.states.get(""):
             self._look_around(server)
         return super().start(node, records)
+
+    def is_new(self) -> bool:
+        """Whether this node has neither a vote nor any data yet."""
+        return self._roster is not None and self._roster.learns(self._node.me) and not len(self.applied)
 
     def _look_around(self, server: Any) -> None:
         """Take note of who the nodes are, by what is on the disk."""
@@ -198,8 +204,7 @@ class Replicated(Service):
             self.applied, self._bytes = snapshot, 0  # both are equal, and so only one is kept in memory
         known = len(self.applied)
         entries = server.log[known : server.commit_index]
-        self.applied, answers = self.applied.answering(entries, self.changes.add)
-        self._bytes += sum(size_of(entry.command) for entry in entries)
+        answers = self._execute(entries)
         if self._covered is not snapshot:
             self._covered.later.clear()  # otherwise the old snapshot would keep all later states in memory
             self._covered = snapshot
@@ -209,6 +214,17 @@ class Replicated(Service):
         self.time_passes()
         for index, entry, answer in zip(count(known + 1), entries, answers, strict=False):
             self.waiting.applied(index, entry.term, answer)
+
+    def _execute(self, entries: tuple[Entry, ...]) -> list[Any]:
+        """Apply some entries, and count what they add to the next compaction.  Returns their answers."""
+        changed = self.changes.count
+        self.applied, answers = self.applied.answering(entries, self.changes.add)
+        self._bytes += sum(size_of(entry.command) for entry in entries)
+        if (further_keys := self.changes.count - changed - len(entries)) > 0:
+            self._bytes += KEY_BYTES * further_keys
+            if KEY_BYTES * further_keys * self.max_log >= MAX_BYTES * len(entries):
+                self._follower_compactions.saw_long_entry(len(self.applied))
+        return answers
 
     def _skip(self, snapshot: Applied) -> None:
         """Take over another server's state.  The outcome of the requests in between is unknown here."""

@@ -72,7 +72,7 @@ class FollowerCompactions:
 
     def saw_long_entry(self, index: int) -> None:
         """An entry is so long that a stretch of such entries would have too many bytes."""
-        self._long = index
+        self._long = max(index, self._long or 0)
 
     def may_follow(self, commit_index: int, stretch: int) -> bool:
         """Whether a follower may compact upon a heartbeat with this commit index."""

@@ -59,22 +59,18 @@ class Takeover:
     def throttle_of(self, label: str) -> Throttle | None:
         """The throttle for the snapshot of a new node, which may be this node; None for all other nodes."""
         node = Server(number) if (number := number_in(label)) else None  # the first nodes are never new
-        if node is None or not self._is_new(node):
-            return None
-        return self.storing if node == self._node.me else self.sending
+        if node == self._node.me:
+            return self.storing if self._service.is_new() else None
+        return self.sending if node is not None and self._offer_is_first(node) else None
 
     def end(self) -> None:
         """This node is about to stop, and waits for its threads."""
         self._stops = True
 
-    def _is_new(self, node: Any) -> bool:
-        """Whether a node has neither a vote nor entries, as far as this node knows, and the leader has still the first snapshot for it."""
-        if node in self._roster.members.voters:
-            return False
-        if node == self._node.me:
-            return not len(self._service.applied)
+    def _offer_is_first(self, node: Any) -> bool:
+        """Note that the present snapshot is offered to a node.  Returns whether it is the first offer to a node without a vote or entries."""
         leader = self._node.states[""]
-        if leader.match_index.get(node, 0):
+        if node in self._roster.members.voters or leader.match_index.get(node, 0):
             return False
         return bool(self._offered.setdefault(node, leader.covered) == leader.covered)
 
@@ -87,8 +83,11 @@ class Takeover:
             if index <= leader.covered and self._roster.names.get(node) in connected
         ]
         return (
-            bool(lacking) and all(map(self._is_new, lacking)) and not self._stops and self._clients.is_high()
+            bool(lacking)
+            and all(map(self._offer_is_first, lacking))
+            and not self._stops
+            and self._clients.is_high()
         )
 
     def _stores_slowly(self) -> bool:
-        return self._is_new(self._node.me) and not self._stops and self._machine.is_high()
+        return self._service.is_new() and not self._stops and self._machine.is_high()

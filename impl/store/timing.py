@@ -20,6 +20,8 @@ MAX_LOG = 1024
 """The log is compacted when more entries than this are applied, or ..."""
 MAX_BYTES = 16 << 20
 """... so many bytes."""
+KEY_BYTES = 2000
+"""Bytes that each further key of an entry counts as.  A compaction writes a record for each changed key, and all clients wait for it."""
 PATIENCE = 16
 """The factor by which the log of a leader may grow beyond these limits while another server lacks some entries."""
 MOST_KEPT = 1 << 18

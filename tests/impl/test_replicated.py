@@ -104,6 +104,18 @@ def test_a_leader_compacts_when_nobody_lacks_anything() -> None:
     assert due(alone, Receive(TWO, AppendReply(1, True, 4))) == [Timeout(Compaction.COMPACTION)]
 
 
+@pytest.mark.parametrize(("keys", "compacts"), [(1, False), (100, False), (1000, True)])
+def test_a_log_is_compacted_before_very_many_keys_have_changed(keys: int, compacts: bool) -> None:
+    """All clients wait while a compaction writes these keys.  The followers compact then as well, so none is spare."""
+    parts = leading(1000)
+    service: Any = parts.service
+    writes = tuple(op.Write(str(key), b"") for key in range(keys))
+    due(parts, *[Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))] * 10)
+    events = due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])
+    assert (Timeout(Compaction.COMPACTION) in events) is compacts
+    assert service._follower_compactions.may_follow(11, 1000) is (keys > 1)
+
+
 def test_a_snapshot_that_is_over_holds_none_that_came_later() -> None:
     """Whoever still sends it would keep all of them in memory."""
     parts = leading(1)
