@@ -9,15 +9,15 @@ from typing import Any, cast, get_args
 
 from checker.lang import evolve, frozen
 from impl.codec import Codec, Divided, Names, Values
-from impl.journal import PROBING, SPARING_LEARNERS, VERSION
+from impl.journal import VERSION
 from impl.store import machine
 from impl.store import operations as op
+from impl.store.lagging_nodes import rules_of
 from impl.store.members import COMMANDS, nodes_named, size_of
 from impl.store.packed_states import STATES, whole_states
 from impl.store.pieces import all_pieces, joined, pieces
 from impl.store.running_membership import RunningMembership
 from impl.store.snapshot import Applied, CompactedLog
-from impl.store.spare_followers import portion
 from impl.store.stored import form_of
 from specs.consensus.raft_membership import MembershipServer
 from specs.consensus.raft_reads import Read
@@ -28,8 +28,6 @@ from specs.consensus.raft_store import HintingServer, StoreRequest, StoreServer,
 Entries = tuple[Entry, ...]
 MAX_ENTRIES = 4 << 20
 """Bytes of commands in one message."""
-BEHIND = 16
-"""Committed entries that a follower lacks, at least, when its leader begins to probe it."""
 REQUESTS = Codec({}, {machine.State: STATES})
 """The codec of requests, and of states.  Commands are requests as bytes, since servers do not read them."""
 
@@ -46,10 +44,12 @@ def storing(
     protocol of that version of journals.
     """
 
-    version = journal if issubclass(usual, StoreServer) else 0  # others know neither backers nor learners
+    lagging = (
+        rules_of(journal) if issubclass(usual, StoreServer) else ()
+    )  # others know no backers or learners
     whole = server if issubclass(server, usual) else frozen(type(server.__name__, (server, usual), {}))
     if issubclass(whole, MembershipServer):
-        whole = frozen(type(server.__name__, (RunningMembership, whole), {}))
+        whole = frozen(type(server.__name__, (*lagging, RunningMembership, whole), {}))
 
     @frozen
     class Storing(whole):  # type: ignore[valid-type, misc]  # any of them
@@ -76,24 +76,6 @@ def storing(
                 return follower
             return super().follower_of(follower, leader)
 
-        def append_to(self, leader: StoreState, peer: Node) -> Any:
-            """A node that lags behind may get only the first entries that it lacks."""
-            if leader.covered < leader.next_index[peer] <= leader.commit_index - BEHIND:
-                leader = evolve(leader, log=leader.log[: self.last_to_send(leader, peer)])
-            return super().append_to(leader, peer)
-
-        def last_to_send(self, leader: StoreState, peer: Node) -> int:
-            """The index of the last entry for a node that lags behind.  Otherwise each write would cost as much as all that it lacks.
-
-            A node that has not answered lately gets one entry, as a probe.  A learner gets a portion.
-            """
-            first = leader.next_index[peer]
-            if version >= PROBING and peer not in leader.backers:
-                return first
-            if version >= SPARING_LEARNERS and peer in self.configuration(leader).learners:
-                return first - 1 + portion(leader, peer)
-            return len(leader.log)
-
         def in_one_message(self, entries: Entries) -> Entries:
             """The first entries, up to some megabytes; the next heartbeat sends more."""
             size = 0
@@ -102,13 +84,6 @@ def storing(
                 if size > MAX_ENTRIES:
                     return entries[: max(1, fitting)]
             return entries
-
-        def ask(self, leader: StoreState) -> Any:
-            """No read waits for a learner.  Questions would fill its inbox while it stores a snapshot."""
-            asked = super().ask(leader)
-            if version < SPARING_LEARNERS or not (learners := self.configuration(leader).learners):
-                return asked
-            return tuple(send for send in asked if send.to not in learners)
 
     Storing.__name__ = Storing.__qualname__ = f"Storing{server.__name__}"
     return Storing

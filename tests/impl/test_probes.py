@@ -14,7 +14,8 @@ from impl import journal
 from impl.cluster.assembly import Place, assemble
 from impl.cluster.settings import Timing
 from impl.node import Input
-from impl.store.protocol import BEHIND, EMPTY, NOTHING_TO_DO
+from impl.store.lagging_nodes import BEHIND
+from impl.store.protocol import EMPTY, NOTHING_TO_DO
 from impl.store.snapshot import CompactedLog
 from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import AppendReply, Entry, Node, Role, Timer, VoteReply

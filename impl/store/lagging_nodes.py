@@ -1,0 +1,56 @@
+"""What a leader of the store sends to nodes that lag behind: less than the spec sends, since each write would cost as much as all they lack.
+
+Each class came with a version of journals, and a journal is explained by the classes of its time.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from checker.lang import evolve
+from impl.journal import PROBING, SPARING_LEARNERS
+from impl.store.spare_followers import portion
+from specs.consensus.raft_server import Node
+from specs.consensus.raft_store import StoreServer, StoreState
+
+if TYPE_CHECKING:
+    Rules = StoreServer
+else:
+    Rules = object  # as in `impl.store.running_membership`
+
+BEHIND = 16
+"""Committed entries that a follower lacks, at least, when its leader begins to probe it."""
+
+
+class Probing(Rules):
+    """A node that lags behind, and has not answered lately, gets one entry as a probe."""
+
+    def append_to(self, leader: StoreState, peer: Node) -> Any:
+        """A node that lags behind may get only the first entries that it lacks."""
+        if leader.covered < leader.next_index[peer] <= leader.commit_index - BEHIND:
+            leader = evolve(leader, log=leader.log[: self.last_to_send(leader, peer)])
+        return super().append_to(leader, peer)
+
+    def last_to_send(self, leader: StoreState, peer: Node) -> int:
+        """The index of the last entry for a node that lags behind."""
+        return len(leader.log) if peer in leader.backers else leader.next_index[peer]
+
+
+class SparingLearners(Probing):
+    """A learner also gets its entries in portions, and no questions."""
+
+    def last_to_send(self, leader: StoreState, peer: Node) -> int:
+        """The end of a portion, for a learner that answers."""
+        if peer in leader.backers and peer in self.configuration(leader).learners:
+            return leader.next_index[peer] - 1 + portion(leader, peer)
+        return super().last_to_send(leader, peer)
+
+    def ask(self, leader: StoreState) -> Any:
+        """No read waits for a learner.  Questions would fill its inbox while it stores a snapshot."""
+        asked, learners = super().ask(leader), self.configuration(leader).learners
+        return tuple(send for send in asked if send.to not in learners) if learners else asked
+
+
+def rules_of(journal: int) -> tuple[type[Any], ...]:
+    """The classes of a version of journals."""
+    return (SparingLearners,) if journal >= SPARING_LEARNERS else (Probing,) if journal >= PROBING else ()
