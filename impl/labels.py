@@ -25,3 +25,9 @@ def name_in(label: str) -> str:
 def number_in(label: str) -> int:
     """The number of a node that has joined later; 0 for a first node."""
     return int(label.partition(".")[2] or 0)
+
+
+def are_namesakes(label: str, text: str) -> bool:
+    """Whether a text is the label of another node with the same name."""
+    is_label = "." not in text or LATER.fullmatch(text) is not None
+    return is_label and text != label and name_in(text) == name_in(label)

@@ -22,21 +22,22 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import Any
 
 from impl.addresses import Address
-from impl.codec import Codec, Malformed, NotYet
-from impl.frames import MAX_FRAME, FrameReader, FrameWriter
+from impl.codec import Codec, Malformed
+from impl.frames import FrameReader, FrameWriter
 from impl.greetings import FAREWELL, MAX_GREETING, REMOVED, Greeting, greeting
 from impl.inbox import Hearer, Inbox
-from impl.labels import name_in
+from impl.labels import are_namesakes, name_in
 from impl.listener import Hears, Listener
 from impl.logs import Log
 from impl.metrics import Traffic
-from impl.peers import TRUSTING, Guard, Roster
+from impl.outbox import Outbox
+from impl.peers import TRUSTING, Guard, Namesake, Roster
 from impl.reconnection import Reconnection
 from impl.system import limit_queue, limit_silence
 from impl.throttle import Throttle
@@ -76,23 +77,17 @@ class Links:
         self.traffic = Traffic()
         self._peers: Mapping[str, Address] = peers
         self._security = security
-        self._codec = codec
-        self._kind: Any = tuple[(str, kind)]  # of the instance and the message
         self._hearer = hearer
-        self._inbox = Inbox(codec, self._kind, hearer, self.traffic, guard.check, self._meet)
+        framed: Any = tuple[(str, kind)]  # the instance and the message
+        self._inbox = Inbox(codec, framed, hearer, self.traffic, guard.check, self._meet)
+        self._outbox = Outbox(codec, framed, log)
         self._log = log
         self._guard = guard
         self._for_released = for_released
         self._throttle_of = throttle_of
-        self.released: dict[
-            str, Any
-        ] = {}  # connected nodes that run an earlier version, with their connections
+        self.released: dict[str, Any] = {}  # the connections of nodes that run an earlier version
         self._is_released = defaultdict[str, asyncio.Event](asyncio.Event)
         self._lines: dict[str, FrameWriter] = {}
-        self._latest: tuple[Any, Sequence[bytes]] = (
-            None,
-            (),
-        )  # the last message that was packed, and its bytes
         self._listener = Listener(security, self._greet, self.traffic, log)
         self._tasks: set[asyncio.Task[None]] = set()
         self._kept: dict[str, tuple[Reconnection, asyncio.Task[None]]] = {}  # connections to other nodes
@@ -167,32 +162,16 @@ class Links:
         if to in self.released:
             message = self._for_released(message)
         line = None if message is None else self._lines.get(to)
-        parts = None if line is None or line.is_full() else self._packed(line, (instance, message))
-        if line is None or parts is None:
-            self.traffic.lost += 1
-        elif (length := sum(map(len, parts))) > MAX_FRAME:
-            self._log("message too long", level="error", to=to, bytes=length, limit=MAX_FRAME)
-            self.traffic.lost += 1
-        elif line.write((instance, message), *parts):
+        if line is not None and self._outbox.send(line, to, (instance, message)):
             self.traffic.sent += 1
         else:
             self.traffic.lost += 1
 
-    def _packed(self, line: FrameWriter, message: tuple[str, Any]) -> Sequence[bytes] | None:
-        """A message in parts.  If packing takes long, or the peer has just got the message, announce it and return None."""
-        try:
-            if not line.repeats(message):
-                if message != self._latest[0]:  # often all other nodes get the same one
-                    self._latest = message, self._codec.parts(message, self._kind)
-                return self._latest[1]
-        except NotYet:
-            pass
-        line.announce()
-        return None
-
     async def _connect(self, name: str) -> None:
         """Open a connection, and keep it until the other side closes it."""
         address = self._peers[name]
+        if address == self._address and are_namesakes(name, self.me):
+            raise Namesake(name, self.me)
         async with asyncio.timeout(CONNECT_S):
             reader, writer = await asyncio.open_connection(
                 address.host,
@@ -211,11 +190,7 @@ class Links:
                 self.removed.set()
                 raise Refused(GONE)
             if introduction is not None:
-                try:
-                    await self._meet(name, introduction)
-                finally:  # if the other node must not take part, it learns why
-                    line.introduce(self._guard.introduction(self._peers))
-                line.takes_pieces = True
+                await self._meet_on(line, name, introduction)
             self._lines[name] = line
             await self._last(name, reader)
         except Malformed:
@@ -224,6 +199,20 @@ class Links:
         finally:
             self._lines.pop(name, None)
             writer.transport.abort()
+
+    async def _meet_on(self, line: FrameWriter, name: str, introduction: bytes) -> None:
+        """Compare an introduction, and answer it.  So a node that must not take part learns why.
+
+        A namesake gets no answer: it would take this connection for the one on which it hears this node.
+        """
+        try:
+            await self._meet(name, introduction)
+        except Malformed as error:
+            if not isinstance(error, Namesake):
+                line.introduce(self._guard.introduction(self._peers))
+            raise
+        line.introduce(self._guard.introduction(self._peers))
+        line.takes_pieces = True
 
     async def _answer(self, name: str, frames: FrameReader) -> bytes | None:
         """The introduction with which another node answers a greeting; None if it runs a released version.

@@ -5,6 +5,17 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Mapping
 from typing import Any, Protocol
 
+from impl.codec import Malformed
+from impl.labels import number_in
+
+
+class Namesake(Malformed):
+    """Another node of the same name has the address of a node.  That is usual while one replaces the other."""
+
+    def __init__(self, wanted: str, found: str) -> None:
+        is_later = number_in(found) > number_in(wanted)
+        super().__init__(f"{found} has replaced it" if is_later else f"the old node {found} still runs there")
+
 
 class Guard(Protocol):
     """Decides which nodes may take part."""

@@ -12,6 +12,7 @@ from typing import Any
 from impl.addresses import Address
 from impl.codec import Malformed
 from impl.logs import Log, News
+from impl.peers import Namesake
 from impl.tls import Refused, Security, shown_at, why_not
 
 RETRY_S = (0.05, 1.0)
@@ -92,4 +93,5 @@ class Reconnection:
         if isinstance(error, ssl.SSLCertVerificationError) and self._security.curious:
             shown = await shown_at(address.host, address.port, self._security.curious)
         why = why_not(error, self._name, shown, self._security.mine)
-        self._log("not connected", level="warning", to=self._name, at=str(address), why=why)
+        level = "info" if isinstance(error, Namesake) else "warning"
+        self._log("not connected", level=level, to=self._name, at=str(address), why=why)

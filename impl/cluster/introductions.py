@@ -12,8 +12,10 @@ from impl.codec import Malformed
 from impl.disk import SQLiteDisk
 from impl.host import Host
 from impl.integrity import Owner
+from impl.labels import are_namesakes
 from impl.logs import Log
 from impl.node import Changes
+from impl.peers import Namesake
 
 BITS = 64
 """The length of a `born`, which is drawn at random."""
@@ -46,6 +48,8 @@ class Introductions:
         """
         told = Introduction.read(introduction)
         if told.name != name:
+            if are_namesakes(name, told.name):
+                raise Namesake(name, told.name)
             raise Malformed(f"{name} introduces itself as {told.name!r:.40}")
         async with self._one_by_one:
             try:

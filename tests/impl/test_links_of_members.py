@@ -76,3 +76,35 @@ def test_a_former_node_of_an_earlier_version_holds_nothing_up(monkeypatch: pytes
             await first.links.close()
 
     asyncio.run(run())
+
+
+@pytest.mark.parametrize(
+    ("me", "wanted", "there", "level", "why"),
+    [
+        ("n1", "n2", "n2.4", "info", "n2.4 has replaced it"),
+        ("n1", "n2.4", "n2", "info", "the old node n2 still runs there"),
+        ("n2.4", "n2", "n2.4", "info", "n2.4 has replaced it"),
+        ("n1", "n2", "n3", "warning", "n2 introduces itself as 'n3'"),
+    ],
+)
+def test_a_namesake_at_the_address_of_a_node_is_no_reason_to_warn(me, wanted, there, level, why) -> None:
+    """A new node looks for the first nodes until it has the log.  The namesake must not take that for its connection."""
+
+    async def run() -> None:
+        places = [Address(LOCAL, port) for port in free_ports(2)]
+        seeker = Listener(me, {wanted: places[me != there]}, Security(None, None), {})
+        other = Listener(there, {me: Address(LOCAL, free_ports(1)[0])}, Security(None, None), {})
+        await other.links.open(places[1])
+        await seeker.links.open(places[0])
+        try:
+            await until(lambda: seeker.lines)
+            assert [(line["event"], line["level"], line["why"]) for line in seeker.lines] == [
+                ("not connected", level, why)
+            ]
+            assert not seeker.links.connected()
+            assert level == "warning" or not other.links._heard
+        finally:
+            await seeker.links.close()
+            await other.links.close()
+
+    asyncio.run(run())
