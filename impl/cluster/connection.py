@@ -13,13 +13,14 @@ from __future__ import annotations
 import asyncio
 from functools import cache
 from http import HTTPStatus
-from typing import Any, Protocol, cast
+from typing import Protocol, cast
 
 import httptools
 
 from impl.cluster.draining import Draining, usual_lines
+from impl.cluster.transports import Gone, JoinedWrites
 from impl.cluster.usual_head import UsualHead
-from impl.gc_tuning import ENDED
+from impl.gc_tuning import SHORT_PAUSES
 from impl.names import MAX_IN_URL, TOO_LONG
 
 SILENCE_S = 10
@@ -38,42 +39,6 @@ HEARS_WHY_S = 1
 
 class TooMuch(Exception):
     """A request has more headers than a server reads."""
-
-
-class JoinedWrites:
-    """A transport that sends together what is written in one turn of the event loop.
-
-    uvicorn writes the head and the body of an answer one after the other.  To encrypt and to send each by itself takes most of the time
-    of a short answer.
-    """
-
-    def __init__(self, transport: asyncio.Transport) -> None:
-        self._transport = transport
-        self._written: list[bytes] = []
-
-    def write(self, data: bytes) -> None:
-        """Send some bytes, a moment later."""
-        if not self._written:
-            asyncio.get_running_loop().call_soon(self._send)
-        self._written.append(data)
-
-    def write_at_once(self, data: bytes) -> None:
-        """Send some bytes, after those that wait."""
-        self._written.append(data)
-        self._send()
-
-    def close(self) -> None:
-        """Send what is left, and close the connection."""
-        self._send()
-        self._transport.close()
-
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._transport, name)
-
-    def _send(self) -> None:
-        written, self._written = self._written, []
-        if written and not self._transport.is_closing():
-            self._transport.write(b"".join(written))
 
 
 class Asker(Protocol):
@@ -129,6 +94,7 @@ class Connection(asyncio.Protocol):
         self._head = 0  # bytes of the present request, without its body
         self._lines = 0
         self._url = b""
+        self._collections = SHORT_PAUSES.collections
         self._requests = 0
         self._answered = 0
         self._before = (0, 0)  # both numbers at the last look
@@ -151,7 +117,9 @@ class Connection(asyncio.Protocol):
         # With an error, uvicorn would leave its timer, which holds the connection.
         self._http.connection_lost(None)
         self._all.discard(self)
-        ENDED.add(self)
+        self.transport = Gone()
+        self._out.end()
+        SHORT_PAUSES.connection_ends(self._collections)
 
     def data_received(self, data: bytes) -> None:
         """Pass the bytes on, unless the head is too long, or the lines that may follow a body."""

@@ -37,7 +37,7 @@ from impl.cluster.supervisor import notify
 from impl.cluster.upkeep import Upkeep
 from impl.disk import DiskError, SQLiteDisk
 from impl.file_errors import REASONS, reason
-from impl.gc_tuning import ShortPauses
+from impl.gc_tuning import SHORT_PAUSES
 from impl.host import Host
 from impl.integrity import Owner
 from impl.journal import Journal, Silence
@@ -257,7 +257,7 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
     log = logger(name)
     allow_files()
     sys.setswitchinterval(SWITCHES_S)
-    ShortPauses().install()
+    SHORT_PAUSES.install()
     try:
         drive(live(folder, settings.read(folder), name, log), uvloop.new_event_loop)
     except DiskError as error:

@@ -17,33 +17,50 @@ class Cycle:
 
 
 @pytest.fixture
-def ended(monkeypatch):
-    """The set of ended connections, in a process with short pauses."""
-    monkeypatch.setattr(gc_tuning, "ENDED", WeakSet())
+def pauses():
+    """Short pauses in a process that collects only when it is told to."""
     thresholds, pauses = gc.get_threshold(), ShortPauses()
     pauses.install()
-    yield gc_tuning.ENDED
+    gc.disable()
+    yield pauses
+    gc.enable()
     gc.callbacks.remove(pauses)
     gc.set_threshold(*thresholds)
     gc.unfreeze()
 
 
-@pytest.mark.parametrize(("pause_s", "is_skipped"), [(-1, True), (1000, False)])
-def test_only_a_slow_collection_freezes_its_survivors(ended, monkeypatch, pause_s, is_skipped):
+SLOW, QUICK = -1, 1000
+
+
+@pytest.mark.parametrize(("pause_s", "is_skipped"), [(SLOW, True), (QUICK, False)])
+def test_only_a_slow_collection_freezes_its_survivors(pauses, monkeypatch, pause_s, is_skipped):
     monkeypatch.setattr(gc_tuning, "PAUSE_S", pause_s)
     value = Cycle()
     gc.collect(0)
     assert any(seen is value for seen in gc.get_objects()) is not is_skipped
 
 
-@pytest.mark.parametrize(("connections", "left"), [(3, 3), (4, 0)])
-def test_frozen_connections_are_freed_once_too_many_have_ended(ended, monkeypatch, connections, left):
-    monkeypatch.setattr(gc_tuning, "PAUSE_S", -1)
-    monkeypatch.setattr(gc_tuning, "MOST_ENDED", 3)
-    open_ones = [Cycle() for _ in range(connections)]
-    gc.collect(0)
-    ended.update(open_ones)
-    del open_ones
-    for generation in (0, 1, 2):
-        gc.collect(generation)
-    assert (len(ended), gc.get_objects(2)) == (left, [])
+@pytest.mark.parametrize("while_open", [SLOW, QUICK], ids=["frozen while open", "frozen afterwards"])
+def test_few_ended_connections_stay_frozen(pauses, monkeypatch, while_open):
+    monkeypatch.setattr(gc_tuning, "MOST_STRANDED", 3)
+    ended, most = WeakSet(), 0
+    for _ in range(10):
+        connection, began = Cycle(), pauses.collections
+        ended.add(connection)
+        monkeypatch.setattr(gc_tuning, "PAUSE_S", while_open)
+        gc.collect(0)
+        monkeypatch.setattr(gc_tuning, "PAUSE_S", SLOW)
+        del connection
+        pauses.connection_ends(began)
+        gc.collect(0)
+        most = max(most, len(ended))
+    assert 3 <= most <= 4
+
+
+def test_short_connections_thaw_nothing(pauses, monkeypatch):
+    monkeypatch.setattr(gc_tuning, "MOST_STRANDED", 3)
+    monkeypatch.setattr(gc_tuning, "PAUSE_S", SLOW)
+    for _ in range(10):
+        gc.collect(0)
+        pauses.connection_ends(pauses.collections)
+    assert pauses.collections == 10

@@ -27,7 +27,6 @@ from impl.cluster import connection
 from impl.cluster.creation import make
 from impl.cluster.files import AUTHORITY
 from impl.cluster.server import server_at
-from impl.gc_tuning import ENDED
 from impl.metrics import Figures
 from impl.vitals import Vitals
 from impl.web import WELCOME
@@ -145,7 +144,7 @@ def test_a_connection_that_was_reset_is_forgotten() -> None:
         await reader.readuntil(b"1\n")
         (connection,) = server._connections
         known = ref(connection._http)
-        assert connection not in ENDED
+        del connection
         writer.get_extra_info("socket").setsockopt(
             socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
         )
@@ -153,13 +152,37 @@ def test_a_connection_that_was_reset_is_forgotten() -> None:
         while server._connections:
             await asyncio.sleep(0.001)
         await asyncio.sleep(0.01)
-        assert connection in ENDED
-        del connection
         gc.collect()
         assert known() is None
         await server.close()
 
     asyncio.run(reset())
+
+
+def test_an_ended_connection_holds_no_transport_and_is_counted(monkeypatch) -> None:
+    """The collector may not look at it for a long time."""
+    ended = []
+    monkeypatch.setattr(
+        connection, "SHORT_PAUSES", SimpleNamespace(collections=7, connection_ends=ended.append)
+    )
+
+    async def end() -> None:
+        server = server_at(Address("127.0.0.1", 0), application, None)
+        server.open()
+        reader, writer = await asyncio.open_connection("127.0.0.1", server.door.getsockname()[1])
+        writer.write(POST + b"Content-Length: 1\r\n\r\na")
+        await reader.readuntil(b"1\n")
+        (kept,) = server._connections
+        transport = ref(kept.transport)
+        writer.close()
+        while server._connections:
+            await asyncio.sleep(0.001)
+        gc.collect()
+        kept.reply(200, b"", b"too late")
+        assert (transport(), ended) == (None, [7])
+        await server.close()
+
+    asyncio.run(end())
 
 
 def test_bodies_and_many_requests_may_be_long() -> None:
