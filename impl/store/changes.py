@@ -79,8 +79,6 @@ class Changes:
         """All changes after this revision are here."""
         self.revision = 0
         """The latest revision of the store."""
-        self.count = 0
-        """How many changes were ever added."""
 
     def restart(self, state: State) -> None:
         """Begin with another state.  How it came about is not known here."""
@@ -94,7 +92,6 @@ class Changes:
             return []
         new = made(before, after)
         self._kept += new
-        self.count += len(new)
         self._bytes += sum(map(len, new))
         if len(self._kept) > MAX_CHANGES * 5 // 4 or self._bytes > MAX_BYTES * 5 // 4:
             self._forget()

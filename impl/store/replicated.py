@@ -16,6 +16,7 @@ from impl.calls import Caller
 from impl.node import Batch, Input, Node, Records, Service, Step
 from impl.store.changes import Changes
 from impl.store.early_entries import HEARTBEAT, early_steps
+from impl.store.machine import State
 from impl.store.members import size_of
 from impl.store.roster import Roster
 from impl.store.snapshot import Applied
@@ -39,7 +40,6 @@ from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import (
     AppendEntries,
     AppendReply,
-    Entry,
     Role,
     Timer,
 )
@@ -67,6 +67,7 @@ class Replicated(Service):
         self.waiting = Waiting()
         self.leader: Any = None  # the last leader that this node has heard
         self._bytes = 0  # of what was applied since the last snapshot
+        self._further_keys = 0  # that these entries have changed, besides one for each entry
         self._sent = 0  # up to which index a leader has sent its log
         self._follower_compactions = FollowerCompactions()
 
@@ -168,7 +169,18 @@ class Replicated(Service):
 
     def _limits(self, server: Any, lacking: int = 0) -> tuple[int, int, int, int]:
         """What `compactions` needs to know besides the server."""
-        return self._bytes, self.max_log, self.patience, self._worth_of_snapshot(server, lacking)
+        for_keys = KEY_BYTES * self._further_keys
+        if for_keys > MAX_BYTES and self._one_catches_up(server, lacking):
+            for_keys = MAX_BYTES  # the compaction is due, and the leader is as patient as ever
+        return self._bytes + for_keys, self.max_log, self.patience, self._worth_of_snapshot(server, lacking)
+
+    def _one_catches_up(self, server: Any, lacking: int) -> bool:
+        """Whether a server is connected that is `lacking` more than so many committed entries."""
+        if self._roster is None:
+            return False
+        names, connected = self._roster.names, self.connected()
+        late = (node for node, index in server.match_index.items() if index < server.commit_index - lacking)
+        return any(names.get(node) in connected for node in late)
 
     def _worth_of_snapshot(self, server: Any, lacking: int) -> int:
         """How many entries a leader should rather keep than send another snapshot: two for each key or kilobyte of the store.
@@ -176,13 +188,11 @@ class Replicated(Service):
         A server that takes over a large store would otherwise need the next snapshot as soon as it has the last one.
         Only servers count that are `lacking` more than so many committed entries.
         """
-        if 2 * (server.commit_index - server.covered) < self.max_log * self.patience or self._roster is None:
+        is_short = 2 * (server.commit_index - server.covered) < self.max_log * self.patience
+        if is_short or not self._one_catches_up(server, lacking):
             return 0
-        names, connected = self._roster.names, self.connected()
-        late = (node for node, index in server.match_index.items() if index < server.commit_index - lacking)
-        is_there = any(names.get(node) in connected for node in late)
         state = self.applied.state
-        return min(MOST_KEPT, 2 * max(len(state.entries), state.size // 1000)) if is_there else 0
+        return min(MOST_KEPT, 2 * max(len(state.entries), state.size // 1000))
 
     def _notice(self, step: Step) -> None:
         """A server that sends entries in the present term leads it."""
@@ -200,11 +210,13 @@ class Replicated(Service):
             return
         if covered > len(self.applied):
             self._skip(snapshot)
-        elif covered == len(self.applied):
-            self.applied, self._bytes = snapshot, 0  # both are equal, and so only one is kept in memory
+        if covered == len(self.applied):
+            self.applied = snapshot  # both are equal, and so only one is kept in memory
+            self._bytes = self._further_keys = 0
         known = len(self.applied)
         entries = server.log[known : server.commit_index]
-        answers = self._execute(entries)
+        self.applied, answers = self.applied.answering(entries, self._note)
+        self._bytes += sum(size_of(entry.command) for entry in entries)
         if self._covered is not snapshot:
             self._covered.later.clear()  # otherwise the old snapshot would keep all later states in memory
             self._covered = snapshot
@@ -215,16 +227,12 @@ class Replicated(Service):
         for index, entry, answer in zip(count(known + 1), entries, answers, strict=False):
             self.waiting.applied(index, entry.term, answer)
 
-    def _execute(self, entries: tuple[Entry, ...]) -> list[Any]:
-        """Apply some entries, and count what they add to the next compaction.  Returns their answers."""
-        changed = self.changes.count
-        self.applied, answers = self.applied.answering(entries, self.changes.add)
-        self._bytes += sum(size_of(entry.command) for entry in entries)
-        if (further_keys := self.changes.count - changed - len(entries)) > 0:
-            self._bytes += KEY_BYTES * further_keys
-            if KEY_BYTES * further_keys * self.max_log >= MAX_BYTES * len(entries):
-                self._follower_compactions.saw_long_entry(len(self.applied))
-        return answers
+    def _note(self, before: State, after: State) -> None:
+        """Keep the changes of a request, and count what they add to the next compaction."""
+        if (further_keys := len(self.changes.add(before, after)) - 1) > 0:
+            self._further_keys += further_keys
+            if KEY_BYTES * further_keys * self.max_log >= MAX_BYTES:
+                self._follower_compactions.saw_long_entry(self._node.states[""].commit_index)
 
     def _skip(self, snapshot: Applied) -> None:
         """Take over another server's state.  The outcome of the requests in between is unknown here."""

@@ -116,6 +116,21 @@ def test_a_log_is_compacted_before_very_many_keys_have_changed(keys: int, compac
     assert service._follower_compactions.may_follow(11, 1000) is (keys > 1)
 
 
+@pytest.mark.parametrize(("connected", "waits"), [("n3", True), ("n2", False)])
+def test_many_changed_keys_end_only_the_wait_for_a_server_that_is_away(connected: str, waits: bool) -> None:
+    """A server that takes over the store would otherwise need one snapshot after the other."""
+    service = Replicated(EMPTY, 1000, Roster(NAMES, {}))
+    service.patience, service.connected = 2, lambda: [connected]
+    parts = evolve(store_parts(ONE), service=service)
+    due(parts, *[input_.event for input_ in service.start(parts.node, {})])
+    due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
+    due(parts, Receive(TWO, VoteReply(1, granted=True)))
+    writes = tuple(op.Write(str(key), b"") for key in range(1000))
+    due(parts, *[Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))] * 20)
+    assert (Timeout(Compaction.COMPACTION) not in due(parts, Receive(TWO, AppendReply(1, True, 21)))) is waits
+    assert Timeout(Compaction.COMPACTION) in due(parts, Receive(THREE, AppendReply(1, True, 21)))
+
+
 def test_a_snapshot_that_is_over_holds_none_that_came_later() -> None:
     """Whoever still sends it would keep all of them in memory."""
     parts = leading(1)
