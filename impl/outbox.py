@@ -17,8 +17,8 @@ class Outbox:
         self._codec = codec
         self._kind = kind
         self._log = log
-        self._latest: Any = None  # the last message that was packed, and ...
-        self._parts: Sequence[bytes] = ()  # ... its bytes
+        self._latest: Any = None  # the last message that was packed
+        self._parts: Sequence[bytes] = ()  # of that message
 
     def send(self, line: FrameWriter, to: str, message: Any) -> bool:
         """Send a message to a node.  Returns False if it is lost: too many bytes wait, or it is too long, or not packed yet."""

@@ -44,9 +44,8 @@ def storing(
     protocol of that version of journals.
     """
 
-    lagging = (
-        rules_of(journal) if issubclass(usual, StoreServer) else ()
-    )  # others know no backers or learners
+    # Other servers know neither backers nor learners.
+    lagging = rules_of(journal) if issubclass(usual, StoreServer) else ()
     whole = server if issubclass(server, usual) else frozen(type(server.__name__, (server, usual), {}))
     if issubclass(whole, MembershipServer):
         whole = frozen(type(server.__name__, (*lagging, RunningMembership, whole), {}))

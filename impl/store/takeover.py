@@ -61,13 +61,13 @@ class Takeover:
         node = Server(number) if (number := number_in(label)) else None  # the first nodes are never new
         if node == self._node.me:
             return self.storing if self._service.is_new() else None
-        return self.sending if node is not None and self._offer_is_first(node) else None
+        return self.sending if node is not None and self._offer_to(node) else None
 
     def end(self) -> None:
         """This node is about to stop, and waits for its threads."""
         self._stops = True
 
-    def _offer_is_first(self, node: Any) -> bool:
+    def _offer_to(self, node: Any) -> bool:
         """Note that the present snapshot is offered to a node.  Returns whether it is the first offer to a node without a vote or entries."""
         leader = self._node.states[""]
         if node in self._roster.members.voters or leader.match_index.get(node, 0):
@@ -84,7 +84,7 @@ class Takeover:
         ]
         return (
             bool(lacking)
-            and all(map(self._offer_is_first, lacking))
+            and all([*map(self._offer_to, lacking)])
             and not self._stops
             and self._clients.is_high()
         )

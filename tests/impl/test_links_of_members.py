@@ -87,13 +87,17 @@ def test_a_former_node_of_an_earlier_version_holds_nothing_up(monkeypatch: pytes
         ("n1", "n2", "n3", "warning", "n2 introduces itself as 'n3'"),
     ],
 )
-def test_a_namesake_at_the_address_of_a_node_is_no_reason_to_warn(me, wanted, there, level, why) -> None:
+def test_a_namesake_at_the_address_of_a_node_is_no_reason_to_warn(
+    me, wanted, there, level, why, monkeypatch
+) -> None:
     """A new node looks for the first nodes until it has the log.  The namesake must not take that for its connection."""
 
     async def run() -> None:
         places = [Address(LOCAL, port) for port in free_ports(2)]
         seeker = Listener(me, {wanted: places[me != there]}, Security(None, None), {})
         other = Listener(there, {me: Address(LOCAL, free_ports(1)[0])}, Security(None, None), {})
+        met = []
+        monkeypatch.setattr(other.links, "_meet", lambda name, _: asyncio.sleep(0, met.append(name)))
         await other.links.open(places[1])
         await seeker.links.open(places[0])
         try:
@@ -102,7 +106,7 @@ def test_a_namesake_at_the_address_of_a_node_is_no_reason_to_warn(me, wanted, th
                 ("not connected", level, why)
             ]
             assert not seeker.links.connected()
-            assert level == "warning" or not other.links._heard
+            assert met == ([me] if level == "warning" else [])
         finally:
             await seeker.links.close()
             await other.links.close()
