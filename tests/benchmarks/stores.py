@@ -225,7 +225,16 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     folder = cache / "stores"
     shutil.rmtree(folder, ignore_errors=True)
     lines = head(
-        ["security", "clients", "store", "writes/s", "relative to etcd", "median, ms", "99th percentile, ms"]
+        [
+            "security",
+            "clients",
+            "store",
+            "writes/s",
+            "relative to etcd",
+            "in single rounds",
+            "median, ms",
+            "99th percentile, ms",
+        ]
     )
     for tls, security in SECURITY.items():
         with etcd(folder / f"etcd {security}", tls=tls) as theirs, ours(folder / security, tls=tls) as own:
@@ -252,11 +261,12 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
 
 
 def _row(which: list[str], served: Sequence[Served], theirs: Sequence[Served]) -> str:
-    ratio = median(one.per_s / other.per_s for one, other in zip(served, theirs, strict=True))
+    ratios = [one.per_s / other.per_s for one, other in zip(served, theirs, strict=True)]
     cells = [
         *which,
         f"{median(one.per_s for one in served):.0f}",
-        f"{ratio:.2f}",
+        f"{median(ratios):.2f}",
+        "-" if served is theirs else f"{min(ratios):.2f} to {max(ratios):.2f}",
         f"{median(one.median_ms for one in served):.1f}",
         f"{median(one.p99_ms for one in served):.1f}",
     ]
