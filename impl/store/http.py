@@ -11,7 +11,6 @@ only the last one.
 
 from __future__ import annotations
 
-import asyncio
 import re
 from collections.abc import Awaitable, Callable
 from typing import Any
@@ -30,11 +29,13 @@ from impl.http_requests import (
     whole,
     without_other_conditions,
 )
-from impl.listing import chosen, first_of, page
+from impl.listing import chosen, page
 from impl.store import operations as op
+from impl.store.changes import Changes
 from impl.store.machine import MAX_COUNT
+from impl.store.sorted_keys import SortedKeys
+from impl.store.sorted_keys import listed as listed
 from impl.store.transactions import MAX_LEASE_MS, transacted, transaction
-from impl.tables import Table
 from impl.web import Exactly, Resource, stored
 
 Ask = Callable[[op.Operation, int, int], Awaitable[op.Answer]]
@@ -66,8 +67,9 @@ MAX_OWNER = 500
 class Store:
     """The routes of the store."""
 
-    def __init__(self, ask: Ask) -> None:
+    def __init__(self, ask: Ask, changes: Changes | None = None) -> None:
         self._ask = ask
+        self._keys = SortedKeys(changes)
         self.routes = [
             Exactly("/v1/kv", Resource(get=self.list)),
             Exactly(
@@ -109,7 +111,7 @@ class Store:
         prefix, after, limit = chosen(request)
         everything = await self._ask(op.List(), *_session(request))
         assert isinstance(everything, op.Everything)
-        content = await asyncio.to_thread(listed, everything.entries, prefix, after, limit)
+        content = await self._keys.listed(everything, prefix, after, limit)
         return JSONResponse({**page(content), "revision": everything.revision})
 
     async def put(self, request: Request) -> Response:
@@ -298,11 +300,6 @@ def answered(found: op.Answer) -> Response:
         return JSONResponse(content)
     status, error = REFUSALS[type(found)]
     return JSONResponse({"error": error, **content}, status)
-
-
-def listed(entries: Table[str, op.Entry], prefix: str, after: str, limit: int) -> dict[str, Any]:
-    """At most `limit` keys that follow `after` and begin with a prefix, each with its revision, and whether there are more."""
-    return first_of(((key, entry.revision) for key, entry in entries.items()), prefix, after, limit)
 
 
 def _session(request: Request) -> tuple[int, int]:

@@ -47,7 +47,7 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
         service.connected = lambda: host.figures.connected()
         takeover.answers = lambda: host.figures.answers.count
         routes = [
-            *http.Store(store.ask).routes,
+            *http.Store(store.ask, service.changes).routes,
             *Watch(store).routes,
             *ExportRoute(store, {"cluster": place.cluster}).routes,
             *Membership(store).routes,

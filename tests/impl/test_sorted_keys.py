@@ -1,0 +1,77 @@
+"""A page of keys is the same whether the keys were sorted or not, and a long list looks at every key only twice."""
+
+from __future__ import annotations
+
+import asyncio
+from unittest.mock import patch
+
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from impl.store import machine, sorted_keys
+from impl.store import operations as op
+from impl.store.changes import Changes
+from impl.store.sorted_keys import SortedKeys, listed
+from impl.tables import Table
+
+KEYS = st.text("ab\U0010ffff", max_size=3)
+WRITES = st.lists(st.builds(op.Put, KEYS, st.just(b"")) | st.builds(op.Delete, KEYS), max_size=6)
+PAGES = st.tuples(KEYS, KEYS, st.integers(1, 4))
+
+
+class Store:
+    def __init__(self):
+        self.changes, self.states = Changes(), [machine.State()]
+        self.keys = SortedKeys(self.changes)
+
+    def write(self, operations):
+        state = self.states[-1]
+        for operation in operations:
+            before, (state, _) = state, machine.perform(state, operation)
+            self.changes.add(before, state)
+        self.states.append(state)
+
+    async def page(self, state, *asked):
+        return await self.keys.listed(machine.perform(state, op.List())[1], *asked)
+
+
+@settings(max_examples=150, deadline=None)
+@given(st.lists(st.tuples(WRITES, PAGES, st.sampled_from([1, 1, 2]), st.integers(0, 9)), max_size=10))
+def test_a_page_is_the_same_however_it_was_found(rounds):
+    """Also for a request that a later one has overtaken, and after a snapshot of another node."""
+
+    async def main():
+        store = Store()
+        for writes, asked, back, luck in rounds:
+            store.write(writes)
+            if not luck:
+                store.changes.restart(store.states[-1])
+            state = store.states[-back]
+            found, expected = await store.page(state, *asked), listed(state.entries, *asked)
+            assert ([*found["keys"].items()], found["more"]) == (
+                [*expected["keys"].items()],
+                expected["more"],
+            )
+
+    with patch.multiple(sorted_keys, AT_ONCE=2, MOST_CHANGED=8):
+        asyncio.run(main())
+
+
+def test_a_long_list_looks_at_every_key_twice_while_clients_write(monkeypatch):
+    store, looks, found = Store(), [], []
+    store.write(op.Put(f"k{number:03}", b"") for number in range(100))
+    for name in ("items", "__iter__"):
+        whole = getattr(Table, name)
+        monkeypatch.setattr(Table, name, lambda table, whole=whole: looks.append(len(table)) or whole(table))
+
+    async def main():
+        while True:
+            page = await store.page(store.states[-1], "k", found[-1] if found else "", 10)
+            found.extend(page["keys"])
+            if not page["more"]:
+                return
+            store.write([op.Put(f"other {len(found)}", b"")])
+
+    asyncio.run(main())
+    assert found == [f"k{number:03}" for number in range(100)]
+    assert sum(length >= 100 for length in looks) == 2
