@@ -23,10 +23,12 @@ from impl.store.snapshot import Applied
 from impl.store.spare_followers import NEARLY, FollowerCompactions, late_learners, spare_followers
 from impl.store.timing import (
     KEY_BYTES,
+    MANY_KEYS,
     MAX_BYTES,
     MAX_LOG,
     MOST_KEPT,
     PATIENCE,
+    can_be_spared,
     compactions,
     compacts_soon,
     heartbeats,
@@ -45,6 +47,7 @@ from specs.consensus.raft_server import (
 )
 from specs.consensus.raft_snapshots import Compaction
 from specs.consensus.raft_store import Candidacy
+from specs.consensus.raft_transfer import Handover, Transfer
 
 
 class Replicated(Service):
@@ -69,6 +72,9 @@ class Replicated(Service):
         self._bytes = 0  # of what was applied since the last snapshot
         self._further_keys = 0  # that these entries have changed, besides one for each entry
         self._sent = 0  # up to which index a leader has sent its log
+        self._offered_at: int | None = (
+            None  # the length of the snapshot when this node last tried to hand over
+        )
         self._follower_compactions = FollowerCompactions()
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
@@ -161,11 +167,27 @@ class Replicated(Service):
             elections.append(Input("", Timeout(Candidacy.AT_ONCE)))
         if not batch.steps:
             return []  # the timers that should fire are not set, and would be asked for again without end
-        return [
-            *elections,
-            *heartbeats(server, self._sent),
-            *compactions(self._node.me, server, *self._limits(server)),
-        ]
+        return [*elections, *heartbeats(server, self._sent), *self._compactions(server)]
+
+    def _compactions(self, server: Any) -> list[Input]:
+        """Compaction, if it is due.  Before a long one, a leader tries once to hand over: its followers have compacted all along."""
+        due = compactions(self._node.me, server, *self._limits(server))
+        if (
+            not due
+            or server.role is not Role.LEADER
+            or self._further_keys < MANY_KEYS
+            or self._roster is None
+        ):
+            return due
+        if server.handover is not Handover.NONE:
+            return []
+        names, connected = self._roster.names, self.connected()
+        reachable = [node for node in server.match_index if names.get(node) in connected]
+        is_spare = not self.released and can_be_spared(self._node.me, self._roster.members.voters, reachable)
+        if not is_spare or self._offered_at == server.covered:
+            return due
+        self._offered_at = server.covered
+        return [Input("", Timeout(Transfer.TRANSFER))]
 
     def _limits(self, server: Any, lacking: int = 0) -> tuple[int, int, int, int]:
         """What `compactions` needs to know besides the server."""

@@ -1,12 +1,12 @@
 """When the timers of a server fire sooner than by the clock, which a protocol allows at any moment.
 
 A heartbeat is sent as soon as there is something to send, the log is compacted when it has grown long, and a server that is ahead of a
-candidate stands for election at once.
+candidate stands for election at once.  A leader hands over before a compaction that would keep its clients waiting for seconds.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Container, Sequence
 from typing import Any
 
 from checker.lang import Receive, Request, Send, Timeout
@@ -24,6 +24,8 @@ KEY_BYTES = 2000
 """Bytes that each further key of an entry counts as.  A compaction writes a record for each changed key, and all clients wait for it."""
 PATIENCE = 16
 """The factor by which the log of a leader may grow beyond these limits while another server lacks some entries."""
+MANY_KEYS = 50_000
+"""Changed keys that take about a second to write.  A leader that has kept its log for another server may have far more."""
 MOST_KEPT = 1 << 18
 """Entries, at most, that a leader keeps for a server that is about to get them."""
 MOST_GATHERED = 256
@@ -89,6 +91,11 @@ def compactions(me: Any, server: Any, size: int, max_log: int, patience: int, wo
     complete = not leads or all(index >= server.commit_index for index in others)
     waits = not complete and not is_too_long(length, size, max_log, patience, worth)
     return [] if waits else [Input("", Timeout(Compaction.COMPACTION))]
+
+
+def can_be_spared(me: Any, voters: Collection[Any], reachable: Container[Any]) -> bool:
+    """Whether the other voters that a leader reaches are a majority by themselves."""
+    return 2 * sum(node != me and node in reachable for node in voters) > len(voters)
 
 
 def compacts_soon(me: Any, leader: Any, size: int, max_log: int, patience: int, worth: int = 0) -> bool:

@@ -26,6 +26,7 @@ from specs.consensus.raft_server import (
 )
 from specs.consensus.raft_snapshots import Compaction
 from specs.consensus.raft_store import StoreServer
+from specs.consensus.raft_transfer import Transfer
 from tests.impl.parts import NAMES, store_parts
 
 ONE, TWO, THREE = Node(1), Node(2), Node(3)
@@ -116,19 +117,46 @@ def test_a_log_is_compacted_before_very_many_keys_have_changed(keys: int, compac
     assert service._follower_compactions.may_follow(11, 1000) is (keys > 1)
 
 
-@pytest.mark.parametrize(("connected", "waits"), [("n3", True), ("n2", False)])
-def test_many_changed_keys_end_only_the_wait_for_a_server_that_is_away(connected: str, waits: bool) -> None:
-    """A server that takes over the store would otherwise need one snapshot after the other."""
+def leading_with(connected: list[str], transactions: int, patience: int = 16) -> Parts:
+    """A leader with connections to some servers, and with transactions of 1000 keys in its log."""
     service = Replicated(EMPTY, 1000, Roster(NAMES, {}))
-    service.patience, service.connected = 2, lambda: [connected]
+    service.patience, service.connected = patience, lambda: connected
     parts = evolve(store_parts(ONE), service=service)
     due(parts, *[input_.event for input_ in service.start(parts.node, {})])
     due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
     due(parts, Receive(TWO, VoteReply(1, granted=True)))
     writes = tuple(op.Write(str(key), b"") for key in range(1000))
-    due(parts, *[Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))] * 20)
+    due(parts, *[Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))] * transactions)
+    return parts
+
+
+@pytest.mark.parametrize(("connected", "waits"), [("n3", True), ("n2", False)])
+def test_many_changed_keys_end_only_the_wait_for_a_server_that_is_away(connected: str, waits: bool) -> None:
+    """A server that takes over the store would otherwise need one snapshot after the other."""
+    parts = leading_with([connected], 20, patience=2)
     assert (Timeout(Compaction.COMPACTION) not in due(parts, Receive(TWO, AppendReply(1, True, 21)))) is waits
     assert Timeout(Compaction.COMPACTION) in due(parts, Receive(THREE, AppendReply(1, True, 21)))
+
+
+def after_many_keys(connected: list[str], monkeypatch: pytest.MonkeyPatch) -> tuple[Parts, list[Any]]:
+    """A leader whose followers have just caught up with many changed keys, and what is due."""
+    monkeypatch.setattr("impl.store.replicated.MANY_KEYS", 9000)
+    parts = leading_with(connected, 10)
+    return parts, due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])
+
+
+@pytest.mark.parametrize("end", [Receive(TWO, RequestVote(2, 11, 1)), Timeout(Transfer.PATIENCE)], ids=str)
+def test_a_leader_tries_once_to_hand_over_before_a_long_compaction(end: Any, monkeypatch) -> None:
+    """The others serve the clients meanwhile."""
+    parts, events = after_many_keys(["n2", "n3"], monkeypatch)
+    assert events == [Timeout(Transfer.TRANSFER)]
+    assert due(parts, *events) == []
+    assert due(parts, Receive(TWO, AppendReply(1, True, 11))) == []
+    assert due(parts, end) == [Timeout(Compaction.COMPACTION)]
+
+
+def test_a_leader_that_the_majority_needs_compacts_as_the_leader(monkeypatch) -> None:
+    assert after_many_keys(["n2"], monkeypatch)[1] == [Timeout(Compaction.COMPACTION)]
 
 
 def test_a_snapshot_that_is_over_holds_none_that_came_later() -> None:
