@@ -71,6 +71,7 @@ class Taking(Command):
         near = get_close_matches(name, flags, 1)
         advice = f".  Is it {near[0]}?" if near else ""
         if place is not None:
+            advice = advice or "."
             advice += f"  If it is {place.make_metavar(ctx)}, write `--` before it, and options before that"
         return click.UsageError(f"there is no option `{name}` here{advice}", ctx)
 

@@ -89,7 +89,8 @@ def changing(folder: Path) -> Iterator[None]:
         _say_why(f"not done: {error}")
         ctx.exit(1)
     except Unanswered as error:
-        _say_why(f"{error}\nThe same command goes on from here once most nodes run.  {LOST}")
+        when = "." if error.all_run else f" once most nodes run.  {LOST}"
+        _say_why(f"{error}\nThe same command goes on from here{when}")
         ctx.exit(3)
     except KeyboardInterrupt:
         _say_why("interrupted: the cluster is whole.  The same command goes on from here.")

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
+import re
 import ssl
 import time
 from collections.abc import Mapping
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, ExitStack, suppress
 from errno import ECONNREFUSED
 from functools import partial
 from pathlib import Path
@@ -38,39 +39,74 @@ class Unanswered(Exception):
         self.done = done
         self.runs = runs
 
+    @property
+    def all_run(self) -> bool:
+        """Whether every node can be reached."""
+        return re.fullmatch(r"(\d+) of \1 nodes run", self.runs) is not None
+
 
 class Client:
     """A client of the cluster in a folder, for one thread at a time.
 
-    It tries for `patience_s` seconds, or until it is clear that no node runs.
+    It tries for `patience_s` seconds, or until it is clear that no node runs.  When it cannot reach a node, it looks whether the
+    folder names other nodes by now, or another authority.
     """
 
     def __init__(self, folder: Path, patience_s: float = 10, node: str | None = None) -> None:
         """With `node`, the client asks only that node."""
         cluster = settings.read(folder)
-        place = place_of(folder, cluster, next(iter(cluster.nodes)))
-        secure = files.trusting(folder) if cluster.tls else False
-        self.urls = dict(place.urls)
         self.patience_s = patience_s
-        self._authority = folder / files.AUTHORITY
         self.tries = 0  # the number of requests for the last answer
-        self._order = [*place.urls.values()] if node is None else [place.urls[node]]
         self.node = node
         self.service = cluster.service
-        self._folder, self._nodes = folder, [*cluster.nodes]
+        self._folder, self._authority = folder, folder / files.AUTHORITY
         self._votes = cluster.service in {"store", "failover"}
-        self._http = httpx.Client(
-            verify=secure,
-            headers={"Authorization": f"Bearer {place.token}"},
-            timeout=6,
-            event_hooks={"response": [partial(_let_in, folder / files.TOKEN)]},
-        )
+        self._ends = ExitStack()
+        self._read = self._written()
+        self._take(cluster)
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._http.close()
+        self._ends.close()
+
+    def follow_folder(self) -> bool:
+        """Take the nodes, the authority and the token that the folder has now, if the cluster is the same.  Returns whether they may have changed."""
+        written = self._written()
+        if written == self._read:
+            return False
+        self._read = written
+        with suppress(CallError, OSError):  # a file is being copied, and its next change counts
+            cluster = settings.read(self._folder)
+            place = place_of(self._folder, cluster, next(iter(cluster.nodes)))
+            # Another cluster may have given the number of a session to another client, and has other revisions.
+            if self._cluster and place.cluster == self._cluster and self.node in {None, *cluster.nodes}:
+                self._take(cluster)
+        return True
+
+    def _written(self) -> list[tuple[int, int] | None]:
+        """When the files were written that may change while a client runs, and their lengths."""
+        found: list[tuple[int, int] | None] = []
+        for file in (self._folder / settings.FILE, self._authority, self._folder / files.TOKEN):
+            try:
+                found.append((file.stat().st_mtime_ns, file.stat().st_size))
+            except OSError:
+                found.append(None)
+        return found
+
+    def _take(self, cluster: settings.Settings) -> None:
+        """Ask the nodes of these settings from now on.  Earlier connections stay open, since an answer may be going on."""
+        place = place_of(self._folder, cluster, next(iter(cluster.nodes)))
+        http = httpx.Client(
+            verify=files.trusting(self._folder) if cluster.tls else False,
+            headers={"Authorization": f"Bearer {place.token}"},
+            timeout=6,
+            event_hooks={"response": [partial(_let_in, self._folder / files.TOKEN)]},
+        )
+        self._http = self._ends.enter_context(http)
+        self.urls, self._nodes, self._cluster = dict(place.urls), [*cluster.nodes], place.cluster
+        self._order = [*place.urls.values()] if self.node is None else [place.urls[self.node]]
 
     def status(self, name: str) -> dict[str, Any]:
         """The status of a node, with `why` if its certificate is not accepted."""
@@ -124,6 +160,8 @@ class Client:
             except httpx.TransportError as error:
                 why = "nothing listens there" if note_refusal(refused, first, error) else str(error)
                 perhaps |= not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
+                if self.follow_folder():
+                    refused.clear()
             else:
                 refused.clear()
                 earlier = newer and is_of_earlier_version(answer)
@@ -173,6 +211,8 @@ class Client:
             if time.monotonic() > deadline or self._nobody_runs(refused):
                 raise Unanswered("most of them have to answer", done=False, runs=self.who_runs())
             time.sleep(0.05)
+            if self.follow_folder():
+                refused.clear()
         return [*found.values()]
 
     def _nobody_runs(self, refused: Mapping[str, float]) -> bool:

@@ -44,7 +44,7 @@ class Watching:
         self.revision = after
         self._store = store
         self._asked = f"/v1/watch?{'prefix' if prefix else 'key'}={in_url(key)}"
-        self._urls = list(store.urls.values() if store.node is None else [store.urls[store.node]])
+        self._urls = self._all_urls()
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
         """Each revision that has changed a key, with its `changes`.  This waits for ever, as long as a node answers.
@@ -74,10 +74,18 @@ class Watching:
                         self._refused(answer, url, forgotten)
             except httpx.TransportError as error:
                 why = str(error)
-            if self._urls[0] == url:
+            self._store.follow_folder()
+            if {*self._all_urls()} != {*self._urls}:
+                self._urls, forgotten = self._all_urls(), {}
+            elif self._urls[0] == url:
                 self._urls.append(self._urls.pop(0))
             time.sleep(AGAIN_S)
         raise Unanswered(why, done=False, runs=self._store.who_runs())
+
+    def _all_urls(self) -> list[str]:
+        """Those of the nodes that the client may ask."""
+        store = self._store
+        return [*store.urls.values()] if store.node is None else [store.urls[store.node]]
 
     def _refused(self, answer: httpx.Response, url: str, forgotten: dict[str, int]) -> None:
         """Go on with the leader, or end if no node can help."""

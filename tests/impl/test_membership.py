@@ -17,11 +17,13 @@ from checker.cli.client_histories import violation_seen
 from checker.cli.journals import explain
 from checker.lang.errors import CallError
 from impl.cluster import local, settings
+from impl.cluster.client import Unanswered
 from impl.cluster.creation import make
 from impl.cluster.membership import Operator
 from impl.journal import FILE
 from impl.store.client import StoreClient
 from impl.store.timing import MAX_LOG
+from impl.store.watch_client import Watching
 from impl.torture.clients import Clients
 
 ANSWERS = 60
@@ -186,3 +188,52 @@ def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None
             assert {key: store.get(key).content for key in values} == values
     finally:
         run(again, "stop")
+
+
+@pytest.mark.slow
+def test_clients_that_run_on_follow_new_nodes_and_a_new_authority(tmp_path: Path) -> None:
+    """None of the nodes that they began with is left."""
+    with (
+        cluster_in(tmp_path / "cluster", 1, journal=False) as folder,
+        StoreClient(folder, 30) as writer,
+        StoreClient(folder, 30) as watcher,
+    ):
+        changes = iter(Watching(watcher, "a", after=0))
+
+        def write_is_seen() -> bool:
+            return bool(writer.put("a", b"").json()["revision"] == next(changes)["revision"])
+
+        assert write_is_seen()
+        run(folder, "add n2")
+        run(folder, "remove n1")
+        local.stop(folder, ["n1"])
+        assert write_is_seen()
+        for step in ("--new-authority", "", "--drop-old-authority"):
+            run(folder, f"certify {step}")
+        run(folder, "stop")
+        run(folder, "start")
+        assert write_is_seen()
+
+
+def test_a_client_does_not_follow_another_cluster_in_its_folder(tmp_path: Path) -> None:
+    """That cluster may have given the number of the client's session to another client."""
+    make(tmp_path / "cluster", ["n1"], "store")
+    with StoreClient(tmp_path / "cluster") as client:
+        assert not client.follow_folder()
+        (tmp_path / "cluster").rename(tmp_path / "old")
+        client.follow_folder()
+        make(tmp_path / "cluster", ["other"], "store")
+        (tmp_path / "cluster" / "token").write_bytes((tmp_path / "old" / "token").read_bytes())
+        client.follow_folder()
+        assert [*client.urls] == ["n1"]
+
+
+@pytest.mark.parametrize(("runs", "is_lost"), [("3 of 3 nodes run", False), ("2 of 3 nodes run", True)])
+def test_a_change_speaks_of_lost_nodes_only_if_some_are_silent(tmp_path, monkeypatch, runs, is_lost) -> None:
+    def unanswered(*_, **__):
+        raise Unanswered("no answer in time", runs=runs)
+
+    make(tmp_path / "cluster", ["n1", "n2", "n3"], "store")
+    monkeypatch.setattr(Operator, "persist", unanswered)
+    said = run(tmp_path / "cluster", "remove n3", 3)
+    assert ("goes on from here" in said, "--from-folder" in said) == (True, is_lost)

@@ -140,6 +140,7 @@ class Nodes:
     def __init__(self, *answers: httpx.Response | Exception) -> None:
         self.asked: list[str] = []
         self.urls = {"a": "http://a", "b": "http://b"}
+        self.follow_folder = lambda: False
         self._answers = [*answers]
 
     @contextmanager
