@@ -28,7 +28,6 @@ from impl.store.timing import (
     MAX_LOG,
     MOST_KEPT,
     PATIENCE,
-    can_be_spared,
     compactions,
     compacts_soon,
     heartbeats,
@@ -70,7 +69,8 @@ class Replicated(Service):
         self.waiting = Waiting()
         self.leader: Any = None  # the last leader that this node has heard
         self._bytes = 0  # of what was applied since the last snapshot
-        self._further_keys = 0  # that these entries have changed, besides one for each entry
+        self._keys: set[str] = set()  # those that were changed since then, together with other keys
+        self._earlier_keys = 0  # how many of them before the last commit: followers have compacted these
         self._sent = 0  # up to which index a leader has sent its log
         self._offered_at: int | None = (
             None  # the length of the snapshot when this node last tried to hand over
@@ -172,26 +172,25 @@ class Replicated(Service):
     def _compactions(self, server: Any) -> list[Input]:
         """Compaction, if it is due.  Before a long one, a leader tries once to hand over: its followers have compacted all along."""
         due = compactions(self._node.me, server, *self._limits(server))
-        if (
-            not due
-            or server.role is not Role.LEADER
-            or self._further_keys < MANY_KEYS
-            or self._roster is None
-        ):
+        if not due or server.role is not Role.LEADER or self._earlier_keys < MANY_KEYS:
             return due
         if server.handover is not Handover.NONE:
             return []
-        names, connected = self._roster.names, self.connected()
-        reachable = [node for node in server.match_index if names.get(node) in connected]
-        is_spare = not self.released and can_be_spared(self._node.me, self._roster.members.voters, reachable)
-        if not is_spare or self._offered_at == server.covered:
+        if self._offered_at == server.covered or not self._others_can_serve():
             return due
         self._offered_at = server.covered
         return [Input("", Timeout(Transfer.TRANSFER))]
 
+    def _others_can_serve(self) -> bool:
+        """Whether the other voters that are connected are a majority by themselves, and know how to take over."""
+        if self._roster is None or self.released:
+            return False
+        names, voters, connected = self._roster.names, self._roster.members.voters, self.connected()
+        return 2 * sum(names.get(node) in connected for node in voters - {self._node.me}) > len(voters)
+
     def _limits(self, server: Any, lacking: int = 0) -> tuple[int, int, int, int]:
         """What `compactions` needs to know besides the server."""
-        for_keys = KEY_BYTES * self._further_keys
+        for_keys = KEY_BYTES * len(self._keys)
         if for_keys > MAX_BYTES and self._one_catches_up(server, lacking):
             for_keys = MAX_BYTES  # the compaction is due, and the leader is as patient as ever
         return self._bytes + for_keys, self.max_log, self.patience, self._worth_of_snapshot(server, lacking)
@@ -234,8 +233,8 @@ class Replicated(Service):
             self._skip(snapshot)
         if covered == len(self.applied):
             self.applied = snapshot  # both are equal, and so only one is kept in memory
-            self._bytes = self._further_keys = 0
-        known = len(self.applied)
+            self._bytes, self._keys, self._earlier_keys = 0, set(), 0
+        known, self._earlier_keys = len(self.applied), len(self._keys)
         entries = server.log[known : server.commit_index]
         self.applied, answers = self.applied.answering(entries, self._note)
         self._bytes += sum(size_of(entry.command) for entry in entries)
@@ -251,9 +250,9 @@ class Replicated(Service):
 
     def _note(self, before: State, after: State) -> None:
         """Keep the changes of a request, and count what they add to the next compaction."""
-        if (further_keys := len(self.changes.add(before, after)) - 1) > 0:
-            self._further_keys += further_keys
-            if KEY_BYTES * further_keys * self.max_log >= MAX_BYTES:
+        if len(changes := self.changes.add(before, after)) > 1:
+            self._keys.update(change.key for change in changes)
+            if KEY_BYTES * len(changes) * self.max_log >= MAX_BYTES:
                 self._follower_compactions.saw_long_entry(self._node.states[""].commit_index)
 
     def _skip(self, snapshot: Applied) -> None:

@@ -6,7 +6,7 @@ candidate stands for election at once.  A leader hands over before a compaction 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Container, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from checker.lang import Receive, Request, Send, Timeout
@@ -21,7 +21,7 @@ MAX_LOG = 1024
 MAX_BYTES = 16 << 20
 """... so many bytes."""
 KEY_BYTES = 2000
-"""Bytes that each further key of an entry counts as.  A compaction writes a record for each changed key, and all clients wait for it."""
+"""Bytes that a key counts as, if an entry changes several keys.  A compaction writes a record for each changed key, and all clients wait for it."""
 PATIENCE = 16
 """The factor by which the log of a leader may grow beyond these limits while another server lacks some entries."""
 MANY_KEYS = 50_000
@@ -91,11 +91,6 @@ def compactions(me: Any, server: Any, size: int, max_log: int, patience: int, wo
     complete = not leads or all(index >= server.commit_index for index in others)
     waits = not complete and not is_too_long(length, size, max_log, patience, worth)
     return [] if waits else [Input("", Timeout(Compaction.COMPACTION))]
-
-
-def can_be_spared(me: Any, voters: Collection[Any], reachable: Container[Any]) -> bool:
-    """Whether the other voters that a leader reaches are a majority by themselves."""
-    return 2 * sum(node != me and node in reachable for node in voters) > len(voters)
 
 
 def compacts_soon(me: Any, leader: Any, size: int, max_log: int, patience: int, worth: int = 0) -> bool:

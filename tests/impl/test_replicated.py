@@ -56,6 +56,12 @@ def due(parts: Parts, *events: Any, client: Client | None = None) -> list[Any]:
     return [input_.event for input_ in parts.service.after_write(batch)]
 
 
+def transaction(keys: int, prefix: str) -> Request[bytes]:
+    """A request that writes so many keys."""
+    writes = tuple(op.Write(f"{prefix}/{key}", b"") for key in range(keys))
+    return Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))
+
+
 def started(me: Node, max_log: int = 10) -> Parts:
     """A server that has just started."""
     parts = store_parts(me, max_log=max_log)
@@ -105,13 +111,15 @@ def test_a_leader_compacts_when_nobody_lacks_anything() -> None:
     assert due(alone, Receive(TWO, AppendReply(1, True, 4))) == [Timeout(Compaction.COMPACTION)]
 
 
-@pytest.mark.parametrize(("keys", "compacts"), [(1, False), (100, False), (1000, True)])
-def test_a_log_is_compacted_before_very_many_keys_have_changed(keys: int, compacts: bool) -> None:
+@pytest.mark.parametrize(
+    ("keys", "same", "compacts"),
+    [(1, False, False), (100, False, False), (1000, False, True), (1000, True, False)],
+)
+def test_a_log_is_compacted_before_very_many_keys_have_changed(keys: int, same: bool, compacts: bool) -> None:
     """All clients wait while a compaction writes these keys.  The followers compact then as well, so none is spare."""
     parts = leading(1000)
     service: Any = parts.service
-    writes = tuple(op.Write(str(key), b"") for key in range(keys))
-    due(parts, *[Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))] * 10)
+    due(parts, *[transaction(keys, "" if same else str(number)) for number in range(10)])
     events = due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])
     assert (Timeout(Compaction.COMPACTION) in events) is compacts
     assert service._follower_compactions.may_follow(11, 1000) is (keys > 1)
@@ -125,8 +133,7 @@ def leading_with(connected: list[str], transactions: int, patience: int = 16) ->
     due(parts, *[input_.event for input_ in service.start(parts.node, {})])
     due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
     due(parts, Receive(TWO, VoteReply(1, granted=True)))
-    writes = tuple(op.Write(str(key), b"") for key in range(1000))
-    due(parts, *[Request(REQUESTS.pack(op.Request(op.Transact((), writes), 0), op.Request))] * transactions)
+    due(parts, *[transaction(1000, str(number)) for number in range(transactions)])
     return parts
 
 
@@ -138,10 +145,13 @@ def test_many_changed_keys_end_only_the_wait_for_a_server_that_is_away(connected
     assert Timeout(Compaction.COMPACTION) in due(parts, Receive(THREE, AppendReply(1, True, 21)))
 
 
-def after_many_keys(connected: list[str], monkeypatch: pytest.MonkeyPatch) -> tuple[Parts, list[Any]]:
+def after_many_keys(
+    connected: list[str], monkeypatch: pytest.MonkeyPatch, first_commit: int = 10
+) -> tuple[Parts, list[Any]]:
     """A leader whose followers have just caught up with many changed keys, and what is due."""
     monkeypatch.setattr("impl.store.replicated.MANY_KEYS", 9000)
     parts = leading_with(connected, 10)
+    due(parts, Receive(TWO, AppendReply(1, True, first_commit)))
     return parts, due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])
 
 
@@ -153,6 +163,10 @@ def test_a_leader_tries_once_to_hand_over_before_a_long_compaction(end: Any, mon
     assert due(parts, *events) == []
     assert due(parts, Receive(TWO, AppendReply(1, True, 11))) == []
     assert due(parts, end) == [Timeout(Compaction.COMPACTION)]
+
+
+def test_a_leader_whose_followers_have_the_same_compaction_ahead_leads_on(monkeypatch) -> None:
+    assert after_many_keys(["n2", "n3"], monkeypatch, first_commit=1)[1] == [Timeout(Compaction.COMPACTION)]
 
 
 def test_a_leader_that_the_majority_needs_compacts_as_the_leader(monkeypatch) -> None:
