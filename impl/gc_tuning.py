@@ -31,7 +31,7 @@ def lasting_values() -> Iterator[None]:
     try:
         yield
     finally:
-        gc.freeze()
+        SHORT_PAUSES.freeze()
         gc.enable()
 
 
@@ -39,9 +39,9 @@ class ShortPauses:
     """A callback of the collector that freezes what a slow collection has left, and thaws all if too much garbage is among it."""
 
     def __init__(self) -> None:
-        self.collections = 0  # so far
+        self.collections = 0  # so far; to freeze counts as one
         self._began = 0.0
-        self._frozen_by = 0  # the number of the last collection that froze its survivors
+        self._frozen_by = 0  # the number of the last one that froze
         self._old = 0  # ended connections in the older generations
         self._stranded = 0  # ended connections that are frozen
 
@@ -59,8 +59,13 @@ class ShortPauses:
         if collection["generation"] == OLDEST:
             self._old = 0
         if time.thread_time() - self._began > PAUSE_S:
-            gc.freeze()
-            self._frozen_by, self._stranded, self._old = self.collections, self._stranded + self._old, 0
+            self.freeze()
+
+    def freeze(self) -> None:
+        """Freeze all that exists, open and ended connections included."""
+        gc.freeze()
+        self.collections += 1
+        self._frozen_by, self._stranded, self._old = self.collections, self._stranded + self._old, 0
 
     def connection_ends(self, collections: int) -> None:
         """A connection ends that began after so many collections."""

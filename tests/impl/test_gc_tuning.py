@@ -60,7 +60,19 @@ def test_few_ended_connections_stay_frozen(pauses, monkeypatch, while_open):
 def test_short_connections_thaw_nothing(pauses, monkeypatch):
     monkeypatch.setattr(gc_tuning, "MOST_STRANDED", 3)
     monkeypatch.setattr(gc_tuning, "PAUSE_S", SLOW)
+    monkeypatch.setattr(gc, "unfreeze", lambda thaw=gc.unfreeze: thawed.append(thaw()))
+    thawed = []
     for _ in range(10):
         gc.collect(0)
         pauses.connection_ends(pauses.collections)
-    assert pauses.collections == 10
+    assert not thawed
+
+
+def test_a_connection_that_a_snapshot_has_frozen_is_counted(pauses, monkeypatch):
+    monkeypatch.setattr(gc_tuning, "MOST_STRANDED", 0)
+    monkeypatch.setattr(gc_tuning, "SHORT_PAUSES", pauses)
+    ended, began = WeakSet(), pauses.collections
+    with gc_tuning.lasting_values():
+        ended.add(Cycle())
+    pauses.connection_ends(began)
+    assert not ended
