@@ -35,15 +35,17 @@ class SortedKeys:
         self._changes = changes
         self._keys: Sequence[str] = ()
         self._revision: int | None = None  # of these keys
+        self._sorting = asyncio.Lock()  # so that clients who list together share the work
 
     async def listed(self, store: op.Everything, prefix: str, after: str, limit: int) -> dict[str, Any]:
         """What `listed` returns."""
-        keys, changed = self._keys, self._changed_until(store.revision)
+        async with self._sorting:
+            keys, changed = self._keys, self._changed_until(store.revision)
+            if changed is None and after and self._changes is not None:
+                keys, changed = await asyncio.to_thread(in_order, store.entries), []
+                self._keys, self._revision = keys, store.revision
         if changed is None:
-            if not after or self._changes is None:
-                return await asyncio.to_thread(listed, store.entries, prefix, after, limit)
-            keys, changed = await asyncio.to_thread(in_order, store.entries), []
-            self._keys, self._revision = keys, store.revision
+            return await asyncio.to_thread(listed, store.entries, prefix, after, limit)
         return await asyncio.to_thread(listed_among, store.entries, [keys, changed], prefix, after, limit)
 
     def _changed_until(self, revision: int) -> list[str] | None:
