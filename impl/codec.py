@@ -94,7 +94,7 @@ class Hooks:
 
     def __init__(self, converter: cattrs.Converter, kind: Any) -> None:
         self._converter = converter
-        self._kind = kind
+        self._kind = kind  # no other type gets its identity while the hooks are kept
 
     @cached_property
     def to_data(self) -> Callable[[Any], Any]:

@@ -72,7 +72,10 @@ class Client:
         self._ends.close()
 
     def follow_folder(self) -> bool:
-        """Take the nodes, the authority and the token that the folder has now, if the cluster is the same.  Returns whether they may have changed."""
+        """Take the nodes, the authority and the token that the folder has now, if the cluster is the same.
+
+        Returns whether they may have changed.
+        """
         written = self._written()
         if written == self._read:
             return False

@@ -34,7 +34,7 @@ from impl.store import operations as op
 from impl.store.changes import Changes
 from impl.store.machine import MAX_COUNT
 from impl.store.sorted_keys import SortedKeys
-from impl.store.sorted_keys import listed as listed
+from impl.store.sorted_keys import listed as listed  # released versions have it here
 from impl.store.transactions import MAX_LEASE_MS, transacted, transaction
 from impl.web import Exactly, Resource, stored
 

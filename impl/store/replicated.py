@@ -72,9 +72,7 @@ class Replicated(Service):
         self._keys: set[str] = set()  # those that were changed since then, together with other keys
         self._earlier_keys = 0  # how many of them before the last commit: followers have compacted these
         self._sent = 0  # up to which index a leader has sent its log
-        self._offered_at: int | None = (
-            None  # the length of the snapshot when this node last tried to hand over
-        )
+        self._offered_at: int | None = None  # `covered` at the last attempt to hand over
         self._follower_compactions = FollowerCompactions()
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
