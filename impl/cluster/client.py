@@ -17,6 +17,7 @@ import httpx
 
 from checker.lang.errors import CallError
 from impl.cluster import files, local, settings
+from impl.cluster.assembly import Place
 from impl.cluster.places import place_of
 
 ABSENT_S = 1.0
@@ -62,8 +63,8 @@ class Client:
         self._folder, self._authority = folder, folder / files.AUTHORITY
         self._votes = cluster.service in {"store", "failover"}
         self._ends = ExitStack()
-        self._read = self._written()
-        self._take(cluster)
+        self._stamps = self._present_stamps()
+        self._take(cluster, place_of(folder, cluster, next(iter(cluster.nodes))))
 
     def __enter__(self) -> Self:
         return self
@@ -76,31 +77,24 @@ class Client:
 
         Returns whether they may have changed.
         """
-        written = self._written()
-        if written == self._read:
+        stamps = self._present_stamps()
+        if stamps == self._stamps:
             return False
-        self._read = written
+        self._stamps = stamps
         with suppress(CallError, OSError):  # a file is being copied, and its next change counts
             cluster = settings.read(self._folder)
             place = place_of(self._folder, cluster, next(iter(cluster.nodes)))
             # Another cluster may have given the number of a session to another client, and has other revisions.
             if self._cluster and place.cluster == self._cluster and self.node in {None, *cluster.nodes}:
-                self._take(cluster)
+                self._take(cluster, place)
         return True
 
-    def _written(self) -> list[tuple[int, int] | None]:
-        """When the files were written that may change while a client runs, and their lengths."""
-        found: list[tuple[int, int] | None] = []
-        for file in (self._folder / settings.FILE, self._authority, self._folder / files.TOKEN):
-            try:
-                found.append((file.stat().st_mtime_ns, file.stat().st_size))
-            except OSError:
-                found.append(None)
-        return found
+    def _present_stamps(self) -> list[tuple[int, ...]]:
+        """Those of the files that may change while a client runs."""
+        return [files.stamp(self._folder / name) for name in (settings.FILE, files.AUTHORITY, files.TOKEN)]
 
-    def _take(self, cluster: settings.Settings) -> None:
+    def _take(self, cluster: settings.Settings, place: Place) -> None:
         """Ask the nodes of these settings from now on.  Earlier connections stay open, since an answer may be going on."""
-        place = place_of(self._folder, cluster, next(iter(cluster.nodes)))
         http = httpx.Client(
             verify=files.trusting(self._folder) if cluster.tls else False,
             headers={"Authorization": f"Bearer {place.token}"},

@@ -44,6 +44,15 @@ def content(file: Path) -> str:
         ) from error
 
 
+def stamp(file: Path) -> tuple[int, ...]:
+    """Other numbers for each version of a file; none if it is missing."""
+    try:
+        found = file.stat()
+    except OSError:
+        return ()
+    return found.st_mtime_ns, found.st_ino, found.st_size
+
+
 def trusting(folder: Path) -> ssl.SSLContext:
     """TLS for clients, which accept the certificates of the cluster's authority.
 

@@ -12,10 +12,11 @@ from pathlib import Path
 from typing import Any
 
 from impl.cluster import certificates
+from impl.cluster.files import stamp
 from impl.logs import Log, News
 from impl.tls import Security
 
-Stamps = tuple[tuple[int, int], ...]
+Stamps = tuple[tuple[int, ...], ...]
 
 
 class Renewal:
@@ -52,7 +53,7 @@ class Renewal:
     def _stamps(self) -> Stamps:
         """By these a change of the files is noticed."""
         files = (self._authority, self._stem.with_suffix(".pem"), self._stem.with_suffix(".key"))
-        return tuple(map(_stamp, files))
+        return tuple(map(stamp, files))
 
     async def look(self) -> None:
         """Take over the files if they have changed, and not since the last look."""
@@ -77,12 +78,3 @@ class Renewal:
         self._log("takes over certificates", until=f"{secure.mine.ends:%Y-%m-%d}", authorities=len(trusts))
         if withdrawn:  # connections may rest on certificates of an authority that counts no more
             await self._connect_again()
-
-
-def _stamp(file: Path) -> tuple[int, int]:
-    """Another pair of numbers for each version of a file."""
-    try:
-        found = file.stat()
-    except OSError:
-        return 0, 0
-    return found.st_mtime_ns, found.st_ino
