@@ -233,12 +233,11 @@ class Codec:
     def _pair_from_data(self, kind: Any) -> Callable[[Any, Any], tuple[Any, Any]]:
         """Each message is a pair, and cattrs would look for the hooks of both parts each time."""
         first, second = get_args(kind)
+        of_first, of_second = self._hooks_of(first), self._hooks_of(second)
 
         def from_data(data: Any, _: Any) -> tuple[Any, Any]:
             one, other = data
-            return self._hooks_of(first).from_data(one, first), self._hooks_of(second).from_data(
-                other, second
-            )
+            return of_first.from_data(one, first), of_second.from_data(other, second)
 
         return from_data
 

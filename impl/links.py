@@ -209,10 +209,13 @@ class Links:
             await self._meet(name, introduction)
         except Malformed as error:
             if not isinstance(error, Namesake):
-                line.introduce(self._guard.introduction(self._peers))
+                self._introduce(line)
             raise
-        line.introduce(self._guard.introduction(self._peers))
+        self._introduce(line)
         line.takes_pieces = True
+
+    def _introduce(self, line: FrameWriter) -> None:
+        line.introduce(self._guard.introduction(self._peers))
 
     async def _answer(self, name: str, frames: FrameReader) -> bytes | None:
         """The introduction with which another node answers a greeting; None if it runs a released version.
@@ -241,7 +244,7 @@ class Links:
         if await self._guard.meet(name, introduction):
             for line in self._lines.values():
                 if line.takes_pieces:
-                    line.introduce(self._guard.introduction(self._peers))
+                    self._introduce(line)
 
     async def _last(self, name: str, reader: asyncio.StreamReader) -> None:
         """Wait until a connection ends.  The other side sends nothing more on it.
@@ -277,7 +280,7 @@ class Links:
             self._kept[name][0].try_now()
         if self.released.get(name) is writer:
             return self._listen(name, writer, frames, None)
-        FrameWriter(writer).introduce(self._guard.introduction(self._peers))
+        self._introduce(FrameWriter(writer))
         return self._listen(name, writer, frames, await frames.introduction())
 
     async def _listen(

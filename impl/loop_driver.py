@@ -6,8 +6,8 @@ and runs the loop for as long as a call is slow.  The scheduler of Go treats sys
 
 The rule it keeps: at most one thread runs the loop, and no call stops the loop for much longer than `BRIEF_S` and `LOOKS_S` together.
 
-The main thread never runs the loop.  There the loop would open sockets for signals at each start, and a node may have no file descriptor left.
-So the main thread only passes signals on (`on_signal`).
+The main thread runs the loop only for the cleanup.  There the loop would open sockets for signals at each start, and a node may have no file descriptor left.
+Until then the main thread only passes signals on (`on_signal`).
 """
 
 from __future__ import annotations
