@@ -125,15 +125,16 @@ def test_a_log_is_compacted_before_very_many_keys_have_changed(keys: int, same: 
     assert service._follower_compactions.may_follow(11, 1000) is (keys > 1)
 
 
-def leading_with(connected: list[str], transactions: int, patience: int = 16) -> Parts:
+def leading_with(connected: list[str], transactions: int, patience: int = 16, max_log: int = 1000) -> Parts:
     """A leader with connections to some servers, and with transactions of 1000 keys in its log."""
-    service = Replicated(EMPTY, 1000, Roster(NAMES, {}))
+    service = Replicated(EMPTY, max_log, Roster(NAMES, {}))
     service.patience, service.connected = patience, lambda: connected
     parts = evolve(store_parts(ONE), service=service)
     due(parts, *[input_.event for input_ in service.start(parts.node, {})])
     due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
     due(parts, Receive(TWO, VoteReply(1, granted=True)))
-    due(parts, *[transaction(1000, str(number)) for number in range(transactions)])
+    if transactions:
+        due(parts, *[transaction(1000, str(number)) for number in range(transactions)])
     return parts
 
 
@@ -251,12 +252,7 @@ def test_a_server_that_votes_alone_comes_to_rest_after_its_start(entries: int) -
 @pytest.mark.parametrize(("connected", "most"), [("n3", 20), ("n2", 4)])
 def test_a_leader_keeps_entries_for_whoever_takes_over_many_keys(connected: str, most: int) -> None:
     """Otherwise that server needs the next snapshot once it has the last one.  One that is away may need it anyway."""
-    service = Replicated(EMPTY, 2, Roster(NAMES, {}))
-    service.patience, service.connected = 2, lambda: [connected]
-    parts = evolve(store_parts(ONE), service=service)
-    due(parts, *[input_.event for input_ in service.start(parts.node, {})])
-    due(parts, Timeout(Timer.ELECTION), Receive(TWO, PreVoteReply(1, granted=True)))
-    due(parts, Receive(TWO, VoteReply(1, granted=True)))
+    parts = leading_with([connected], 0, patience=2, max_log=2)
     for key in range(9):
         due(parts, Request(REQUESTS.pack(op.Request(op.Put(f"k{key}", b""), 0), op.Request)))
     assert due(parts, *[Receive(other, AppendReply(1, True, 10)) for other in (TWO, THREE)])

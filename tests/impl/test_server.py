@@ -135,13 +135,19 @@ def test_an_idle_connection_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
     asyncio.run(wait())
 
 
+async def answered_once() -> tuple[Any, asyncio.StreamWriter]:
+    """A server, and the connection of a client that has had one answer."""
+    server = server_at(Address("127.0.0.1", 0), application, None)
+    server.open()
+    reader, writer = await asyncio.open_connection("127.0.0.1", server.door.getsockname()[1])
+    writer.write(POST + b"Content-Length: 1\r\n\r\na")
+    await reader.readuntil(b"1\n")
+    return server, writer
+
+
 def test_a_connection_that_was_reset_is_forgotten() -> None:
     async def reset() -> None:
-        server = server_at(Address("127.0.0.1", 0), application, None)
-        server.open()
-        reader, writer = await asyncio.open_connection("127.0.0.1", server.door.getsockname()[1])
-        writer.write(POST + b"Content-Length: 1\r\n\r\na")
-        await reader.readuntil(b"1\n")
+        server, writer = await answered_once()
         (connection,) = server._connections
         known = ref(connection._http)
         del connection
@@ -167,11 +173,7 @@ def test_an_ended_connection_holds_no_transport_and_is_counted(monkeypatch) -> N
     )
 
     async def end() -> None:
-        server = server_at(Address("127.0.0.1", 0), application, None)
-        server.open()
-        reader, writer = await asyncio.open_connection("127.0.0.1", server.door.getsockname()[1])
-        writer.write(POST + b"Content-Length: 1\r\n\r\na")
-        await reader.readuntil(b"1\n")
+        server, writer = await answered_once()
         (kept,) = server._connections
         transport = ref(kept.transport)
         writer.close()
