@@ -62,7 +62,7 @@ ROOMS = (
 LEFT_OUT = ("server.py", "saved.py", "site.py", "site_page.py")
 """Modules that run on the machine that builds the site."""
 
-PACKAGES = ("attr", "attrs")
+PACKAGES = ("attr", "attrs", "typing_extensions")
 """Packages of the running environment that go into the site; for others there are stand-ins."""
 
 POLICY = (
@@ -165,9 +165,12 @@ def _installed(package: str) -> Iterator[tuple[str, bytes]]:
     found = find_spec(package)
     assert found is not None
     assert found.origin is not None
-    folder = Path(found.origin).parent
-    for file in folder.rglob("*.py"):
-        yield f"site-packages/{package}/{file.relative_to(folder).as_posix()}", file.read_bytes()
+    origin = Path(found.origin)
+    if found.submodule_search_locations is None:
+        yield f"site-packages/{origin.name}", origin.read_bytes()
+        return
+    for file in origin.parent.rglob("*.py"):
+        yield f"site-packages/{package}/{file.relative_to(origin.parent).as_posix()}", file.read_bytes()
 
 
 # -- pages --

@@ -15,6 +15,7 @@ import attrs
 
 from checker.changes.rewriting import Draft, derived
 from checker.lang.declarations import Declaration
+from checker.lang.introspection import set_annotations
 from checker.lang.model import ROLE, Role
 from checker.lang.types import RecordType
 from checker.result.codec import decode, encode
@@ -62,7 +63,7 @@ def within(
     there = declared.state if state is None else state
     names = {CONVERTED: lambda value: decode(encode(value, declared.state), there)}
     like = FunctionType(same_state.__code__, {**same_state.__globals__, **names}, MAPPING)
-    like.__annotations__ = {"state": declared.state.cls, "return": there.cls}
+    set_annotations(like, {"state": declared.state.cls, "return": there.cls})
     like.__doc__ = f"Each step is one that {other.__name__} has too."
     setattr(like, ROLE, Role("refines", other, tuple((constants or {}).items())))
     result = "state" if there == declared.state else f"{CONVERTED}(state)"

@@ -29,6 +29,7 @@ from checker.changes.rewriting import Draft, derived, renamed
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import durability, field_hints, type_arguments
+from checker.lang.introspection import copy_function
 from checker.lang.marks import marked_methods
 from checker.lang.model import Choice
 from checker.lang.node_rules import HANDLERS
@@ -158,10 +159,7 @@ def forgetting(cls: type[Any], fields: Mapping[str, str]) -> type[Any]:
     text = f"def recover(self, {me}, {node}, /):\n    return evolve(self.recover_all({me}, {node}), {values})"
     written = ast.parse(text).body[0]
     assert isinstance(written, ast.FunctionDef)
-    around = FunctionType(
-        like.__code__, {**like.__globals__, "evolve": evolve_record}, closure=like.__closure__
-    )
-    around.__annotations__ = like.__annotations__
+    around = copy_function(like, names={"evolve": evolve_record})
     return derived(cls, cls.__name__, [*inner.drafts(), Draft(written, around)])
 
 

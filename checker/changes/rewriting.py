@@ -24,6 +24,13 @@ from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
 from checker.lang.hints import type_arguments
+from checker.lang.introspection import (
+    annotated_namespace,
+    copy_function,
+    own_annotations,
+    set_annotations,
+    type_parameters_in_scope,
+)
 from checker.lang.model import ROLE
 from checker.lang.records import frozen as as_model
 
@@ -142,16 +149,8 @@ class _Calls(ast.NodeTransformer):
 
 def seeing(function: Any, annotations: Mapping[str, Any], names: Mapping[str, Any]) -> Any:
     """A function with other annotations, around which these names are defined as well."""
-    made = FunctionType(
-        function.__code__,
-        {**function.__globals__, **names},
-        function.__name__,
-        function.__defaults__,
-        function.__closure__,
-    )
-    vars(made).update(vars(function))
-    made.__kwdefaults__, made.__doc__ = function.__kwdefaults__, function.__doc__
-    made.__annotations__, made.__qualname__ = dict(annotations), function.__qualname__
+    made = copy_function(function, names=names)
+    set_annotations(made, annotations)
     return made
 
 
@@ -173,9 +172,13 @@ def derived(
     module = ModuleType(f"quorate_written_{name}_{number}")
     module.__file__ = file = f"<{name} {number}>"
     drafts = [evolve(one, node=_Private(one.like).visit(deepcopy(one.node))) for one in drafts]
+    for draft in drafts:
+        setattr(draft.node, "type_params", [])  # noqa: B010 - new in Python 3.12; `_function` makes them globals
     body: list[ast.stmt] = [one.node for one in drafts] or [ast.Pass()]
-    shown = ast.ClassDef(name, [ast.Name(base.__name__, ast.Load())], [], body, [])
-    text = ast.unparse(ast.fix_missing_locations(ast.Module([shown], []))) + "\n"
+    shown = ast.parse(f"class {name}({base.__name__}): pass").body[0]
+    assert isinstance(shown, ast.ClassDef)
+    shown.body = body
+    text = ast.unparse(ast.fix_missing_locations(shown)) + "\n"
     linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
     tree = source.module_tree(file)
     assert tree is not None
@@ -185,10 +188,10 @@ def derived(
         meant = _type_parameters(base, draft.like)
         made = _function(codes[draft.node.name], draft, f"{name}.{draft.node.name}", module.__name__, meant)
         if meant:
-            made.__annotations__ = method_hints(base, draft.like)
+            set_annotations(made, method_hints(base, draft.like))
         namespace[draft.node.name] = made if draft.around is None else draft.around(made)
     given = constants or {}
-    namespace["__annotations__"] = {constant: kind for constant, (kind, _) in given.items()}
+    namespace |= annotated_namespace({constant: kind for constant, (kind, _) in given.items()})
     namespace |= {constant: default for constant, (_, default) in given.items()}
     sys.modules[module.__name__] = module
     made_class = as_model(
@@ -202,10 +205,9 @@ def _type_parameters(cls: type[Any], function: Any) -> dict[str, Any]:
     """What the type parameters that a method names stand for in a class: they mean nothing in the body of another one."""
     owner = next((one for one in cls.__mro__ if function in vars(one).values()), None)
     given = {} if owner is None else type_arguments(cls, owner)
+    names = {**function.__globals__, **type_parameters_in_scope(function)}
     return {
-        name: given[value]
-        for name, value in function.__globals__.items()
-        if isinstance(value, TypeVar) and value in given
+        name: given[value] for name, value in names.items() if isinstance(value, TypeVar) and value in given
     }
 
 
@@ -234,12 +236,13 @@ def _function(
     like = draft.like
     seen = zip(like.__code__.co_freevars, like.__closure__ or (), strict=True)
     enclosed = {name: cell.cell_contents for name, cell in seen if name != "__class__" and cell != CellType()}
-    more = {**given, **enclosed}
+    more = {**type_parameters_in_scope(like), **enclosed, **given}
     around = {**like.__globals__, **more} if more else like.__globals__  # it now stands at the top of a file
     found = FunctionType(
         code, around, code.co_name, like.__defaults__, tuple(CellType() for _ in code.co_freevars)
     )
-    found.__kwdefaults__, found.__annotations__ = like.__kwdefaults__, like.__annotations__
+    found.__kwdefaults__ = like.__kwdefaults__
+    set_annotations(found, own_annotations(like))
     found.__doc__, found.__qualname__, found.__module__ = like.__doc__, title, module
     if draft.marked and hasattr(like, ROLE):
         setattr(found, ROLE, getattr(like, ROLE))

@@ -26,6 +26,7 @@ from checker.lang.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
 from checker.lang.hints import type_arguments
+from checker.lang.introspection import annotated_namespace
 from checker.lang.model import ROLE, Model, Role
 from checker.lang.node_rules import HANDLERS
 from checker.lang.protocol import NodeProtocol, S
@@ -110,7 +111,7 @@ def _extended_bases(cls: type[Any], state: type[Any], larger: type[Any]) -> Iter
 def _with_version(state: type[Any]) -> type[Any]:
     """The record of a node, with the field that says which version it runs."""
     body = {
-        "__annotations__": {RUNS_OLD: Durable[bool]},
+        **annotated_namespace({RUNS_OLD: Durable[bool]}),
         RUNS_OLD: True,
         "__module__": state.__module__,
         "__doc__": state.__doc__,

@@ -7,7 +7,6 @@ and those of the arguments where it declares none.
 from __future__ import annotations
 
 import ast
-import inspect
 from collections.abc import Callable
 from typing import Any
 
@@ -22,6 +21,7 @@ from checker.compiler.scope import SELF, Bound, Scope, Self
 from checker.compiler.sources import MISSING, Source
 from checker.lang.extensions import is_larger_record
 from checker.lang.hints import Place
+from checker.lang.introspection import signature
 from checker.lang.types import NOTHING, FiniteType, IntType
 
 
@@ -123,7 +123,7 @@ def _parameters(body: Body, source: Source, node: ast.expr) -> tuple[list[str], 
     places: list[str] = []
     names: list[str] = []
     defaults: dict[str, Any] = {}
-    for parameter in inspect.signature(source.function).parameters.values():
+    for parameter in signature(source.function).parameters.values():
         if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
             raise outside(
                 "subset/arguments",
@@ -182,6 +182,6 @@ def _wrong(body: Body, target: Target, what: str, node: ast.expr) -> Exception:
         "subset/arguments",
         f"`{target.source.title}` {what}",
         "A call gives each parameter one argument.",
-        f"It is defined as def {target.source.function.__name__}{inspect.signature(target.source.function)}.",
+        f"It is defined as def {target.source.function.__name__}{signature(target.source.function)}.",
         body.at(node),
     )

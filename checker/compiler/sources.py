@@ -22,6 +22,8 @@ from checker.compiler.kinds import Given
 from checker.compiler.lambdas import lambda_definition
 from checker.lang import source
 from checker.lang.errors import Location
+from checker.lang.hints import Place, evaluate_hint
+from checker.lang.introspection import type_parameters_in_scope
 
 
 @frozen
@@ -65,6 +67,9 @@ class Source:
                 return self.function.__closure__[free.index(name)].cell_contents
             except ValueError:
                 return MISSING
+        parameters = type_parameters_in_scope(self.function)
+        if name in parameters:
+            return parameters[name]
         if name in self.function.__globals__:
             return self.function.__globals__[name]
         return getattr(builtins, name, MISSING)
@@ -89,7 +94,11 @@ class Source:
         missing = next((name for name, value in names.items() if value is MISSING), None)
         if missing is not None:
             raise unknown_name(missing, list(self.function.__globals__), self.at(node))
-        return eval(code, {**names})  # noqa: S307 - the spec's own annotation
+        hint = eval(code, {**names})  # noqa: S307 - the spec's own annotation
+        place = Place(f"`{ast.unparse(node)}`", lambda: self.at(node))
+        return evaluate_hint(
+            hint, place, {**self.function.__globals__, **type_parameters_in_scope(self.function)}
+        )
 
 
 def plain(function: Any) -> FunctionType | None:

@@ -9,7 +9,6 @@ automata are unknown here.
 from __future__ import annotations
 
 import ast
-import inspect
 from collections.abc import Callable, Sequence
 from types import CodeType, FunctionType
 from typing import Any, Protocol
@@ -29,6 +28,7 @@ from checker.compiler.unit import Unit, whole
 from checker.lang import source as places
 from checker.lang.errors import SpecError
 from checker.lang.extensions import meaning
+from checker.lang.introspection import signature
 from checker.lang.types import RecordType
 
 
@@ -190,7 +190,7 @@ class _Function:
             )
         source = compiler.source(inner)
         around = _around(compiler.unit, source)
-        names = [*inspect.signature(inner).parameters]
+        names = [*signature(inner).parameters]
         if inner is not predicate:
             if getattr(predicate, "__self__", None) is not compiler.unit.model:
                 raise outside(
@@ -232,7 +232,7 @@ def _around(unit: Unit, source: Source) -> dict[str, Bound]:
         except ValueError:
             continue  # not assigned yet
         _note(unit, source, found, name, value)
-    for parameter in inspect.signature(source.function).parameters.values():
+    for parameter in signature(source.function).parameters.values():
         if parameter.default is not parameter.empty:
             _note(unit, source, found, parameter.name, parameter.default)
     return found

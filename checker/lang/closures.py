@@ -22,6 +22,7 @@ from typing import Any, TypeVar
 from attrs import field, frozen
 
 from checker.lang.errors import SpecError
+from checker.lang.introspection import copy_function
 from checker.lang.loops import last_round_of, place_of
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -107,7 +108,7 @@ class _Keeper:
         if all(fixed) and not seen and self.keep(given) is given:
             return function
         closure = tuple(cell if stays else CellType() for cell, stays in zip(cells, fixed, strict=True))
-        found = _again(function, closure)
+        found = copy_function(function, closure=closure)
         self.known[id(function)] = found
         found.__defaults__, found.__kwdefaults__ = self.keep(given)
         for name, cell, own in zip(names, cells, closure, strict=True):
@@ -117,15 +118,6 @@ class _Keeper:
         if seen:
             setattr(found, SEEN, seen)
         return found
-
-
-def _again(function: FunctionType, closure: tuple[CellType, ...]) -> FunctionType:
-    """The same function over other variables, and as yet without defaults."""
-    found = FunctionType(function.__code__, function.__globals__, function.__name__, None, closure)
-    found.__qualname__, found.__module__ = function.__qualname__, function.__module__
-    found.__annotations__, found.__doc__ = function.__annotations__, function.__doc__
-    found.__dict__.update(function.__dict__)
-    return found
 
 
 def _is_empty(cell: CellType) -> bool:

@@ -33,6 +33,7 @@ from checker.lang.declared import (
 from checker.lang.errors import CallError, SpecError
 from checker.lang.extensions import method_hints
 from checker.lang.hints import Place, type_arguments
+from checker.lang.introspection import own_annotations, signature
 from checker.lang.marks import Marked, marked_methods, owner_of
 from checker.lang.model import Model, Role, constants_of, resolver
 from checker.lang.node_rules import check_types
@@ -153,7 +154,7 @@ class _Reader:
         given = type_arguments(self.cls, Model)
         hint = next(iter(given.values()), None)
         origin = get_origin(hint) or hint
-        if isinstance(origin, type) and vars(origin).get("__annotations__"):
+        if isinstance(origin, type) and own_annotations(origin):
             require_frozen(origin)
         if not (isinstance(origin, type) and attrs.has(origin)):
             raise SpecError(
@@ -224,16 +225,16 @@ class _Reader:
             )
 
     def _temporal(self, name: str, function: Callable[..., Any], state: RecordType) -> Temporal:
-        signature = Signature(self.cls, owner_of(self.cls, name), function, state, initial=True)
-        parameters = parameters_of(signature, _parameters(function)[1:], self.types)
+        method = Signature(self.cls, owner_of(self.cls, name), function, state, initial=True)
+        parameters = parameters_of(method, _parameters(function)[1:], self.types)
         for parameter in parameters:
             if not parameter.over_type:
                 raise SpecError(
                     "temporal/parameters",
-                    f"{signature.describe(parameter.name)} ranges over what a state holds",
+                    f"{method.describe(parameter.name)} ranges over what a state holds",
                     why="A temporal property is about behaviours, which have many states.",
                     instead="Let the parameter range over its type, and ask of the state inside the formula.",
-                    at=signature.at(parameter.name),
+                    at=method.at(parameter.name),
                 )
         return Temporal(name, function, parameters, _first_line(function))
 
@@ -310,13 +311,13 @@ class _Reader:
                 )
             self._must_be_state(function, names[0], state)
             names = names[1:]
-        signature = Signature(self.cls, owner_of(self.cls, name), function, state, initial)
-        parameters = parameters_of(signature, names, self.types)
+        method = Signature(self.cls, owner_of(self.cls, name), function, state, initial)
+        parameters = parameters_of(method, names, self.types)
         return Action(name, function, parameters, _first_line(function))
 
 
 def _parameters(function: Callable[..., Any]) -> list[str]:
-    return list(inspect.signature(function).parameters)
+    return list(signature(function).parameters)
 
 
 def _first_line(function: Callable[..., Any]) -> str:

@@ -9,12 +9,12 @@ parameters or with a mark, is none; and `label` is only asked about values of th
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable
 from functools import lru_cache
 from typing import Any
 
 from checker.lang.hints import function_hints
+from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Model
 from checker.lang.show import show
 
@@ -80,7 +80,7 @@ def _hint(model: Model[Any], name: str, parameters: int) -> Callable[..., Any] |
     if not callable(found) or hasattr(found, ROLE):
         return None
     try:
-        inspect.signature(found).bind(*range(parameters))
+        signature(found).bind(*range(parameters))
     except (TypeError, ValueError):
         return None
     return found

@@ -15,7 +15,7 @@ from attrs import frozen
 from checker.lang import source
 from checker.lang.bounds import Kept
 from checker.lang.errors import SpecError
-from checker.lang.hints import durability, field_hints, substitute, type_arguments
+from checker.lang.hints import durability, field_hints, own_arguments, substitute, type_arguments
 from checker.lang.protocol import NodeProtocol, S
 
 
@@ -60,7 +60,7 @@ def _inside(hint: Any, cls: type[Any], name: str, around: tuple[Any, ...]) -> It
         yield from _inside(part, cls, name, around)
     record = get_origin(hint) or hint
     if isinstance(record, type) and attrs.has(record) and record not in around:
-        given = dict(zip(getattr(record, "__parameters__", ()), get_args(hint), strict=False))
+        given = own_arguments(hint)
         for field, inner in field_hints(record).items():
             yield from _inside(substitute(inner, given), record, field, (*around, record))
 

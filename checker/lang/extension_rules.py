@@ -18,6 +18,7 @@ from checker.lang.bounds import Kept
 from checker.lang.errors import SpecError
 from checker.lang.extensions import extended_types, is_larger_record
 from checker.lang.hints import extends, field_hints
+from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Role
 from checker.lang.node_rules import written
 from checker.lang.reading import spec_classes
@@ -107,7 +108,7 @@ def _loses(
     ]
     owner = next(one for one in cls.__mro__ if function in vars(one).values())
     values = ", ".join(f"{each}=..." for each in added)
-    arguments = ", ".join(list(inspect.signature(function).parameters)[1:])
+    arguments = ", ".join(list(signature(function).parameters)[1:])
     return SpecError(
         "protocol/lost-fields",
         f"`{name}` of `{owner.__name__}` makes a `{old.__name__}`, and `{cls.__name__}` has `{new.__name__}` in its place",

@@ -1,4 +1,4 @@
-"""Reading annotations: strings evaluated, type parameters of generic classes filled in.
+"""Evaluates annotations: strings and `type` aliases are replaced, type parameters of generic classes filled in.
 
 What an annotation means is in `checker.lang.resolve`.
 """
@@ -7,30 +7,39 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable, Iterator, Mapping
+import typing
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import lru_cache, partial
-from types import SimpleNamespace, UnionType
+from itertools import zip_longest
+from types import NoneType, UnionType
 from typing import (
     Annotated,
     Any,
     ClassVar,
     ForwardRef,
     Generic,
+    Literal,
     Never,
     TypeVar,
     Union,
     cast,
     get_args,
     get_origin,
-    get_type_hints,
 )
 
 import attrs
+import typing_extensions
 from attrs import frozen
 
 from checker.lang import source
 from checker.lang.bounds import Kept, SizeOf
 from checker.lang.errors import Location, SpecError
+from checker.lang.introspection import (
+    enclosing_scopes,
+    evaluate_forward_references,
+    own_annotations,
+    type_parameters_in_scope,
+)
 from checker.lang.type_parameters import default_of
 from checker.lang.values import Sort
 
@@ -55,14 +64,14 @@ class Place:
 
 
 def field_hints(cls: type[Any]) -> dict[str, Any]:
-    """The annotations of the fields of a class and its bases, strings evaluated; bases first."""
+    """The evaluated annotations of the fields of a class and its bases; bases first."""
     found: dict[str, Any] = {}
     for owner in reversed(cls.__mro__):
-        module = sys.modules.get(owner.__module__)
-        names = {**vars(module)} if module else {}
-        for name, hint in vars(owner).get("__annotations__", {}).items():
+        declared = own_annotations(owner)
+        names = {**_module_names(owner), **_class_names(owner)} if declared else {}
+        for name, hint in declared.items():
             place = Place(f"field `{name}` of `{owner.__name__}`", partial(source.at_field, owner, name))
-            value = _evaluate(hint, names, {**vars(owner)}, place)
+            value = evaluate_hint(hint, place, names)
             if ClassVar not in (value, get_origin(value)):
                 found[name] = value
     return found
@@ -70,53 +79,127 @@ def field_hints(cls: type[Any]) -> dict[str, Any]:
 
 @lru_cache(maxsize=8192)
 def function_hints(function: Callable[..., Any]) -> dict[str, Any]:
-    """The annotations of a function, strings evaluated; "return" is among them.
+    """The evaluated annotations of a function; "return" is among them.
 
     Those of a function in a wrapper are read where it was written.
     """
     function = inspect.unwrap(function)
-    closure = getattr(function, "__closure__", None) or ()
-    names = getattr(getattr(function, "__code__", None), "co_freevars", ())
-    enclosed = {}
-    for name, cell in zip(names, closure, strict=True):
+    names = dict(getattr(function, "__globals__", {}))
+    for scope in enclosing_scopes(function)[-1:]:
+        names.update(_class_names(scope) if isinstance(scope, type) else {})
+    names.update(type_parameters_in_scope(function))
+    free = getattr(getattr(function, "__code__", None), "co_freevars", ())
+    for name, cell in zip(free, getattr(function, "__closure__", None) or (), strict=True):
         try:
-            enclosed[name] = cell.cell_contents
+            names[name] = cell.cell_contents
         except ValueError:
             continue
     found = {}
-    for name, hint in function.__annotations__.items():
+    for name, hint in own_annotations(function).items():
         what = "the result" if name == "return" else f"parameter `{name}`"
 
         def where(name: str = name) -> Location | None:
             return source.at_returns(function) if name == "return" else source.at_parameter(function, name)
 
-        place = Place(f"{what} of `{function.__name__}`", where)
-        found[name] = _evaluate(hint, getattr(function, "__globals__", {}), enclosed, place)
+        found[name] = evaluate_hint(hint, Place(f"{what} of `{function.__name__}`", where), names)
     return found
 
 
-def _evaluate(hint: Any, names: Mapping[str, Any], more: Mapping[str, Any], place: Place) -> Any:
-    written = hint
+def _module_names(owner: Any) -> Mapping[str, Any]:
+    return getattr(sys.modules.get(owner.__module__), "__dict__", {})
+
+
+def _class_names(cls: type[Any]) -> dict[str, Any]:
+    """The names that a class adds for its annotations.  Methods and fields do not hide a type of the same name."""
+    values = {name: value for name, value in vars(cls).items() if not hasattr(type(value), "__get__")}
+    return {**type_parameters_in_scope(cls), **values}
+
+
+def evaluate_hint(hint: Any, place: Place, names: Mapping[str, Any] | None = None) -> Any:
+    """The type that an annotation denotes, without strings and `type` aliases.  Strings may use `names`."""
     try:
-        while isinstance(hint, str):
-            hint = eval(hint, {**names}, {**more})  # noqa: S307 - the spec's own annotation
-        if _has_text(hint):
-            holder = SimpleNamespace(__annotations__={"hint": hint})
-            hint = get_type_hints(holder, {**names}, {**more}, include_extras=True)["hint"]
-        return hint
+        return _evaluate(hint, names or {}, ())
     except Exception as error:
+        if isinstance(error, _RecursiveAlias):
+            raise SpecError(
+                "type/recursive",
+                f"the type of {place.what} uses the alias `{error}`, which contains itself",
+                why="Its values would have no bounded size.",
+                instead="Flatten it: a sequence with a maximal length, or a Map from identities.",
+                at=place.where(),
+            ) from None
         raise SpecError(
             "type/unknown-name",
-            f"the type of {place.what} cannot be read: `{written}`",
+            f"the type of {place.what} cannot be read: `{hint}`",
             why=f"evaluating it failed: {type(error).__name__}: {error}",
-            instead="Import or define every name that the annotation uses at the top level of the file.",
+            instead="Import or define every name that the annotation uses at the top level of the file, "
+            "and not under `if TYPE_CHECKING:`.",
             at=place.where(),
         ) from error
 
 
+def _evaluate(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> Any:
+    """`expanding` are the aliases whose definitions contain this annotation."""
+    while isinstance(hint, str):
+        hint = eval(hint, {**names})  # noqa: S307 - the spec's own annotation
+    if _has_text(hint):
+        hint = evaluate_forward_references(hint, names)
+    return substitute(hint, {alias: _expand(alias, names, expanding) for alias in _aliases_in(hint)})
+
+
+def _arguments(hint: Any) -> tuple[Any, ...]:
+    """The arguments of a generic type that are types themselves."""
+    if get_origin(hint) is Annotated:
+        return hint.__origin__, *(mark.sort for mark in hint.__metadata__ if isinstance(mark, SizeOf))
+    return () if get_origin(hint) is Literal else get_args(hint)
+
+
 def _has_text(hint: Any) -> bool:
-    """Whether a part of an annotation is still text, as in Optional["State"]."""
-    return isinstance(hint, ForwardRef) or any(map(_has_text, get_args(hint)))
+    """Whether a part of an annotation is still text, as in Optional["State"] or frozenset["Node"]."""
+    return isinstance(hint, ForwardRef | str) or any(map(_has_text, _arguments(hint)))
+
+
+# -- `type` aliases (PEP 695) ------------------------------------------------------------------------
+
+_ALIAS_TYPES = (
+    typing_extensions.TypeAliasType,
+    getattr(typing, "TypeAliasType", typing_extensions.TypeAliasType),
+)
+
+
+class _RecursiveAlias(Exception):
+    """An alias refers to itself.  The message is its name."""
+
+
+def is_alias(hint: Any) -> bool:
+    """Whether a value was defined by a `type` statement, or is such an alias with type arguments."""
+    return isinstance(get_origin(hint) or hint, _ALIAS_TYPES)
+
+
+def _aliases_in(hint: Any) -> list[Any]:
+    """The outermost aliases in an annotation."""
+    return [hint] if is_alias(hint) else [alias for part in _arguments(hint) for alias in _aliases_in(part)]
+
+
+def _expand(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> Any:
+    """The value of an alias, with its type arguments filled in."""
+    alias = get_origin(hint) or hint
+    if alias in expanding:
+        raise _RecursiveAlias(alias.__name__)
+    parameters, arguments = alias.__type_params__, get_args(hint)
+    required = sum(default_of(parameter) is parameter for parameter in parameters)
+    if arguments and not required <= len(arguments) <= len(parameters):
+        raise TypeError(
+            f"`{alias.__name__}` is given {len(arguments)} type arguments, and takes {len(parameters)}"
+        )
+    own_names = {**_module_names(alias), **type_parameters_in_scope(alias)}
+    given = bind_parameters(
+        parameters,
+        [_evaluate(argument, names, expanding) for argument in arguments],
+        lambda default: _evaluate(default, own_names, (*expanding, alias)),
+    )
+    value = _evaluate(alias.__value__, own_names, (*expanding, alias))
+    return NoneType if value is None else substitute(value, given)
 
 
 _durable: dict[Any, dict[str, bool]] = {}
@@ -125,14 +208,43 @@ _durable: dict[Any, dict[str, bool]] = {}
 # -- what type parameters stand for ------------------------------------------------------------------
 
 
+def bind_parameters(
+    parameters: Sequence[Any], arguments: Sequence[Any], evaluate: Callable[[Any], Any]
+) -> dict[Any, Any]:
+    """Pair type parameters with arguments.  The remaining ones get their defaults, which may name earlier ones."""
+    given: dict[Any, Any] = {}
+    for parameter, argument in zip_longest(parameters, arguments[: len(parameters)], fillvalue=_OMITTED):
+        default = default_of(parameter)
+        if (
+            argument is _OMITTED or argument is default
+        ):  # `typing` fills in a default without substituting in it
+            argument = substitute(evaluate(default), given)
+        given[parameter] = argument
+    return given
+
+
+_OMITTED = object()
+
+
+def own_arguments(hint: Any) -> dict[Any, Any]:
+    """What the type parameters of a class stand for in `Box[bool]`, or in `Box` alone."""
+    cls = get_origin(hint) or hint
+    place = Place(f"a type parameter of `{cls.__name__}`", partial(source.at_class, cls))
+    evaluate = partial(evaluate_hint, place=place, names=_module_names(cls))
+    return bind_parameters(getattr(cls, "__parameters__", ()), get_args(hint), evaluate)
+
+
+def type_arguments_of(hint: Any, generic: type[Any]) -> dict[Any, Any]:
+    """What a class, with or without type arguments, gives for the type parameters of a base or of itself."""
+    own = own_arguments(hint)
+    inherited = type_arguments_in(get_origin(hint) or hint, generic)
+    return {parameter: substitute(argument, own) for parameter, argument in inherited.items()}
+
+
 @remembered
 def type_arguments(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
     """What a class gives for the type parameters of one of its generic bases, or of itself."""
-    own = {parameter: default_of(parameter) for parameter in getattr(cls, "__parameters__", ())}
-    return {
-        parameter: substitute(argument, own)
-        for parameter, argument in type_arguments_in(cls, generic).items()
-    }
+    return type_arguments_of(cls, generic)
 
 
 @remembered
@@ -161,8 +273,9 @@ def given_to_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]
     for base in vars(cls).get("__orig_bases__", cls.__bases__):
         origin = get_origin(base) or base
         if isinstance(origin, type) and origin is not Generic:
-            parameters = getattr(origin, "__parameters__", ())
-            yield origin, dict(zip(parameters, get_args(base) or map(default_of, parameters), strict=False))
+            place = Place(f"the base `{origin.__name__}` of `{cls.__name__}`", partial(source.at_class, cls))
+            names = {**_module_names(cls), **type_parameters_in_scope(cls)} if _has_text(base) else None
+            yield origin, own_arguments(evaluate_hint(base, place, names))
 
 
 def given_parameters(cls: type[Any]) -> dict[Any, Any]:
@@ -191,7 +304,11 @@ def substitute(hint: Any, given: Given) -> Any:
     parts = get_args(hint)
     if get_origin(hint) is Annotated:
         inner = substitute(hint.__origin__, given)
-        return hint if inner is hint.__origin__ else Annotated[(inner, *hint.__metadata__)]
+        marks = tuple(
+            SizeOf(substitute(mark.sort, given)) if isinstance(mark, SizeOf) else mark
+            for mark in hint.__metadata__
+        )
+        return hint if inner is hint.__origin__ and marks == hint.__metadata__ else Annotated[(inner, *marks)]
     if get_origin(hint) in (Union, UnionType):
         return _union(hint, given)
     new = tuple(substitute(part, given) for part in parts)

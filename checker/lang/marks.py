@@ -14,6 +14,7 @@ from checker.lang import source
 from checker.lang.closures import kept
 from checker.lang.errors import SpecError
 from checker.lang.hints import function_hints
+from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Kind, Role
 from checker.lang.temporal import Always, Formula, Now
 from checker.lang.wrappers import inside, method_of
@@ -69,7 +70,7 @@ def _method(cls: type[Any], name: str, value: Any, role: Role) -> Callable[..., 
     if function is not value:  # a cache changes no answer, and the engines look for the function in the class
         setattr(function, ROLE, role)
         setattr(owner_of(cls, name), name, function)
-    parameters = list(inspect.signature(function).parameters.values())
+    parameters = list(signature(function).parameters.values())
     if not parameters or not _takes(cls, function, parameters[0]):
         shown = (f"{one.name}: {str(one.annotation).strip(chr(39))}" for one in parameters)
         first = ", ".join(["self", *shown])
@@ -104,7 +105,7 @@ def _takes(cls: type[Any], function: Callable[..., Any], first: inspect.Paramete
 def _misplaced(cls: type[Any], name: str, value: Formula[Any]) -> SpecError:
     instead = f"Write @temporal, def {name}(self) -> Formula[...], and return the formula."
     claimed = value.operand if isinstance(value, Always) else None
-    if isinstance(claimed, Now) and len(inspect.signature(claimed.predicate).parameters) > 1:
+    if isinstance(claimed, Now) and len(signature(claimed.predicate).parameters) > 1:
         instead = f"Write @always, def {name}(self, s: State) -> bool, with the name of your state."
     return SpecError(
         "temporal/in-class-body",

@@ -31,7 +31,8 @@ from attrs import frozen
 from checker.lang.closures import kept
 from checker.lang.errors import SpecError
 from checker.lang.extensions import Meanings, extended_types, meaning, speaker
-from checker.lang.hints import Place, given_parameters, sort_sizes, substitute
+from checker.lang.hints import Place, evaluate_hint, given_parameters, sort_sizes, substitute
+from checker.lang.introspection import own_annotations
 from checker.lang.records import FieldOfClass, must_be_frozen
 from checker.lang.resolve import Resolver
 from checker.lang.temporal import Always, Formula, Strength, claim, in_class_body
@@ -106,7 +107,8 @@ def _mark(function: T, role: Role) -> T:
             why="A mark stands above a method, and what it should know has a name.",
             instead='Write the mark alone above the method, or with names, as in @action(fair="weak").',
         )
-    method_of(function)
+    # Python 3.14 evaluates annotations on first access; by then a loop variable in a bound may have moved on.
+    own_annotations(method_of(function))
     setattr(function, ROLE, role)
     return function
 
@@ -295,7 +297,7 @@ class Universe:
         if found is None:
             place = Place(f"`every({getattr(kind, '__name__', kind)})`", lambda: None)
             given = given_parameters(type(self)) if asker is None else meaning(type(self), asker)
-            hint = substitute(kind, given)
+            hint = substitute(evaluate_hint(kind, place), given)
             found = frozenset(resolver(self).resolve(hint, place).members())
             same_for_all = (isinstance(kind, type) and issubclass(kind, Sort)) or (
                 hint is kind and not extended_types(type(self))

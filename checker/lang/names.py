@@ -14,6 +14,7 @@ from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.hints import function_hints
+from checker.lang.introspection import signature
 from checker.lang.marks import Marked, role_of
 from checker.lang.protocol import NodeProtocol
 from checker.lang.reading import is_of_spec, spec_classes
@@ -35,7 +36,7 @@ def check_names(cls: type[Any], marked: Marked) -> None:
             own = vars(base)[name]
             if name in marked and role_of(own) is None:
                 why = "marked, and the language calls its own method of this name for something else"
-            elif not _takes(function, len(inspect.signature(own).parameters)):
+            elif not _takes(function, len(signature(own).parameters)):
                 why = "called by the language with other parameters"
             elif _is_accident(owner, name, function, base):
                 why = "called by the environment, which would get this one in place of its own"
@@ -63,7 +64,7 @@ def _overrides(cls: type[Any], owner: type[Any]) -> Iterator[tuple[str, Callable
 
 def _takes(function: Callable[..., Any], number: int) -> bool:
     try:
-        inspect.signature(function).bind(*range(number))
+        signature(function).bind(*range(number))
     except TypeError:
         return False
     return True

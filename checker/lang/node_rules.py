@@ -9,17 +9,25 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
-from typing import Any, Never, TypeVar, get_args, get_origin
+from typing import Annotated, Any, Never, TypeVar, get_origin
 
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.durability import check_durability
 from checker.lang.errors import SpecError
 from checker.lang.extensions import has_a_name, method_hints
-from checker.lang.hints import extends, given_to_bases, members, substitute, type_arguments, type_arguments_in
+from checker.lang.hints import (
+    extends,
+    given_to_bases,
+    members,
+    own_arguments,
+    substitute,
+    type_arguments,
+    type_arguments_in,
+)
+from checker.lang.introspection import signature
 from checker.lang.model import Model
 from checker.lang.protocol import C, H, M, N, NodeProtocol, R, S, T
-from checker.lang.type_parameters import default_of
 
 HANDLERS: dict[str, tuple[TypeVar, ...]] = {
     "boot": (N,),
@@ -77,16 +85,14 @@ def _handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> None:
     bound = 0 if isinstance(inspect.getattr_static(cls, name), staticmethod) else 1
     given = type_arguments(cls, NodeProtocol)
     expected = [given.get(one, one) for one in types]
-    signature = inspect.signature(function)
+    declared = signature(function)
     try:
-        signature.bind(*range(bound + len(types)))
+        declared.bind(*range(bound + len(types)))
     except TypeError:
-        what = (
-            f"takes {len(signature.parameters) - bound} parameters after self, and should take {len(types)}"
-        )
+        what = f"takes {len(declared.parameters) - bound} parameters after self, and should take {len(types)}"
     else:
         hints = method_hints(cls, function)
-        found = [hints.get(each) for each in list(signature.parameters)[bound:]]
+        found = [hints.get(each) for each in list(declared.parameters)[bound:]]
         wrong = [(hint, kind) for hint, kind in zip(found, expected, strict=False) if not _takes(hint, kind)]
         if not wrong:
             return
@@ -174,7 +180,7 @@ def _lacks(owner: type[Any], parameter: TypeVar, given: dict[Any, Any], whole: d
 
 def _given_by_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
     """What each base of a class gives for the type parameters of a node protocol."""
-    own = {parameter: default_of(parameter) for parameter in getattr(cls, "__parameters__", ())}
+    own = own_arguments(cls)
     for base, given in given_to_bases(cls):
         if issubclass(base, NodeProtocol):
             filled = {parameter: substitute(argument, own) for parameter, argument in given.items()}
@@ -190,9 +196,10 @@ def _listed(types: dict[Any, Any]) -> str:
 
 def written(hint: Any) -> str:
     """A type as a spec writes it."""
-    if hint is Never:
+    if hint is Never or hint is type(None):
         return "None"
-    parts = get_args(hint)
-    if parts and not isinstance(get_origin(hint), type):
-        return " | ".join(written(part) for part in parts)
-    return getattr(hint, "__name__", None) or " | ".join(written(part) for part in parts) or str(hint)
+    if get_origin(hint) is Annotated:
+        return written(hint.__origin__)
+    if len(members(hint)) > 1:
+        return " | ".join(written(part) for part in members(hint))
+    return getattr(hint, "__name__", None) or str(hint)

@@ -13,7 +13,7 @@ from typing import Any, get_origin
 
 from attrs import frozen
 
-from checker.lang import source
+from checker.lang import introspection, source
 from checker.lang.errors import Location, SpecError, suggestion
 from checker.lang.extensions import meaning, method_hints
 from checker.lang.hints import Place, function_hints, substitute
@@ -79,7 +79,7 @@ def parameters_of(signature: Signature, names: list[str], types: Resolver) -> tu
     """The parameters with these names; each may range over what earlier ones determine."""
     hints = function_hints(signature.function)
     given = meaning(signature.cls, signature.owner)
-    defaults = inspect.signature(signature.function).parameters
+    defaults = introspection.signature(signature.function).parameters
     found: list[Parameter] = []
     for name in names:
         if name not in hints:
@@ -186,8 +186,8 @@ def _domain_arguments(
     """Which values a domain's parameters after `self` take: "" for the state, or a name."""
     hints = method_hints(signature.cls, domain)
     places, state = (
-        list(inspect.signature(domain).parameters),
-        list(inspect.signature(signature.function).parameters)[1:2],
+        list(introspection.signature(domain).parameters),
+        list(introspection.signature(signature.function).parameters)[1:2],
     )
     if places[:1] == state and not signature.initial:
         raise SpecError(
@@ -198,7 +198,7 @@ def _domain_arguments(
             at=signature.at(name),
         )
     found = []
-    for place, parameter in enumerate(list(inspect.signature(domain).parameters)[1:]):
+    for place, parameter in enumerate(list(introspection.signature(domain).parameters)[1:]):
         hint = hints.get(parameter)
         if (get_origin(hint) or hint) is signature.state.cls or (hint is None and place == 0):
             _must_have_state(signature, name)

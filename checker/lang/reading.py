@@ -11,6 +11,7 @@ from pathlib import Path
 from types import CodeType, FunctionType, ModuleType
 from typing import Any, TypeVar
 
+from checker.lang.introspection import own_attributes
 from checker.lang.model import Choice
 from checker.lang.wrappers import inside
 
@@ -60,7 +61,9 @@ def names_in(code: CodeType) -> Iterator[str]:
 def methods_in(cls: type[Any]) -> dict[str, FunctionType]:
     """The functions that a class itself defines, also those in wrappers; none that attrs has written."""
     found = {
-        name: inspect.unwrap(inside(value)) for name, value in vars(cls).items() if callable(inside(value))
+        name: inspect.unwrap(inside(value))
+        for name, value in own_attributes(cls).items()
+        if callable(inside(value))
     }
     return {
         name: value

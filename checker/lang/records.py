@@ -7,7 +7,6 @@ that names the nearest field.
 
 from __future__ import annotations
 
-import inspect
 from collections.abc import Callable, Iterable
 from functools import partial
 from typing import Any, Generic, TypeVar, cast
@@ -16,6 +15,7 @@ import attrs
 
 from checker.lang import source
 from checker.lang.errors import SpecError, nearest
+from checker.lang.introspection import own_annotations, signature
 
 
 def _with_new_defaults(cls: type[Any], fields: Iterable[Any]) -> list[Any]:
@@ -88,7 +88,7 @@ def frozen(maybe_cls: type[Any] | None = None, **options: Any) -> Any:
     return _open(maybe_cls, options) if open_ else _made(maybe_cls, options)
 
 
-frozen.__signature__ = inspect.signature(attrs.frozen)  # type: ignore[attr-defined]  # it takes the same options
+frozen.__signature__ = signature(attrs.frozen)  # type: ignore[attr-defined]  # it takes the same options
 
 
 def _extends(cls: type[Any]) -> bool:
@@ -198,10 +198,10 @@ def undecorated(cls: type[Any]) -> type[Any] | None:
     fields = {one.name for one in getattr(cls, "__attrs_attrs__", ())}
     if "__attrs_attrs__" not in vars(cls):
         inherited = {one.name for base in cls.__mro__ for one in vars(base).get("__attrs_attrs__", ())}
-        if vars(cls).get("__annotations__") or inherited != fields or not fields.isdisjoint(vars(cls)):
+        if own_annotations(cls) or inherited != fields or not fields.isdisjoint(vars(cls)):
             return cls
     for owner in cls.__mro__:
-        declared = vars(owner).get("__annotations__", {})
+        declared = own_annotations(owner)
         if any(name not in fields and "ClassVar" not in str(hint) for name, hint in declared.items()):
             return owner
     return None

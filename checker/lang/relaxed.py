@@ -10,6 +10,7 @@ from attrs import frozen
 
 from checker.lang.bounds import Relaxed
 from checker.lang.hints import field_hints
+from checker.lang.introspection import own_annotations
 from checker.lang.model import Model
 
 M = TypeVar("M")
@@ -34,7 +35,7 @@ class Marked:
 def marks_of_constants(cls: type[Model[Any]], kind: type[M]) -> Iterator[tuple[type[Any], str, M]]:
     """The marks of one kind, each with its class and the constant; those of derived classes come last."""
     for owner in reversed(cls.__mro__):
-        if "__annotations__" not in vars(owner) or not issubclass(owner, Model):
+        if not own_annotations(owner) or not issubclass(owner, Model):
             continue
         for name, hint in field_hints(owner).items():
             for mark in getattr(hint, "__metadata__", ()):

@@ -19,7 +19,8 @@ from checker.lang.arithmetic import evaluate_bound
 from checker.lang.bounds import Between, Capacity, MaxCount, MaxLen
 from checker.lang.errors import SpecError, plural
 from checker.lang.extensions import Meanings
-from checker.lang.hints import Place, field_hints, substitute, type_arguments
+from checker.lang.hints import Place, field_hints, substitute, type_arguments_of
+from checker.lang.introspection import own_annotations
 from checker.lang.records import is_frozen
 from checker.lang.types import (
     NOTHING,
@@ -97,7 +98,7 @@ class Resolver:
         if isinstance(origin, type) and issubclass(origin, Sort):
             return self._sort(origin, place)
         if isinstance(origin, type) and attrs.has(origin):
-            return self._record(origin, get_args(hint), place)
+            return self._record(hint)
         raise self._unsupported(hint, place)
 
     def _sort(self, sort: type[Sort], place: Place) -> SortType:
@@ -192,8 +193,9 @@ class Resolver:
             seen[shape] = kind
         return unique[0] if len(unique) == 1 else UnionType(unique)
 
-    def _record(self, cls: type[Any], arguments: tuple[Any, ...], place: Place) -> RecordType:
-        key = (cls, arguments)
+    def _record(self, record: Any) -> RecordType:
+        cls = get_origin(record) or record
+        key = (cls, get_args(record))
         if key in self._records:
             return self._records[key]
         if key in self._open:
@@ -207,7 +209,6 @@ class Resolver:
         require_frozen(cls)
         self._open.append(key)
         hints = field_hints(cls)
-        own = dict(zip(getattr(cls, "__parameters__", ()), arguments, strict=False))
         fields = []
         for attribute in attrs.fields(cls):
             name = attribute.name
@@ -221,9 +222,8 @@ class Resolver:
                     instead=f"Write {name}: bool, or whichever type it has.",
                     at=source.at_class(cls),
                 )
-            owner = next(o for o in cls.__mro__ if name in vars(o).get("__annotations__", {}))
-            given = {**self._meanings.inside(owner)}
-            given.update((p, substitute(a, own)) for p, a in type_arguments(cls, owner).items())
+            owner = next(o for o in cls.__mro__ if name in own_annotations(o))
+            given = {**self._meanings.inside(owner), **type_arguments_of(record, owner)}
             fields.append((name, self.resolve(substitute(hint, given), here)))
         self._open.pop()
         made = self._records[key] = RecordType(cls, tuple(fields))

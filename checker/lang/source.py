@@ -16,6 +16,7 @@ from types import CodeType, FunctionType, TracebackType
 from typing import Any
 
 from checker.lang.errors import Location
+from checker.lang.introspection import own_annotations
 
 Node = ast.stmt | ast.expr | ast.arg
 
@@ -191,7 +192,7 @@ def at_class(cls: type[Any]) -> Location | None:
 def at_field(cls: type[Any], name: str) -> Location | None:
     """The definition of a field in the class, or base class, that declares it."""
     for owner in cls.__mro__:
-        found = class_node(owner) if name in vars(owner).get("__annotations__", {}) else None
+        found = class_node(owner) if name in own_annotations(owner) else None
         if found is not None:
             for node in found[1].body:
                 if isinstance(node, ast.AnnAssign) and getattr(node.target, "id", None) == name:

@@ -1,4 +1,4 @@
-"""Type parameters with defaults, which Python itself has from version 3.13 on.
+"""Type parameters with defaults (PEP 696), which `typing` has from Python 3.13 on.
 
     S = TypeVar("S", bound=Server, default=Server)
 
@@ -7,25 +7,13 @@ A protocol that is generic in S is one about `Server` wherever nothing else is g
 
 from __future__ import annotations
 
-import sys
-import typing
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-if TYPE_CHECKING:
-    from typing_extensions import TypeVar as TypeVar
-elif sys.version_info >= (3, 13):
-    from typing import TypeVar
-else:
-
-    def TypeVar(name: str, *constraints: Any, **more: Any) -> Any:  # noqa: N802
-        """A type parameter that may have a default, as in Python 3.13."""
-        default = {"__default__": more.pop("default")} if "default" in more else {}
-        made = typing.TypeVar(name, *constraints, **more)
-        vars(made).update(default, __module__=sys._getframe(1).f_globals["__name__"])
-        return made
+from typing_extensions import NoDefault
+from typing_extensions import TypeVar as TypeVar
 
 
 def default_of(parameter: Any) -> Any:
-    """What a type parameter stands for where nothing is given: its default, or itself."""
-    default = getattr(parameter, "__default__", parameter)
-    return parameter if default is getattr(typing, "NoDefault", parameter) else default
+    """The default of a type parameter, or the parameter itself if it has none."""
+    default = getattr(parameter, "__default__", NoDefault)
+    return parameter if default is NoDefault else default

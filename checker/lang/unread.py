@@ -19,6 +19,7 @@ from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
 from checker.lang.hints import durability, function_hints, type_arguments
+from checker.lang.introspection import own_annotations, signature
 from checker.lang.marks import Marked, role_of
 from checker.lang.model import Model
 from checker.lang.node_rules import HANDLERS, written
@@ -86,7 +87,7 @@ def _slip(owner: type[Any], name: str, function: FunctionType) -> str:
 
 
 def _arity(function: Callable[..., Any]) -> int:
-    return len(inspect.signature(function).parameters)
+    return len(signature(function).parameters)
 
 
 def _unmarked(cls: type[Any], name: str, function: FunctionType, state: type[Any]) -> str:
@@ -102,7 +103,7 @@ def _unmarked(cls: type[Any], name: str, function: FunctionType, state: type[Any
 
 def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str:
     """The mark that belongs above a method, going by what it takes and returns; "" where it may be a helper."""
-    names = list(inspect.signature(function).parameters)[1:]
+    names = list(signature(function).parameters)[1:]
     try:
         found = method_hints(cls, function)
     except SpecError:
@@ -159,7 +160,7 @@ def _like_handler(cls: type[Any], handler: str) -> str:
         for name, function in vars(owner).items():
             if inspect.isfunction(function) and name not in HANDLERS and name not in names_read(cls):
                 hints = function_hints(function)
-                if [hints.get(one) for one in list(inspect.signature(function).parameters)[1:]] == expected:
+                if [hints.get(one) for one in list(signature(function).parameters)[1:]] == expected:
                     return str(name)
     return ""
 
@@ -236,7 +237,7 @@ def _constants(cls: type[Any]) -> Iterator[str]:
 
 
 def _owner(cls: type[Any], name: str) -> type[Any]:
-    return next(owner for owner in cls.__mro__ if name in vars(owner).get("__annotations__", {}))
+    return next(owner for owner in cls.__mro__ if name in own_annotations(owner))
 
 
 def _written_elsewhere(cls: type[Any], name: str) -> bool:

@@ -8,6 +8,7 @@ from typing import Any
 
 import attrs
 
+from checker.lang.introspection import own_annotations
 from checker.lang.reading import is_of_spec
 from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType
@@ -46,7 +47,7 @@ def _no_fields(cls: type[Any]) -> Iterator[str]:
         if not is_of_spec(owner):
             continue
         for name, value in vars(owner).items():
-            typed = name in fields or name in vars(owner).get("__annotations__", {}) or name == _SHOWN
+            typed = name in fields or name in own_annotations(owner) or name == _SHOWN
             constant = name.startswith("_") or name.isupper() or callable(value) or hasattr(value, "__get__")
             if not typed and not constant:
                 yield (

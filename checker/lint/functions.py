@@ -18,6 +18,7 @@ from attrs import frozen
 from checker.lang import source
 from checker.lang.declarations import Declaration
 from checker.lang.hints import function_hints, substitute, type_arguments
+from checker.lang.introspection import own_annotations, own_attributes
 from checker.lang.model import ROLE, Model, Role
 from checker.lang.spec_files import is_spec_file
 from checker.lang.type_parts import all_parts
@@ -45,6 +46,11 @@ class Looked:
         return self.function.__code__.co_filename
 
     @property
+    def result(self) -> Hint:
+        """The declared type of the result: None if there is none, its source text if it cannot be evaluated."""
+        return _hints(self.function, {}).get("return", own_annotations(self.function).get("return"))
+
+    @property
     def role(self) -> str | None:
         """What the function is marked as."""
         found = getattr(self.function, ROLE, None)
@@ -58,7 +64,7 @@ def functions_of(declaration: Declaration) -> Iterator[Looked]:
     waiting = deque(_methods(cls))
     records = [kind.cls for kind in all_parts(declaration.state) if isinstance(kind, RecordType)]
     for record in dict.fromkeys(records):
-        waiting.extend((value, record, record) for value in vars(record).values())
+        waiting.extend((value, record, record) for value in own_attributes(record).values())
     seen: set[Any] = set()
     linecache.checkcache()  # a file may have changed since the last look
     while waiting:
@@ -78,7 +84,7 @@ def _methods(cls: type[Any]) -> Iterator[Method]:
     """What a model's class has under each name, from the class where Python finds it."""
     seen: set[str] = set()
     for home in cls.__mro__:
-        for name, value in vars(home).items():
+        for name, value in own_attributes(home).items():
             if name not in seen:
                 seen.add(name)
                 yield value, cls, home
@@ -100,7 +106,7 @@ def _named_in(looked: Looked, cls: type[Any]) -> Iterator[Method]:
     outside += [getattr(one, name, None) for one in outside if isinstance(one, ModuleType) for name in names]
     for found in outside:
         if isinstance(found, type) and attrs.has(found) and not issubclass(found, Model):
-            yield from ((value, found, found) for value in vars(found).values())
+            yield from ((value, found, found) for value in own_attributes(found).values())
         elif _plain(found) is not None:
             yield found, None, None
     if "super" in names:

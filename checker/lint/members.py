@@ -12,6 +12,7 @@ from typing import Any, get_args
 import attrs
 
 from checker.lang.hints import field_hints, function_hints, substitute, type_arguments
+from checker.lang.introspection import own_annotations
 from checker.lang.values import Bag, Map
 from checker.lint.hints import Hint, Lazy, Named, Uncalled, View, class_of, joined, made, of_value
 from checker.lint.names import MISSING
@@ -68,7 +69,7 @@ def _result(function: FunctionType) -> Hint:
 def returned(function: Any, cls: type[Any] | None, option: Hint = None) -> Hint:
     """The type that a function declares for its result."""
     function = inspect.unwrap(function)
-    if not isinstance(function, FunctionType) or "return" not in function.__annotations__:
+    if not isinstance(function, FunctionType) or "return" not in own_annotations(function):
         return Any
     hint = _result(function)
     return hint if cls is None else _filled(hint, cls, option or cls)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Iterable, Iterator
-from typing import Any
+from typing import Any, Never, NoReturn
 
 from attrs import frozen
 
@@ -34,8 +34,8 @@ PREDICATES = ("always", "sometimes", "lemma", "final", "boundary")
 
 def findings(looked: Looked) -> Iterator[Finding]:
     """Every slip in a function, in the order of the source."""
-    result = looked.function.__annotations__.get("return")
-    truth = looked.role in PREDICATES or result in ("bool", bool)
+    result = looked.result
+    truth = looked.role in PREDICATES or result is bool
     if looked.role is not None and inspect.isgeneratorfunction(looked.function):
         yield from gives_a_generator(looked.node)
     if looked.role == "always":
@@ -50,7 +50,7 @@ def findings(looked: Looked) -> Iterator[Finding]:
 
 def _gives_something(result: Any) -> bool:
     """Whether an annotation says that a function returns a value."""
-    return result not in (None, "None", "NoReturn") and options(result) != (type(None),)
+    return result not in (None, "None", "NoReturn", NoReturn, Never) and options(result) != (type(None),)
 
 
 @frozen

@@ -24,6 +24,7 @@ from checker.lang import source
 from checker.lang.closures import must_see_the_same
 from checker.lang.declarations import Action, Declaration, Property
 from checker.lang.errors import InternalError, SpecError, suggestion
+from checker.lang.introspection import signature
 from checker.lang.temporal import Pattern, Taken
 from checker.temporal.identity import identity, identity_of_steps
 from checker.temporal.titles import predicate_title, steps_title, whole_title
@@ -203,7 +204,7 @@ def _takes_a_state(predicate: Callable[..., bool]) -> None:
 
 
 def _arity(function: Callable[..., Any]) -> tuple[int, int]:
-    parameters = inspect.signature(function).parameters.values()
+    parameters = signature(function).parameters.values()
     positional = [p for p in parameters if p.kind in (p.POSITIONAL_ONLY, p.POSITIONAL_OR_KEYWORD)]
     return sum(p.default is p.empty for p in positional), len(positional)
 
@@ -244,7 +245,7 @@ def _wanted(action: Action, where: Callable[..., bool], *, any_: bool) -> tuple[
     """Which parameters of an action a `where` takes, after the state."""
     names = [parameter.name for parameter in action.parameters]
     known = ["after"] if any_ else ["after", *names]
-    parameters = inspect.signature(where).parameters.values()
+    parameters = signature(where).parameters.values()
     taken = [one.name for one in parameters if one.default is one.empty or one.name in known]
     unknown = next((name for name in taken[1:] if name not in known), None)
     if not taken or unknown is not None:

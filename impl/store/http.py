@@ -19,6 +19,7 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
+from checker.lang.introspection import own_annotations
 from impl.http_requests import (
     content,
     fields,
@@ -293,7 +294,7 @@ def answered(found: op.Answer) -> Response:
     """The response with an answer of the store."""
     if isinstance(found, op.Entry):
         return stored(found.value, {"Revision": str(found.revision)})
-    content = {name: getattr(found, name) for name in type(found).__annotations__}
+    content = {name: getattr(found, name) for name in own_annotations(type(found))}
     if isinstance(found, op.Count):
         content["text"] = str(found.value)  # some languages round numbers beyond 2^53
     if type(found) not in REFUSALS:

@@ -10,6 +10,7 @@ import attrs
 from attrs.exceptions import FrozenInstanceError
 
 from checker.lang.errors import suggestion
+from checker.lang.introspection import own_annotations
 from checker.lang.model import Universe
 from checker.lang.values import Sort
 
@@ -60,7 +61,7 @@ def advice(error: Exception) -> str:
         return _frozen(error)
     if isinstance(error, AttributeError) and error.name is not None:
         owner = type(error.obj).__name__
-        if isinstance(error.obj, type) and error.name in vars(error.obj).get("__annotations__", {}):
+        if isinstance(error.obj, type) and error.name in own_annotations(error.obj):
             return f"`{error.name}` has a type and no value in `{error.obj.__name__}`: write {error.name} = ... there."
         known = _INSTEAD_OF_METHOD.get((owner, error.name))
         return known or suggestion(error.name, [n for n in dir(error.obj) if not n.startswith("_")])

@@ -26,6 +26,7 @@ from checker.explore.symmetry.order_choices import Picks
 from checker.explore.symmetry.reading import Reading, Use, reading
 from checker.explore.system import Predicate
 from checker.lang.declarations import Declaration
+from checker.lang.introspection import own_attributes
 from checker.lang.model import Universe
 from checker.lang.per_class import once_per_class
 from checker.lang.type_parts import all_parts
@@ -175,7 +176,11 @@ class Naming:
         self.classes[cls] = None
         for owner in cls.__mro__:
             if not _is_plain(owner):
-                made = [one for name, one in vars(owner).items() if name[:2] == "__" and name not in SHOWING]
+                made = [
+                    one
+                    for name, one in own_attributes(owner).items()
+                    if name[:2] == "__" and name not in SHOWING
+                ]
                 self._later([one for one in made if isinstance(one, FunctionType)], f"`{cls.__name__}`", "")
         for name, (who, at) in self._asked.items():
             self._attribute(cls, name, who, at)

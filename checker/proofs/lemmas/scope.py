@@ -20,7 +20,8 @@ from checker.compiler.ir.nodes import Local
 from checker.compiler.ir.program import Program
 from checker.lang.declarations import Declaration
 from checker.lang.errors import CallError, SpecError
-from checker.lang.hints import Place, sort_sizes
+from checker.lang.hints import Place, evaluate_hint, is_alias, sort_sizes
+from checker.lang.introspection import own_annotations
 from checker.lang.model import Universe, constants_of, resolver
 from checker.lang.types import (
     BagType,
@@ -109,7 +110,7 @@ def _state_parameter(declaration: Declaration) -> tuple[str, str]:
     properties = [one.function for one in (*declaration.properties, *declaration.final)]
     functions = [*properties, *[one.function for one in declaration.actions]]
     for function in (one for one in functions if one.__module__ == cls.__module__):
-        name, hint = next(iter(function.__annotations__.items()))
+        name, hint = next(iter(own_annotations(function).items()))
         return name, hint if isinstance(hint, str) else getattr(hint, "__name__", str(hint))
     return "s", declaration.state.cls.__name__
 
@@ -162,10 +163,11 @@ def _integers(program: Program, declaration: Declaration) -> Iterator[tuple[Fini
     wanted = {(kind.low, kind.high, kind.text) for kind in _identifying(program.state, inside=False)}
     resolve = resolver(declaration.model).resolve
     for name, hint in visible(type(declaration.model)).items():
-        if get_origin(hint) is not Annotated or hint.__origin__ is not int:
+        if get_origin(hint) is not Annotated and not is_alias(hint):
             continue
+        place = Place(name, lambda: None)
         try:
-            kind = resolve(hint, Place(name, lambda: None))
+            kind = resolve(evaluate_hint(hint, place), place)
         except (SpecError, CallError):
             continue
         if isinstance(kind, IntType) and (kind.low, kind.high, kind.text) in wanted:

@@ -7,11 +7,11 @@ taken for a step; it only tells which disabled step somebody may have had in min
 from __future__ import annotations
 
 import ast
-import inspect
 from collections.abc import Callable
 from typing import Any
 
 from checker.lang import source
+from checker.lang.introspection import signature
 from checker.result.why.walker import Returned, Walker
 
 
@@ -21,7 +21,7 @@ def without_guards(function: Callable[..., Any], arguments: tuple[Any, ...]) -> 
     if found is None:
         return None
     try:
-        given = inspect.signature(function).bind(*arguments)
+        given = signature(function).bind(*arguments)
         given.apply_defaults()
         _Unguarded(function, dict(given.arguments), 0).run(found[1].body)
     except Returned as result:

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import ast
 import builtins
-import inspect
 import linecache
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -19,6 +18,7 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.lang import source
+from checker.lang.introspection import signature
 from checker.lang.values import order
 
 MAX_CALLS = 6
@@ -66,7 +66,7 @@ def walk(function: Callable[..., Any], arguments: tuple[Any, ...], depth: int = 
         return None
     node = found[1]
     try:
-        given = inspect.signature(function).bind(*arguments)
+        given = signature(function).bind(*arguments)
         given.apply_defaults()
         walker = Walker(function, dict(given.arguments), depth)
     except (TypeError, ValueError):

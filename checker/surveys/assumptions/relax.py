@@ -25,8 +25,9 @@ from attrs import evolve, frozen
 from checker.lang import records
 from checker.lang.constants import with_shared_constants
 from checker.lang.declarations import Action, Constant, Declaration, Fairness, declare
-from checker.lang.errors import CallError, suggestion
+from checker.lang.errors import CallError, SpecError, suggestion
 from checker.lang.hints import durability, function_hints, type_arguments
+from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import ROLE, Model, constants_of
 from checker.lang.protocol import NodeProtocol
 from checker.lang.relaxed import relaxed_constants
@@ -198,11 +199,14 @@ def _helpers(model: Model[Any]) -> list[str]:
         function = inspect.getattr_static(type(model), name)
         if not inspect.isfunction(function) or hasattr(function, ROLE) or name.startswith("__"):
             continue
-        if len(inspect.signature(function).parameters) != 1 or "Formula" not in str(
-            function.__annotations__.get("return", "")
-        ):
+        if len(signature(function).parameters) != 1:
             continue
-        hint = function_hints(function)["return"]
+        try:
+            hint = function_hints(function).get("return")
+        except SpecError:
+            if "Formula" in str(own_annotations(function).get("return")):
+                raise
+            continue  # an unrelated helper may use a name that only type checkers know
         if (get_origin(hint) or hint) is Formula:
             found.append(name)
     return found

@@ -1,0 +1,113 @@
+"""Reads and writes the annotations of classes and functions, in the same way on every supported Python.
+
+Up to Python 3.13 annotations are evaluated at definition, or are strings under `from __future__ import annotations`.
+From 3.14 on they are evaluated on first access (PEP 649): they are no longer in the `__dict__` of a class, a generated
+function is there instead, and any access, also by `inspect.signature`, may raise NameError.
+
+No other module may access annotations directly (tests/lang/test_introspection.py).  `checker.lang.hints` evaluates
+what this module returns.
+"""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections.abc import Callable, Mapping
+from types import CellType, FunctionType, SimpleNamespace
+from typing import Any, get_type_hints
+
+if sys.version_info >= (3, 14):
+    from annotationlib import Format, get_annotations
+
+    def own_annotations(owner: Any) -> dict[str, Any]:
+        """The annotations that a class or function declares itself, without inherited ones.  They may be strings."""
+        try:
+            return get_annotations(owner)
+        except Exception:
+            # Strings, as under the future import, so that the error is reported where the type is needed.
+            # Format.FORWARDREF would turn a misspelt bound in Annotated[...] into metadata that is ignored.
+            return get_annotations(owner, format=Format.STRING)
+
+    def signature(function: Callable[..., Any]) -> inspect.Signature:
+        """Like `inspect.signature`, but an undefined name in an annotation is not an error."""
+        try:
+            return inspect.signature(function)
+        except Exception:
+            return inspect.signature(function, annotation_format=Format.STRING)
+
+else:
+
+    def own_annotations(owner: Any) -> dict[str, Any]:
+        """The annotations that a class or function declares itself, without inherited ones.  They may be strings."""
+        return inspect.get_annotations(owner)
+
+    def signature(function: Callable[..., Any]) -> inspect.Signature:
+        """Like `inspect.signature`, but an undefined name in an annotation is not an error."""
+        return inspect.signature(function)
+
+
+def evaluate_forward_references(hint: Any, names: Mapping[str, Any]) -> Any:
+    """Evaluate the quoted parts of an annotation, as in `Optional["State"]`."""
+    holder = SimpleNamespace(__annotations__={"hint": hint})
+    # Separate globals and locals stop `typing` from reusing a value that it cached for another module.
+    return get_type_hints(holder, {**names}, {}, include_extras=True)["hint"]
+
+
+_ANNOTATION_STORAGE = frozenset(
+    {"__annotations__", "__annotations_cache__", "__annotate__", "__annotate_func__"}
+)
+
+
+def own_attributes(cls: type[Any]) -> dict[str, Any]:
+    """`vars(cls)` without the entries that hold annotations; on Python 3.14 one of those looks like a method."""
+    return {name: value for name, value in vars(cls).items() if name not in _ANNOTATION_STORAGE}
+
+
+def enclosing_scopes(function: Callable[..., Any]) -> list[Any]:
+    """The classes and functions around a function, outermost first, as far as its module has names for them."""
+    scopes = []
+    names = getattr(function, "__globals__", {})
+    for name in getattr(function, "__qualname__", "").split(".")[:-1]:
+        if name not in names:
+            break
+        scopes.append(names[name])
+        names = getattr(names[name], "__dict__", {})
+    return scopes
+
+
+def type_parameters_in_scope(owner: Any) -> dict[str, Any]:
+    """The PEP 695 type parameters that a class or function can refer to, by name.
+
+    Python keeps them in closures, but only those that running code uses: a string annotation has no access.
+    """
+    scopes = (*enclosing_scopes(owner), owner)
+    return {one.__name__: one for scope in scopes for one in getattr(scope, "__type_params__", ())}
+
+
+def set_annotations(function: Any, hints: Mapping[str, Any]) -> None:
+    """Replace the annotations of a function."""
+    function.__annotations__ = dict(hints)
+
+
+def annotated_namespace(hints: Mapping[str, Any]) -> dict[str, Any]:
+    """The namespace of a generated class that has these annotations."""
+    return {"__annotations__": dict(hints)}
+
+
+def copy_function(
+    function: Any, *, names: Mapping[str, Any] | None = None, closure: tuple[CellType, ...] | None = None
+) -> FunctionType:
+    """Copy a function with its annotations and attributes, optionally with more global names or another closure."""
+    copy = FunctionType(
+        function.__code__,
+        {**function.__globals__, **names} if names else function.__globals__,
+        function.__name__,
+        function.__defaults__,
+        function.__closure__ if closure is None else closure,
+    )
+    for name in ("__kwdefaults__", "__doc__", "__qualname__", "__module__", "__type_params__"):
+        if hasattr(function, name):
+            setattr(copy, name, getattr(function, name))
+    vars(copy).update(vars(function))
+    set_annotations(copy, own_annotations(function))
+    return copy
