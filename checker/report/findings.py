@@ -6,6 +6,7 @@ Text and JSON say more, so each command writes them itself: `Report` joins the t
 
 from __future__ import annotations
 
+import os
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from pathlib import Path
@@ -14,7 +15,6 @@ from typing import TYPE_CHECKING, Literal
 from attrs import frozen
 
 from checker.lang.errors import Location
-from checker.report.errors import shorten
 
 if TYPE_CHECKING:
     from checker.report.sequence import Run
@@ -31,7 +31,7 @@ class Finding:
     """One statement about one subject, such as the verdict on a property of a spec.
 
     `message` is a sentence on one line.  `details` is text with a layout of its own, such as a counterexample.  `file` is
-    relative to the current folder, with slashes; None where the place is unknown or lies outside that folder.
+    relative to the root of the repository, with slashes; None if the location is unknown or outside the repository.
     """
 
     subject: str
@@ -48,10 +48,21 @@ def place(at: Location | None) -> tuple[str | None, int | None]:
     """The `file` and `line` of a finding at a location."""
     if at is None:
         return None, None
-    name = Path(shorten(at.file))
-    if name.is_absolute() or not name.is_file():  # no file of a checkout: the library, or the command line
+    if not os.path.isfile(at.file):  # the command line, for example
         return None, None
-    return name.as_posix(), at.line
+    file, root = Path(at.file).resolve(), find_repository()
+    if not file.is_relative_to(root):
+        return None, None
+    relative = file.relative_to(root)
+    if "site-packages" in relative.parts:  # a virtual environment inside the checkout is not committed
+        return None, None
+    return relative.as_posix(), at.line
+
+
+def find_repository() -> Path:
+    """Find the root of the Git repository around the current folder; without one, the current folder is the root."""
+    here = Path.cwd()
+    return next((folder for folder in (here, *here.parents) if (folder / ".git").exists()), here)
 
 
 class Report(ABC):

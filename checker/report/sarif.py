@@ -1,18 +1,20 @@
 """Findings as SARIF 2.1.0, the format of code scanning: https://docs.oasis-open.org/sarif/sarif/v2.1.0/
 
-Each title is a rule, and each error, warning or note a result.  A property that holds is a result of the kind `pass`.  GitHub
-shows a result only where it has a location, and compares results of two commits by their fingerprints.
+Each error, warning or note is a result, and its title the rule.  GitHub turns every result into an alert, so passes are left
+out.  It rejects the whole file if one result has no location.
 """
 
 from __future__ import annotations
 
 import hashlib
 import json
+import os
 from collections.abc import Sequence
+from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
-from checker.report.findings import Finding
+from checker.report.findings import Finding, find_repository
 
 SCHEMA = "https://json.schemastore.org/sarif-2.1.0.json"
 FINGERPRINT = "quorate/v1"
@@ -21,6 +23,7 @@ FINGERPRINT = "quorate/v1"
 
 def render(findings: Sequence[Finding]) -> str:
     """A log with one run."""
+    findings = [finding for finding in findings if finding.level != "pass"]
     titles = list(dict.fromkeys(one.title for one in findings))
     driver = {
         "name": "Quorate",
@@ -36,14 +39,13 @@ def render(findings: Sequence[Finding]) -> str:
 
 def _result(finding: Finding, rule: int) -> dict[str, Any]:
     text = f"{finding.subject}: {finding.message}"
-    passes = finding.level == "pass"
     return {
         "ruleId": finding.title,
         "ruleIndex": rule,
-        "kind": "pass" if passes else "fail",
-        "level": "none" if passes else finding.level,  # the standard allows no other level beside `pass`
+        "kind": "fail",
+        "level": finding.level,
         "message": {"text": _plain(f"{text}\n\n{finding.details}".rstrip())},
-        "locations": _locations(finding),
+        "locations": [{"physicalLocation": _locate(finding)}],
         "partialFingerprints": {FINGERPRINT: _fingerprint(finding)},
     }
 
@@ -53,13 +55,31 @@ def _plain(text: str) -> str:
     return text.replace("{", "{{").replace("}", "}}").replace("](", "\\](")
 
 
-def _locations(finding: Finding) -> list[dict[str, Any]]:
-    if finding.file is None:
-        return []
-    place: dict[str, Any] = {"artifactLocation": {"uri": quote(finding.file)}}
-    if finding.line:
-        place["region"] = {"startLine": finding.line}
-    return [{"physicalLocation": place}]
+def _locate(finding: Finding) -> dict[str, Any]:
+    file, line = (finding.file, finding.line) if finding.file else _locate_in_project(finding.subject)
+    return {"artifactLocation": {"uri": quote(os.fsencode(file))}, "region": {"startLine": line or 1}}
+
+
+def _locate_in_project(subject: str) -> tuple[str, int]:
+    """Choose a location for a finding that has no source in the repository, such as one about a library spec.
+
+    This is the line of the nearest pyproject.toml that lists the spec, or else its first line.  Without that file, it is the
+    repository's root folder.
+    """
+    root, here = find_repository(), Path.cwd()
+    spec = subject.partition(" (")[0]
+    for folder in (here, *here.parents):
+        file = folder / "pyproject.toml"
+        if folder.is_relative_to(root) and os.access(file, os.R_OK) and file.is_file():
+            lines = file.read_text(encoding="utf-8", errors="replace").split("\n")
+            table = next((n for n, line in enumerate(lines) if "tool.quorate" in line), len(lines))
+            listed = (
+                number
+                for number, line in enumerate(lines[table:], table + 1)
+                if f'"{spec}"' in line or f"'{spec}'" in line
+            )
+            return file.relative_to(root).as_posix(), next(listed, 1)
+    return ".", 1
 
 
 def _fingerprint(finding: Finding) -> str:
@@ -67,4 +87,4 @@ def _fingerprint(finding: Finding) -> str:
     claim = [finding.subject, finding.title, finding.level, finding.file or ""]
     if finding.verdict == "survives":  # several of one kind, told apart by what they say
         claim.append(finding.message)
-    return hashlib.sha256("\0".join(claim).encode()).hexdigest()[:32]
+    return hashlib.sha256("\0".join(claim).encode(errors="backslashreplace")).hexdigest()[:32]

@@ -115,9 +115,9 @@ def test_one_run_writes_all_reports(project, quorate):
     places = [
         one["locations"][0]["physicalLocation"]["artifactLocation"]["uri"]
         for one in json.loads(Path("out.sarif").read_text())["runs"][0]["results"]
-        if one["level"] == "error" and one["locations"]
+        if one["level"] == "error"
     ]
-    assert places == ["bad/spec.py"]
+    assert places == ["bad/spec.py", "."]
 
 
 def test_a_deadlock_is_shown_at_the_last_action(project, quorate):

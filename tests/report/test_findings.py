@@ -73,20 +73,18 @@ SARIF = {
 def test_sarif_has_what_the_schema_requires_and_points_at_lines():
     log = json.loads(sarif.render([BAD, GOOD]))
     jsonschema.validate(log, SARIF)
-    violated, holds = log["runs"][0]["results"]
+    (violated,) = log["runs"][0]["results"]
     place = violated["locations"][0]["physicalLocation"]
     assert place == {"artifactLocation": {"uri": "specs/lock.py"}, "region": {"startLine": 12}}
     assert (violated["level"], violated["kind"]) == ("error", "fail")
-    assert (holds["level"], holds["kind"]) == ("none", "pass")
     rules = log["runs"][0]["tool"]["driver"]["rules"]
-    assert [rules[one["ruleIndex"]]["id"] for one in (violated, holds)] == ["one_holder", "a_lock_is_taken"]
+    assert [rule["id"] for rule in rules] == [rules[violated["ruleIndex"]]["id"]] == ["one_holder"]
 
 
 def test_braces_in_sarif_are_no_placeholders_and_brackets_no_links():
     strange = Finding("s", "p", "error", "violated", "log = {0: [a](b)}")
     (found,) = json.loads(sarif.render([strange]))["runs"][0]["results"]
     assert found["message"]["text"] == "s: log = {{0: [a\\](b)}}"
-    assert found["locations"] == []
 
 
 def test_an_annotation_is_one_line_whatever_the_text_holds():
