@@ -1,32 +1,25 @@
-"""`python -m checker` is the command `quorate`, from a bare checkout too.
+"""`python -m checker` is the command `quorate`, and also works in a checkout that is not installed."""
 
-A bare checkout may lack what `pip install` would have brought; that is said in one line.
-"""
-
-from __future__ import annotations
-
+import os
 import sys
 from importlib.util import find_spec
 
+from checker.library.imports import ROOT, put_library_first
+
 NEEDED = ("attrs", "click", "psutil", "rich")
-"""The packages that the command imports: the dependencies in pyproject.toml."""
-
-
-def missing() -> str | None:
-    """What to tell a user whose Python lacks packages; None where it lacks none."""
-    absent = [name for name in NEEDED if find_spec(name) is None]
-    if not absent:
-        return None
-    return f"quorate needs {', '.join(absent)}: run `{sys.executable} -m pip install {' '.join(absent)}`"
-
+"""The packages without which the command cannot even report an error."""
 
 if __name__ == "__main__":
-    told = missing()
-    if told is not None:
-        print(told, file=sys.stderr)
+    # `python -m` puts the current folder first, where a project's files would shadow other modules.
+    # A checkout has to stay there, or worker processes could import another copy of Quorate.
+    if not sys.flags.safe_path and os.path.realpath(sys.path[0]) != os.path.realpath(ROOT):
+        sys.path.append(sys.path.pop(0))
+    if absent := [name for name in NEEDED if find_spec(name) is None]:
+        from checker.installation.requirements import install_command
+
+        print(f"quorate needs {', '.join(absent)}: run `{install_command('core')}`", file=sys.stderr)
         sys.exit(2)
     from checker.cli import main
-    from checker.library.imports import put_library_first
 
     put_library_first()
     main()

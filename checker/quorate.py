@@ -7,6 +7,11 @@ So the command and the pytest plugin start here: a project with a folder `checke
 from __future__ import annotations
 
 import sys
+
+if __name__ == "__main__" and not sys.flags.safe_path:
+    # `python -m` puts the current folder first, where a project's `random.py` would shadow the standard library's.
+    sys.path.append(sys.path.pop(0))
+
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from typing import TYPE_CHECKING, Any

@@ -17,12 +17,13 @@ ALLOWED = {
     "checker.lang": {"attrs"},
     "specs": {"checker.lang"},
     # The real world.  What a node does is the spec's: `impl.node` has nothing but the language.
-    "impl": {"specs", "checker.files", "checker.lang", "attrs", "cattrs", "cryptography", "httptools", "httpx", "immutables", "msgpack",
+    "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "attrs", "cattrs", "cryptography", "httptools", "httpx", "immutables", "msgpack",
              "prometheus_client", "psutil", "starlette", "structlog", "tomli_w", "uvicorn", "uvloop"},
     "impl.node": {"checker.lang", "attrs"},
     "checker.files": {"checker.lang"},
+    "checker.installation": {"checker.library.imports"},
     # A transition system, which CPython makes of a declared model, and searches that do not know who made it.
-    "checker.explore": {"checker.lang", "attrs", "psutil", "ray"},
+    "checker.explore": {"checker.installation", "checker.lang", "attrs", "psutil", "ray"},
     # The typed IR, what makes it of a declared model, and what runs it.
     "checker.compiler": {"checker.explore.system", "checker.lang", "attrs"},
     "checker.compiler.ir": {"checker.lang", "attrs"},
@@ -31,7 +32,7 @@ ALLOWED = {
     # Temporal properties of fair behaviours, and a model's steps as steps of an abstract one.
     "checker.temporal": {"checker.compiler", "checker.explore", "checker.result", "checker.lang", "attrs", "networkx"},
     "checker.native": {"checker.compiler", "checker.explore", "checker.result", "checker.temporal", "checker.lang",
-                       "attrs", "psutil", "ray"},
+                       "checker.installation", "attrs", "psutil", "ray"},
     # What clients saw of a system, judged without any spec of it.
     "checker.history": {"checker.files", "checker.lang", "attrs", "networkx", "psutil"},
     "checker.library": {"specs", "checker.result.codec", "checker.lang", "attrs"},
@@ -41,9 +42,9 @@ ALLOWED = {
                          "checker.result", "checker.temporal", "checker.lang", "attrs"},
     # The IR as formulas, which no solver has seen yet; solvers; and proofs, with lemmas guessed from what an engine reaches.
     "checker.proofs": {"checker.checking", "checker.compiler", "checker.explore", "checker.native", "checker.result",
-                       "checker.temporal", "checker.lang", "attrs", "psutil", "z3", "cvc5"},
+                       "checker.installation", "checker.temporal", "checker.lang", "attrs", "psutil", "z3", "cvc5"},
     "checker.proofs.symbolic": {"checker.compiler.ir", "checker.lang", "attrs"},
-    "checker.proofs.solvers": {"checker.proofs.symbolic.circuit", "checker.lang", "attrs", "z3", "cvc5"},
+    "checker.proofs.solvers": {"checker.installation", "checker.proofs.symbolic.circuit", "checker.lang", "attrs", "z3", "cvc5"},
     "checker.api": {"checker.checking", "checker.explore", "checker.lint", "checker.proofs", "checker.result",
                     "checker.temporal", "checker.lang", "attrs"},
     # Logs of running systems and saved traces, held against specs; what comes out is data.
@@ -53,7 +54,7 @@ ALLOWED = {
     "checker.report": {"checker.result", "checker.traces.replay", "checker.traces.outcome", "checker.history.judgement",
                        "checker.history.operations", "checker.history.wording", "checker.lang", "attrs", "networkx", "rich"},
     "checker.surveys": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",
-                        "checker.temporal", "checker.lang", "attrs", "ray"},
+                        "checker.installation", "checker.temporal", "checker.lang", "attrs", "ray"},
     # What a change to a protocol does.
     "checker.changes": {"checker.api", "checker.checking", "checker.compiler", "checker.explore", "checker.library",
                         "checker.native", "checker.result", "checker.surveys", "checker.temporal", "checker.lang", "attrs"},

@@ -55,7 +55,7 @@ TESTED = "314.0.7"
 
 ROOMS = (
     *("browser", "checking", "compiler", "exercises", "explore", "files", "lang", "library", "lint"),
-    *("result", "surveys", "temporal", "traces"),
+    *("installation", "result", "surveys", "temporal", "traces"),
 )
 """The rooms of `checker` that answer on the site; the others need a compiler, a solver or a terminal."""
 

@@ -1,7 +1,7 @@
 """The C compiler: which one there is, and how it is called.
 
 In this order: what the environment variable CC names, `cc`, `gcc` or `clang` of the machine, and the
-one that the wheel `ziglang` brings (`pip install 'quorate[compiler]'`).  What CFLAGS names is added to
+one that the wheel `ziglang` brings (the extra `compiler`).  What CFLAGS names is added to
 the flags.  Nothing here knows what is compiled.
 """
 
@@ -21,9 +21,10 @@ from pathlib import Path
 
 from attrs import frozen
 
+from checker.installation.requirements import install_command
 from checker.lang.errors import CallError
 from checker.native import flags
-from checker.native.remedies import WHEEL, how_to_get_one, installed, remedy
+from checker.native.remedies import how_to_get_one, installed, remedy
 
 _ZIG_FLAGS = ("-fno-sanitize=undefined",)  # which its debug builds would turn on
 
@@ -177,7 +178,7 @@ def needed_compiler() -> Compiler:
             "native/no-compiler",
             "there is no C compiler on this machine",
             why="The native engine makes C of a spec.",
-            instead=f"Install one: {how_to_get_one()}, or anywhere `{WHEEL}`. Or run with --engine python.",
+            instead=f"Install one: {how_to_get_one()}, or anywhere `{install_command('compiler')}`. Or run with --engine python.",
         )
     return compiler
 

@@ -12,6 +12,7 @@ import shutil
 import sys
 from collections.abc import Callable, Iterator
 
+from checker.installation.requirements import install_command
 from checker.native import flags
 from checker.native.flags import SMALL, Compiles
 
@@ -24,9 +25,7 @@ HEADERS = """\
 """
 """What generated code needs of the C library."""
 
-WHEEL = "pip install 'quorate[compiler]'"
-
-OF_PYTHON = (sys.executable, "-m", "ziglang", "cc")
+OF_PYTHON = (sys.executable, "-P", "-m", "ziglang", "cc")
 """The compiler that the wheel `ziglang` brings."""
 
 PACKAGES = {
@@ -41,7 +40,7 @@ PACKAGES = {
 
 def how_to_get_one() -> str:
     """How a C compiler and its headers come onto this machine."""
-    return f"`{_by_system()}`" if _by_system() else f"`{WHEEL}`"
+    return f"`{_by_system() or install_command('compiler')}`"
 
 
 def _by_system() -> str | None:
@@ -80,6 +79,4 @@ def _another(failed: tuple[str, ...], works: Callable[[tuple[str, ...]], Compile
             return f"Use the other compiler of this machine: set CC to `{shlex.join(command)}`. Or run with --engine python."
     if "ziglang" in failed:
         return f"Install another: {how_to_get_one()}. Or run with --engine python."
-    return (
-        f"Install another, `{WHEEL}`, and set CC to `{shlex.join(OF_PYTHON)}`. Or run with --engine python."
-    )
+    return f"Install another, `{install_command('compiler')}`, and set CC to `{shlex.join(OF_PYTHON)}`. Or run with --engine python."

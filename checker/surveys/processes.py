@@ -7,13 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ProcessPoolExecutor, wait
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from multiprocessing import get_context
 from multiprocessing.synchronize import Event
 from typing import TypeVar
 
 from checker.explore.ray_cluster import connect, disconnect
+from checker.installation.processes import environment
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -58,9 +59,12 @@ def side_by_side(
         yield from _on_cluster(function, inputs, stopped)
         return
     context = get_context("spawn")  # a fork would copy threads in the middle of something
-    told = context.Event()
-    with ProcessPoolExecutor(at_once, context, initializer=_begin, initargs=(told,)) as pool:
-        futures = [pool.submit(_run, function, one) for one in inputs]
+    with ExitStack() as stack:
+        # Workers and the resource tracker start as `python -c`, which would search the current folder first.
+        with environment(PYTHONSAFEPATH="1"):
+            told = context.Event()
+            pool = stack.enter_context(ProcessPoolExecutor(at_once, context, _begin, (told,)))
+            futures = [pool.submit(_run, function, one) for one in inputs]
         try:
             for future in futures:
                 while not future.done():

@@ -16,6 +16,7 @@ from typing import NoReturn
 
 import psutil
 
+from checker.installation.processes import module_command, parse_module_command
 from checker.lang.errors import CallError, suggestion
 from impl.cluster import files
 from impl.cluster.log_file import FILE as LOG
@@ -30,7 +31,7 @@ STARTS_S = 60.0
 
 def command(folder: Path, name: str) -> list[str]:
     """The command that runs a node."""
-    return [sys.executable, "-m", "impl", str(folder.resolve()), name]
+    return module_command("impl", str(folder.resolve()), name)
 
 
 def running(folder: Path, name: str) -> int | None:
@@ -47,8 +48,8 @@ def _runs(line: Sequence[str], folder: Path, name: str) -> bool:
 
     The system may have given the number of an ended process to another one, and a copy of a folder has the numbers of the original.
     """
-    match line:
-        case [_, "-m", "impl", place, str(node), *_]:
+    match parse_module_command(line):
+        case ["impl", place, str(node), *_]:
             moved = not Path(place).exists()  # a cluster may be renamed while it runs
             return node == name and (moved or Path(place).resolve() == folder.resolve())
     return False

@@ -68,7 +68,7 @@ def ways(*, with_ray: bool) -> list[Way]:
 def why_no_ray() -> str | None:
     """What this machine lacks to measure Ray, with the remedy."""
     if find_spec("ray") is None:
-        return "Ray is not installed: pip install 'quorate[ray]'"
+        return "Ray is not installed: pip install -e '.[ray]'"
     if not namespaces():
         return "this user cannot have a network namespace: install iproute2, and run the command as root"
     return None

@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-import re
 import subprocess
 import sys
-import tomllib
 from pathlib import Path
 
 import pytest
 
-from checker.cli.extras import PACKAGES, missing
+from checker.cli.extras import missing
 
 HIDDEN = """
 import sys
 from importlib.abc import MetaPathFinder
-from checker.cli.extras import PACKAGES
+from checker.installation.requirements import REQUIREMENTS
 
-hidden = {module for package, modules in PACKAGES.items() if package != "quorate" for module in modules}
+hidden = {module for group, modules in REQUIREMENTS.items() if group != "core" for module in modules}
 
 class Nothing(MetaPathFinder):
     def find_spec(self, name, path=None, target=None):
@@ -30,10 +28,8 @@ from checker.cli.app import group
 
 for line in sys.stdin:
     done = CliRunner().invoke(group, line.split(), prog_name="quorate")
-    print(done.exit_code, "'quorate[cluster]'" in done.output + done.stderr, line.strip())
+    print(done.exit_code, REQUIREMENTS["cluster"]["uvicorn"] in done.stderr, line.strip())
 """
-
-IMPORTED_AS = {"pyyaml": "yaml", "prometheus_client": "prometheus_client", "z3_solver": "z3"}
 
 NEED_CLUSTER = """cluster init
 cluster start
@@ -75,18 +71,6 @@ def test_commands_without_their_packages(tmp_path: Path) -> None:
     expected = [f"2 True {line}" for line in NEED_CLUSTER.splitlines()]
     expected += [f"0 False {line}" for line in NEED_NOTHING.splitlines()]
     assert (done.stdout.splitlines(), done.stderr) == (expected, "")
-
-
-@pytest.mark.parametrize(("extra", "package"), [("cluster", "quorate[cluster]"), ("cvc5", "quorate[cvc5]")])
-def test_every_package_of_an_extra_is_known(extra: str, package: str) -> None:
-    """What pyproject.toml names for an extra is what the message names the extra for."""
-    project = tomllib.loads((Path(__file__).parents[2] / "pyproject.toml").read_text(encoding="utf-8"))[
-        "project"
-    ]
-    names = [
-        re.split(r"[^\w-]", line)[0].replace("-", "_") for line in project["optional-dependencies"][extra]
-    ]
-    assert {IMPORTED_AS.get(name, name) for name in names} == set(PACKAGES[package])
 
 
 def test_windows_is_told_plainly(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -111,7 +111,7 @@ def test_a_bare_checkout_without_click_says_what_to_install():
         text=True,
         check=False,
     )
-    command = f"`{sys.executable} -m pip install attrs click psutil rich`"
-    assert done.stderr == f"quorate needs attrs, click, psutil, rich: run {command}\n"
+    assert done.stderr.startswith("quorate needs attrs, click, psutil, rich: run `")
+    assert all(word in done.stderr for word in (sys.executable, "pip install", '"click>=', '"z3-solver>='))
     assert done.stdout == ""
     assert done.returncode == 2

@@ -257,7 +257,7 @@ def test_without_a_compiler_the_reference_engine_does_it_and_says_so(
     assert found.engine == "python"
     (note,) = [note for note in found.notes if "native engine" in note]
     assert "there is no C compiler on this machine" in note
-    assert "quorate[compiler]" in note
+    assert "ziglang>=" in note
     with pytest.raises(CallError, match="no C compiler"):
         check(TwoPhaseCommit(), engine="native")
 

@@ -73,7 +73,7 @@ def test_another_compiler_of_the_machine_is_named_once_it_has_worked(
     monkeypatch.setattr(remedies, "installed", lambda: iter([broken.command, works.command]))
     assert f"set CC to `{shlex.join(works.command)}`" in told(broken)
     monkeypatch.setattr(remedies, "installed", lambda: iter([broken.command]))
-    assert "pip install 'quorate[compiler]'" in told(broken)
+    assert "ziglang>=" in told(broken)
 
 
 def test_nobody_is_sent_to_the_wheel_that_has_failed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -82,7 +82,7 @@ def test_nobody_is_sent_to_the_wheel_that_has_failed(tmp_path: Path, monkeypatch
     monkeypatch.setattr(remedies, "installed", lambda: iter([]))
     monkeypatch.setattr(sys, "platform", "darwin")
     advice = told(Compiler((script, "ziglang"), script))
-    assert "quorate[compiler]" not in advice
+    assert "ziglang>=" not in advice
     assert "xcode-select --install" in advice
 
 

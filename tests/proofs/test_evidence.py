@@ -114,7 +114,7 @@ def test_without_the_second_solver_the_call_cannot_be_made(monkeypatch: pytest.M
     monkeypatch.setitem(sys.modules, "cvc5", None)
     with pytest.raises(CallError) as raised:
         prove(RingWithLemma(), method="induction", recheck=True)
-    assert "quorate[cvc5]" in str(raised.value) + str(raised.value.problem.instead)
+    assert "cvc5>=" in str(raised.value) + str(raised.value.problem.instead)
 
 
 def test_nothing_is_written_of_what_is_not_proved(tmp_path: Path) -> None:

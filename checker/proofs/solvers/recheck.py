@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import importlib.util
 import subprocess
-import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -16,6 +15,8 @@ from typing import Literal
 
 from attrs import frozen
 
+from checker.installation.processes import module_command
+from checker.installation.requirements import install_advice
 from checker.lang.errors import CallError
 from checker.proofs.solvers.deadlines import Stopwatch
 from checker.proofs.solvers.runner import OUT_OF_MEMORY
@@ -45,12 +46,11 @@ def require_solver(name: SolverName) -> None:
     """CallError if the package of the solver is not installed."""
     if importlib.util.find_spec(name) is not None:
         return
-    extra = "quorate[cvc5]" if name == "cvc5" else "z3-solver"
     raise CallError(
         "prove/no-solver",
         f"the solver {name} is not installed",
         why="A second solver checks every query afresh, so it has to be there.",
-        instead=f"Install it: `pip install '{extra}'`.",
+        instead=install_advice("cvc5" if name == "cvc5" else "core"),
     )
 
 
@@ -66,15 +66,7 @@ def recheck(
     """What the solver says to the one query of the file; CallError if it is not installed."""
     require_solver(solver)
     watch = Stopwatch(timeout_s, stopped)
-    command = [
-        sys.executable,
-        "-m",
-        "checker.proofs.solvers.runner",
-        solver,
-        str(seed),
-        str(memory_mb),
-        str(file),
-    ]
+    command = module_command("checker.proofs.solvers.runner", solver, str(seed), str(memory_mb), str(file))
     with subprocess.Popen(  # noqa: S603 -- our own module, by the Python that runs us
         command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, start_new_session=True
     ) as process:

@@ -15,7 +15,7 @@ from tests.own_network import ALONE, namespaces
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.skipif(find_spec("ray") is None, reason="Ray is an extra: pip install 'quorate[ray]'"),
+    pytest.mark.skipif(find_spec("ray") is None, reason="Ray is an extra: pip install -e '.[ray]'"),
     pytest.mark.skipif(not namespaces(), reason="no network of its own is to be had here"),
 ]
 

@@ -142,4 +142,4 @@ def test_a_missing_solver_is_told_with_the_remedy(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: None)
     with pytest.raises(CallError) as raised:
         require_solver("cvc5")
-    assert raised.value.problem.instead == "Install it: `pip install 'quorate[cvc5]'`."
+    assert "cvc5>=" in raised.value.problem.instead

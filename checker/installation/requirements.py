@@ -1,0 +1,89 @@
+"""The packages that Quorate needs, and the command that installs them into the running interpreter.
+
+The command names the packages, not an extra of Quorate: Quorate is not on PyPI, and the checkout or wheel that it was
+installed from may be gone.  `tests/installation/test_requirements.py` compares the table with pyproject.toml.
+"""
+
+from __future__ import annotations
+
+import importlib.util
+import shlex
+import shutil
+import sys
+
+REQUIREMENTS = {
+    "core": {
+        "attrs": "attrs>=25.1",
+        "click": "click>=8.2",
+        "networkx": "networkx>=3.2",
+        "psutil": "psutil>=6",
+        "rich": "rich>=13.7",
+        "typing_extensions": "typing_extensions>=4.14",
+        "z3": "z3-solver>=4.13",
+    },
+    "cluster": {
+        "cattrs": "cattrs>=24.1",
+        "cryptography": "cryptography>=43",
+        "httptools": "httptools>=0.6.4",
+        "httpx": "httpx>=0.27",
+        "immutables": "immutables>=0.21",
+        "msgpack": "msgpack>=1.1",
+        "prometheus_client": "prometheus-client>=0.21",
+        "yaml": "pyyaml>=6",
+        "starlette": "starlette>=0.41",
+        "structlog": "structlog>=25.1",
+        "tomli_w": "tomli-w>=1.1",
+        "uvicorn": "uvicorn>=0.32",
+        "uvloop": "uvloop>=0.21",
+    },
+    "compiler": {"ziglang": "ziglang>=0.13"},
+    "cvc5": {"cvc5": "cvc5>=1.2"},
+    "notebook": {"ipywidgets": "ipywidgets>=8.1"},
+    "ray": {"ray": "ray>=2.61"},
+    "testing": {"hypothesis": "hypothesis>=6.100", "pytest": "pytest>=8.2"},
+}
+"""For each group of packages, the requirement that provides each top-level module."""
+
+POSIX_ONLY = ("fcntl", "resource", "uvloop")
+"""Modules that do not exist on Windows."""
+
+_COLUMNS = 68
+"""Leaves room for an error's label and a trailing backslash in an 80-column terminal."""
+
+
+def find_group(module: str) -> str | None:
+    """Find the group that provides a top-level module."""
+    return next((group for group, modules in REQUIREMENTS.items() if module in modules), None)
+
+
+def install_command(group: str) -> str:
+    """Build the shell command that installs a group."""
+    return " ".join(_command_words(group))
+
+
+def install_advice(group: str) -> str:
+    """Format the command for an error message, with continuation lines so that it can be pasted after wrapping."""
+    lines: list[str] = []
+    for word in _command_words(group):
+        if lines and (sys.platform == "win32" or len(f"{lines[-1]} {word}") <= _COLUMNS):
+            lines[-1] += f" {word}"
+        else:
+            lines.append(word)
+    return "Install it with this command:\n" + " \\\n".join(lines)
+
+
+def _command_words(group: str) -> list[str]:
+    windows = sys.platform == "win32"
+    python = sys.executable if windows else shlex.quote(sys.executable)
+    # Double quotes protect `>` in every shell, including cmd.exe.
+    packages = [
+        f'"{requirement}"'
+        for module, requirement in REQUIREMENTS[group].items()
+        if not (windows and module in POSIX_ONLY)
+    ]
+    if importlib.util.find_spec("pip") is not None:
+        return [python, "-m pip install", *packages]
+    # Environments made by uv or pipx have no pip of their own.
+    if shutil.which("uv"):
+        return ["uv pip install --python", python, *packages]
+    return [python, "-m ensurepip &&", python, "-m pip install", *packages]
