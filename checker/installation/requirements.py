@@ -14,7 +14,7 @@ import sys
 REQUIREMENTS = {
     "core": {
         "attrs": "attrs>=25.1",
-        "click": "click>=8.2",
+        "click": "click>=8.3",
         "networkx": "networkx>=3.2",
         "psutil": "psutil>=6",
         "rich": "rich>=13.7",
@@ -40,7 +40,7 @@ REQUIREMENTS = {
     "cvc5": {"cvc5": "cvc5>=1.2"},
     "notebook": {"ipywidgets": "ipywidgets>=8.1"},
     "ray": {"ray": "ray>=2.61"},
-    "testing": {"hypothesis": "hypothesis>=6.100", "pytest": "pytest>=8.2"},
+    "testing": {"hypothesis": "hypothesis>=6.130", "pytest": "pytest>=8.2"},
 }
 """For each group of packages, the requirement that provides each top-level module."""
 
