@@ -94,17 +94,16 @@ def test_ctrl_c_ends_an_action_that_does_not_return():
 
 
 PRESSED = """
-import signal, sys, threading, time
+import signal, sys
 from checker.cli.app import main
-def is_walking(frame):
-    while frame is not None and frame.f_code.co_name != "walks":
-        frame = frame.f_back
-    return frame is not None and frame.f_locals.get("steps", 0) > 1000
-def press():
-    while not is_walking(sys._current_frames()[threading.main_thread().ident]):
-        time.sleep(0.05)
+def press(frame, event, _):
+    if frame.f_code.co_name != "walks":
+        return None
+    if frame.f_locals.get("steps", 0) <= 1000:
+        return press
+    sys.settrace(None)
     signal.raise_signal(signal.SIGINT)
-threading.Thread(target=press, daemon=True).start()
+sys.settrace(press)
 main()
 """
 

@@ -3,21 +3,27 @@
 from __future__ import annotations
 
 import itertools
+import subprocess
 import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future
+from contextlib import suppress
+from datetime import datetime, timedelta
 from functools import partial
 from pathlib import Path
 from random import Random
-from typing import Annotated, Any
+from types import SimpleNamespace
+from typing import Annotated, Any, ClassVar
 
 import pytest
 
 from checker import check, simulate
+from checker.explore import budget
 from checker.explore.behaviour import Behaviours
 from checker.explore.budget import Meter
-from checker.explore.reference import watchdog
+from checker.explore.reference import endless, watchdog
 from checker.explore.reference.watchdog import Watchdog
 from checker.explore.system import OutOfBudget
 from checker.lang import (
@@ -39,9 +45,46 @@ from checker.lang.errors import SpecError
 from checker.native.behaviour import Rebuilder
 from checker.result.result import Evidence
 from specs.transactions.transaction_commit import TransactionCommit
-from tests.more_time import with_more_time
 
 Small = Annotated[int, Between(0, 5)]
+
+HOUR = 3600.0
+SKIPPED = [0.0]
+"""Seconds by which the clock of budgets is ahead.  The code under test decides when time is up, not the machine's speed."""
+
+
+@pytest.fixture(autouse=True)
+def _impatient(monkeypatch: pytest.MonkeyPatch) -> None:
+    SKIPPED[0] = 0.0
+    clock = SimpleNamespace(monotonic=lambda: time.monotonic() + SKIPPED[0], process_time=time.process_time)
+    monkeypatch.setattr(watchdog, "time", clock)
+    monkeypatch.setattr(budget, "time", clock)
+    monkeypatch.setattr(watchdog, "LOOK_EVERY_S", 0.002)
+    monkeypatch.setattr(watchdog, "SUSPICIOUS_S", 0.01)
+    monkeypatch.setattr(endless, "TRACE_S", 0.02)
+    # `grows` moves the clock past these limits; nothing else comes near them.
+    monkeypatch.setattr(watchdog, "CALL_S", HOUR / 2)
+    monkeypatch.setattr(watchdog, "AGAIN_S", HOUR / 2)
+
+
+def in_main_thread(work: Callable[[], Any]) -> Any:
+    return work()
+
+
+def in_other_thread(work: Callable[[], Any]) -> Any:
+    future: Future[Any] = Future()
+
+    def run() -> None:
+        try:
+            future.set_result(work())
+        except BaseException as error:
+            future.set_exception(error)
+
+    threading.Thread(target=run, daemon=True).start()
+    return future.result(120)
+
+
+in_any_thread = pytest.mark.parametrize("run", [in_main_thread, in_other_thread])
 
 
 def stays(value: int) -> int:
@@ -52,9 +95,10 @@ def stays(value: int) -> int:
 
 
 def grows(value: int) -> int:
-    """Would return one day."""
+    """Never repeats a state, and uses up any time budget."""
     while value >= 0:
         value += 1
+        SKIPPED[0] += HOUR
     return value
 
 
@@ -140,20 +184,17 @@ class Catches(Steps):
 ENDLESS = [Begins, Acts, Holds, Inside, Ranges, Hopes, Catches]
 
 
+@in_any_thread
 @pytest.mark.parametrize("model", ENDLESS, ids=lambda model: model.__name__)
-def test_a_function_that_never_returns_is_a_mistake_with_its_line(model: type[Model[Any]]) -> None:
+def test_a_function_that_never_returns_is_a_mistake_with_its_line(model: type[Model[Any]], run: Any) -> None:
     """Also without any budget."""
     with pytest.raises(SpecError) as caught:
-        check(model())
+        run(lambda: check(model()))
     problem = caught.value.problem
     assert problem.code == "spec/never-returns"
     assert problem.at is not None
     assert (problem.at.file, "value" in " ".join(problem.notes)) == (__file__, True)
     assert "value" in Path(__file__).read_text().splitlines()[problem.at.line - 1]
-    for thread in threading.enumerate():
-        if thread.name == "quorate-follower":
-            thread.join(60)
-            assert not thread.is_alive(), "the call goes on after the check"
 
 
 @frozen
@@ -163,48 +204,35 @@ class Grows(Steps):
         return evolve(s, now=s.now + 1 if s.now < 3 else grows(s.now))
 
 
+@in_any_thread
 @pytest.mark.parametrize("engine", ["auto", "python"])
-def test_a_function_that_may_return_one_day_is_named_where_time_runs_out(engine: Any) -> None:
-
-    @with_more_time
-    def _(seconds: float) -> None:
-        result = check(Grows(), timeout_s=seconds, engine=engine)
-        assert result.exit_code == 3
-        assert result.stopped is not None
-        assert result.stopped.startswith(
-            f"the time budget of {seconds:g} s ran out in `ticks` (test_interrupted.py, line "
-        )
-        assert "`ticks` had not returned, with s = State(now=3)" in result.notes
-        assert result["comes_to_two"].verdict.evidence is Evidence.BOUNDED
+def test_a_function_that_may_return_one_day_is_named_where_time_runs_out(engine: Any, run: Any) -> None:
+    result = run(lambda: check(Grows(), timeout_s=HOUR, engine=engine))
+    assert result.exit_code == 3
+    assert result.stopped.startswith(
+        "the time budget of 3600 s ran out in `ticks` (test_interrupted.py, line "
+    )
+    assert "`ticks` had not returned, with s = State(now=3)" in result.notes
+    assert result["comes_to_two"].verdict.evidence is Evidence.BOUNDED
 
 
 def test_simulations_end_too() -> None:
-
-    @with_more_time
-    def _(seconds: float) -> None:
-        result = simulate(Grows(), timeout_s=seconds)
-        assert "in `ticks`" in (result.stopped or "")
-        assert (result.states.distinct, result.states.depth) == (4, 4)
+    result = simulate(Grows(), timeout_s=HOUR)
+    assert "in `ticks`" in (result.stopped or "")
+    assert (result.states.distinct, result.states.depth) == (4, 4)
 
 
-def test_who_asks_to_stop_is_heard_though_nobody_looks() -> None:
+@in_any_thread
+def test_the_stop_callback_is_polled_in_the_callers_thread_while_a_spec_is_stuck(run: Any) -> None:
+    threads: set[int] = set()
 
-    @with_more_time
-    def _(seconds: float) -> None:
-        asked = time.monotonic() + seconds
-        result = check(Grows(), stopped=lambda: time.monotonic() >= asked)
-        assert (result.stopped or "").startswith("interrupted in `ticks`")
+    def stopped() -> bool:
+        threads.add(threading.get_ident())
+        return SKIPPED[0] > 0
 
-
-def test_other_threads_are_ended_like_the_main_one() -> None:
-
-    @with_more_time
-    def _(seconds: float) -> None:
-        found: list[Any] = []
-        thread = threading.Thread(target=lambda: found.append(check(Grows(), timeout_s=seconds)), daemon=True)
-        thread.start()
-        thread.join()
-        assert "in `ticks`" in found[0].stopped
+    result, thread = run(lambda: (check(Grows(), stopped=stopped), threading.get_ident()))
+    assert result.stopped.startswith("interrupted in `ticks`")
+    assert threads == {thread}
 
 
 @frozen
@@ -262,15 +290,12 @@ class Explains(Breaks):
 
 @pytest.mark.parametrize("model", [Draws, Tells, Shows, Labels, Explains], ids=lambda model: model.__name__)
 def test_a_violation_is_reported_though_its_explanation_does_not_end(model: type[Model[Any]]) -> None:
-
-    @with_more_time
-    def _(seconds: float) -> None:
-        result = check(model(), timeout_s=seconds)
-        assert result.exit_code == 1
-        violated = result["is_small"]
-        assert violated.trace is not None
-        assert len(violated.trace.steps) == 4
-        assert violated.why or violated.trace.undrawn
+    result = check(model(), timeout_s=HOUR)
+    assert result.exit_code == 1
+    violated = result["is_small"]
+    assert violated.trace is not None
+    assert len(violated.trace.steps) == 4
+    assert violated.why or violated.trace.undrawn
 
 
 @frozen
@@ -369,53 +394,180 @@ def asks_a_method() -> None:
         pass
 
 
-@pytest.mark.parametrize("function", [turns, waits, waits_within])
-def test_a_loop_that_comes_back_to_where_it_was_never_ends(function: Callable[[], None]) -> None:
-    assert never_ends(function)
+def spins() -> None:
+    while True: pass  # noqa: E701  # fmt: skip
+
+
+def discards_the_result() -> None:
+    s = State(now=0)
+    while s.now < 3:
+        evolve(s, now=s.now + 1)
+
+
+def scans(numbers: tuple[int, ...] = (1, 2)) -> None:
+    while True:
+        for number in numbers:
+            max(number, 3)
+
+
+def sleeps() -> None:
+    while True:
+        time.sleep(0.0001)
+
+
+def starts_late() -> None:
+    for _ in range(10**6):
+        pass
+    stays(0)
+
+
+def reads_the_clock() -> None:
+    end = time.monotonic() + HOUR
+    while time.monotonic() < end:
+        pass
+
+
+def reads_the_date() -> None:
+    end = str(datetime.now() + timedelta(1))
+    while str(datetime.now()) < end:
+        pass
+
+
+def waits_for_a_file() -> None:
+    import os
+
+    while os.path.exists(__file__):
+        pass
+
+
+def take_one() -> int:
+    LEFT[0] -= 1
+    return LEFT[0]
+
+
+def changes_a_global_in_a_callee() -> None:
+    while take_one():
+        pass
+
+
+class Tally:
+    count: ClassVar[int] = 0
+
+
+def changes_a_class() -> None:
+    while Tally.count >= 0:
+        Tally.count += 1
+
+
+def filters() -> list[None]:
+    return [
+        item  # on lines of their own
+        for item in itertools.repeat(None, 10**9)
+        if item
+    ]
+
+
+@in_any_thread
+@pytest.mark.parametrize(
+    "function", [turns, waits, waits_within, spins, discards_the_result, scans, sleeps, starts_late]
+)
+def test_a_loop_that_repeats_its_state_never_ends(function: Callable[[], None], run: Any) -> None:
+    with pytest.raises(SpecError) as caught:
+        run(lambda: Watchdog().run(function))
+    assert caught.value.problem.code == "spec/never-returns"
 
 
 @pytest.mark.parametrize(
-    "function", [repeats, counts, sums, takes, pairs, uses_up, asks_a_counter, asks_a_method]
-)
-def test_nothing_is_said_of_a_loop_that_may_end(function: Callable[[], None]) -> None:
-    """What has changed may be in an iterator, in what a function remembers, or outside of the function."""
-    assert not never_ends(function)
+    "function",
+    [
+        repeats, counts, sums, takes, pairs, uses_up, asks_a_counter, asks_a_method, reads_the_clock, reads_the_date,
+        waits_for_a_file, changes_a_global_in_a_callee, changes_a_class, filters,
+    ],
+)  # fmt: skip
+def test_a_loop_that_may_end_is_not_called_endless(function: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """What changes may be in an iterator, in a closure, or outside the function.  Time is up after 500 traced events."""
+    events = itertools.count()
+
+    def is_active(detector: endless.LoopDetector) -> bool:
+        if threading.current_thread() is threading.main_thread() and next(events) >= 500:
+            SKIPPED[0] += HOUR
+        return detector.loop is None and not SKIPPED[0]
+
+    monkeypatch.setattr(endless.LoopDetector, "is_active", property(is_active))
+    with pytest.raises(SpecError) as caught:
+        Watchdog(HOUR).run(function)
+    assert caught.value.problem.code == "run/unfinished"
 
 
-def never_ends(function: Callable[[], Any]) -> bool:
-    """Whether that is found out before time runs out."""
-    try:
-        Watchdog(0.2).run(function)
-    except SpecError as error:
-        assert error.problem.code in ("run/unfinished", "spec/never-returns")  # noqa: PT017
-        return error.problem.code == "spec/never-returns"
-    pytest.fail("it has ended")
+@in_any_thread
+def test_a_slow_function_runs_once_and_returns_its_result(run: Any) -> None:
+    calls: list[int] = []
+
+    def slow() -> int:
+        calls.append(threading.get_ident())
+        before = sys.gettrace()
+        iterations = 0
+        while not endless.is_being_traced():
+            iterations += 1
+        while sys.gettrace() is not before:
+            iterations += 1
+        return threading.get_ident()
+
+    assert [run(lambda: Watchdog().run(slow))] == calls
 
 
 # -- the watchdog --
 
 
-def test_nothing_comes_after_the_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Whatever was sent at the last moment is caught before the call returns."""
-    monkeypatch.setattr(watchdog, "LOOK_EVERY_S", 0.001)
+@in_any_thread
+def test_nothing_is_raised_after_the_end(run: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The work ends at about the moment at which it is interrupted."""
+    monkeypatch.setattr(watchdog, "LOOK_EVERY_S", 0.0002)
     monkeypatch.setattr(watchdog, "CALL_S", 0.0)
-    ended = 0
 
-    def work(seconds: float) -> bool:
-        until = time.monotonic() + seconds
-        while time.monotonic() < until:
-            pass
-        return True
+    def race() -> None:
+        tracer = sys.gettrace()
+        for number in range(40):
+            with suppress(SpecError):
+                Watchdog(0.0).run(partial(time.sleep, number / 50_000))
+            assert sys.gettrace() is tracer
 
-    for number in range(300):
-        try:
-            Watchdog(0.001).run(lambda number=number: work(number % 30 / 10_000))
-        except SpecError:
-            ended += 1
-        for _ in range(100):
-            pass
-    assert ended < 300
-    assert not [each for each in threading.enumerate() if each.name == "quorate-watchdog"]
+    run(race)
+    assert not [thread for thread in threading.enumerate() if thread.name == "quorate-watchdog"]
+
+
+STRESS = """
+import gc, sys, threading, time
+from checker.explore.reference import endless, watchdog
+
+watchdog.LOOK_EVERY_S = watchdog.SUSPICIOUS_S = endless.TRACE_S = 0.0005
+sys.setswitchinterval(1e-5)
+gc.set_threshold(20)
+# Each collection in the timer thread hands over the GIL, so that the watched thread pops its frames.
+gc.callbacks.append(lambda *_: threading.current_thread().name == "quorate-watchdog" and time.sleep(1e-4))
+
+def deep(n):
+    return [] if n == 0 else [deep(n - 1)]
+
+def other(n, a=1, b=2, c=3):
+    return n and other(n - 1) + 1
+
+def work():
+    for _ in range(5000):
+        deep(40), other(60)
+    print("done")
+
+watchdog.Watchdog().run(work)
+threading.Thread(target=lambda: watchdog.Watchdog().run(work)).start()
+"""
+
+
+@pytest.mark.slow
+def test_garbage_collections_in_the_timer_thread_do_not_crash_the_interpreter(tmp_path: Path) -> None:
+    script = tmp_path / "stress.py"
+    script.write_text(STRESS)
+    done = subprocess.run([sys.executable, script], capture_output=True, text=True, timeout=300, check=False)
+    assert (done.returncode, done.stdout, done.stderr) == (0, "done\ndone\n", "")
 
 
 def test_what_runs_out_elsewhere_has_its_own_reason() -> None:
@@ -426,7 +578,7 @@ def test_what_runs_out_elsewhere_has_its_own_reason() -> None:
         Watchdog(10).run(spends)
 
 
-@pytest.mark.parametrize("engine", ["python", "native"])
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
 def test_a_violation_stays_though_its_behaviour_cannot_be_found_again(
     engine: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -446,38 +598,25 @@ def test_a_violation_stays_though_its_behaviour_cannot_be_found_again(
     assert violated.evidence.startswith("a counterexample of 3 steps, left out: interrupted in ")
 
 
-class Slow:
-    """A callback of a caller that takes long at first, and notes in which threads it runs."""
-
-    def __init__(self) -> None:
-        self.threads: list[str] = []
+class Waiting:
+    """A stop callback that waits for another thread, in a loop in which nothing changes."""
 
     def __call__(self) -> bool:
-        self.threads.append(threading.current_thread().name)
-        time.sleep(0.6 * (len(self.threads) == 1))
+        while not RELEASED:
+            pass
         return False
 
     def method(self) -> bool:
         return self()
 
-    def changes(self, given: list[int]) -> bool:
-        return self()
+
+RELEASED: list[bool] = []
 
 
-@pytest.mark.parametrize("form", [lambda slow: slow.method, lambda slow: partial(slow.method)])
-def test_a_slow_callback_is_not_called_again(form: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A call of a spec that lasts long is repeated in another thread, to see whether it can end."""
+@pytest.mark.parametrize("callback", [Waiting(), Waiting().method, partial(Waiting().method)])
+def test_a_waiting_callback_is_not_an_endless_spec(callback: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(watchdog, "SUSPICIOUS_S", 0.0)
     monkeypatch.setattr(Meter, "due", lambda meter: True)
-    slow = Slow()
-    assert check(TransactionCommit(), engine="python", stopped=form(slow)).holds
-    assert slow.threads
-    assert "quorate-follower" not in slow.threads
-
-
-def test_a_call_with_a_changeable_argument_is_not_repeated(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A wrapper around a method of a search took its counts away for a second time."""
-    monkeypatch.setattr(watchdog, "SUSPICIOUS_S", 0.0)
-    slow = Slow()
-    Watchdog().run(partial(slow.changes, []))
-    assert slow.threads == [threading.current_thread().name]
+    RELEASED.clear()
+    threading.Timer(0.15, RELEASED.append, [True]).start()
+    assert check(TransactionCommit(), engine="python", stopped=callback).holds

@@ -1,253 +1,270 @@
-"""Whether a call of a spec that lasts long can end at all.
+"""Detects an infinite loop in a running call of a spec, by tracing that call in its own thread for a moment.
 
-A function of a spec depends on its arguments alone.  So the call is made once more, and followed: where a loop
-begins another round with the same values in all variables, it will do so for ever.  A loop whose values go on
-changing may end one day; nothing is said of that.
+If a loop starts an iteration in exactly the state in which it started an earlier one, it never ends.  The state is the frame's
+variables, and the globals of every spec function that ran in between.  Nothing is reported about a loop whose state keeps
+changing, or that can read anything else: an iterator, the clock, a file.
 """
 
 from __future__ import annotations
 
-import ast
 import dis
-import inspect
 import linecache
 import sys
-import threading
 import time
-from collections.abc import Hashable
+from collections.abc import Mapping
 from enum import Enum
-from functools import cache, partial
-from types import BuiltinFunctionType, CellType, CodeType, FrameType, FunctionType, MethodType, ModuleType
+from functools import cache
+from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
-from weakref import WeakSet
 
 import attrs
 from attrs import define, frozen
 
 from checker.lang.errors import Location
 from checker.lang.model import Model
+from checker.lang.spec_files import is_spec_file
 from checker.lang.values import Bag, Map, Sort
 
-TRYING_S = 1.0
-"""So long a call is followed."""
+TRACE_S = 1.0
+"""Maximum duration of one attempt."""
 
-ROUNDS = "line" if sys.version_info >= (3, 12) else "opcode"
-"""Which events show that a loop begins another round: 3.11 has none of lines for a loop on one line."""
+MAX_VALUES = 100_000
+"""Maximum number of values in one snapshot."""
 
-_GENERATES = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
-_PLAIN = (
-    type(None), bool, int, float, str, bytes, range, Enum, Sort, Model, type, ModuleType, type(cache(len)),
-)  # fmt: skip
-"""What is equal only to what behaves alike, whatever is done with it."""
+_STEP = "line" if sys.version_info >= (3, 12) else "opcode"
+"""The trace event that shows every iteration: Python 3.11 has no line event for `while True: pass`."""
+
+_GLOBAL_OPS = ("LOAD_GLOBAL", "LOAD_NAME")
+_ATTRIBUTE_OPS = ("LOAD_ATTR", "LOAD_METHOD", "LOAD_SUPER_ATTR", "STORE_ATTR", "IMPORT_FROM")
+
+_ATOMS = (type(None), bool, int, float, str, bytes, range)
+
+_PURE_PACKAGES = frozenset({
+    "_bisect", "_collections_abc", "_functools", "_heapq", "_operator", "abc", "attr", "attrs", "bisect", "builtins", "checker",
+    "collections", "copy", "dataclasses", "enum", "functools", "heapq", "itertools", "math", "operator", "quorate", "types",
+    "typing",
+})  # fmt: skip
+"""Packages whose functions, as far as a spec calls them, depend only on their arguments."""
 
 
 @frozen
-class Round:
-    """A line that comes again and again, and the frame with the values that it has each time."""
+class EndlessLoop:
+    """The line at which an endless loop starts each iteration, and its frame."""
 
     at: Location
     frame: FrameType
 
 
-class _Told(BaseException):
-    """Ends a call that is followed.  A spec must not catch this: Python stops tracing, and the thread would run for ever."""
-
-
-class _Unclear(Exception):
-    """A variable holds something that changes without becoming another value."""
-
-
-_CALLBACKS: WeakSet[CodeType] = WeakSet()
-
-
-def never_repeat(callback: object) -> None:
-    """Note that a function is a caller's callback.  It lies in a user's file as a spec does, but it may have effects."""
-    while isinstance(callback, partial):
-        callback = callback.func
-    if isinstance(code := getattr(callback, "__code__", None), CodeType):
-        _CALLBACKS.add(code)
-
-
-def following(call: FrameType) -> Follower | None:
-    """A follower that traces a call for a second, in its own thread; None if the call cannot be repeated."""
-    made = _again(call)
-    if made is None or _catches_everything(call.f_code.co_filename):
-        return None
-    follower = Follower(call, time.monotonic() + TRYING_S)
-    follower.thread = threading.Thread(
-        target=follower.follow, args=made, name="quorate-follower", daemon=True
-    )
-    follower.thread.start()
-    return follower
-
-
-def _again(call: FrameType) -> tuple[FunctionType, list[Any], dict[str, Any]] | None:
-    """The function of a call and its arguments; None where they are not known any more."""
-    code, there = call.f_code, call.f_locals
-    own = code.co_argcount + code.co_kwonlyargcount
-    various = code.co_flags & (inspect.CO_VARARGS | inspect.CO_VARKEYWORDS)
-    generates = code.co_flags & _GENERATES
-    names = code.co_varnames[:own]
-    if various or generates or not code.co_flags & inspect.CO_OPTIMIZED or code.co_name.startswith("__"):
-        return None
-    if any(name not in there for name in (*names, *code.co_freevars)) or set(names) & _bound_in(code):
-        return None
-    if code in _CALLBACKS or not all(isinstance(there[name], Hashable) for name in names):
-        return None  # a function of a spec gets only values, which a second call cannot change
-    closure = tuple(CellType(there[name]) for name in code.co_freevars)
-    function = FunctionType(code, call.f_globals, code.co_name, None, closure)
-    first = code.co_argcount
-    return function, [there[name] for name in names[:first]], {name: there[name] for name in names[first:]}
-
-
-def _bound_in(code: CodeType) -> set[str]:
-    """The local names that a function binds again."""
-    found: set[str] = set()
-    for one in dis.get_instructions(code):
-        if one.opname.startswith(("STORE_FAST", "STORE_DEREF", "DELETE_FAST", "DELETE_DEREF")):
-            found.update(one.argval if isinstance(one.argval, tuple) else (one.argval,))
-    return found
+class _Opaque(Exception):
+    """A value has state that a snapshot cannot capture."""
 
 
 @define
-class _Seen:
-    """What a call looked like at one moment; that is kept for twice as many rounds each time."""
+class _Checkpoint:
+    """An earlier iteration to compare with.  It is kept twice as long each time (Brent's algorithm)."""
 
-    moment: Any = None
+    state: object = None
+    offset: int = 0
     age: int = 0
-    most: int = 1
+    lifetime: int = 1
 
 
-@define
-class Follower:
-    """Follows one call, and those that it makes; `found` is the loop in which it stays for ever."""
+def is_being_traced() -> bool:
+    """True if a debugger or another detector is tracing this thread."""
+    owner = getattr(sys.gettrace(), "__self__", None)
+    return isinstance(owner, (LoopDetector, getattr(sys.modules.get("bdb"), "Bdb", LoopDetector)))
 
-    call: FrameType
-    until: float
-    found: Round | None = None
-    thread: threading.Thread | None = None
+
+class LoopDetector:
+    """Traces the current thread until it finds a loop, the call returns, or `TRACE_S` seconds have passed."""
+
+    def __init__(self) -> None:
+        self.loop: EndlessLoop | None = None
+        self._deadline = time.monotonic() + TRACE_S
+        self._previous = sys.gettrace()
+        self._frames: list[tuple[FrameType, Any]] = []
+        self._globals: dict[CodeType, Mapping[str, Any]] = {}
+        self._impure_calls = 0
 
     @property
-    def is_worth_waiting(self) -> bool:
-        """Whether something is found, or may be."""
-        if self.found is not None:
-            return True
-        return self.thread is not None and self.thread.is_alive() and time.monotonic() < self.until + 0.5
+    def is_active(self) -> bool:
+        """True while the attempt lasts."""
+        return time.monotonic() < self._deadline
 
-    def end(self) -> None:
-        """Follow no further."""
-        self.until = 0.0
+    def start(self, frames: list[FrameType]) -> None:
+        """Trace these frames of the current thread, the outermost call last, and the functions that they call."""
+        self._frames = [(frame, frame.f_trace) for frame in frames]
+        for frame in frames:
+            frame.f_trace = self._on_call(frame, "call", None)
+        sys.settrace(self._on_call)
 
-    def follow(self, function: FunctionType, arguments: list[Any], named: dict[str, Any]) -> None:
-        """Make a call, and see whether it comes back to where it was."""
-        sys.settrace(self._called)
+    def stop(self) -> None:
+        """Restore the previous trace function, such as that of a coverage tool."""
+        self._deadline = 0.0
+        if sys.gettrace() == self._on_call:
+            sys.settrace(self._previous)
+        for frame, tracer in self._frames:
+            frame.f_trace, frame.f_trace_opcodes = tracer, False
+        self._frames = []
+
+    def _on_call(self, frame: FrameType, _event: str, _argument: Any) -> Any:
+        code = frame.f_code
+        if not self.is_active:
+            self.stop()
+            return None
+        if not is_spec_file(code.co_filename):
+            generated = code.co_filename.startswith(("<attrs generated", "<string>"))  # methods of records
+            self._impure_calls += not (generated or _is_pure(frame.f_globals.get("__name__")))
+            return None
+        self._globals[code] = frame.f_globals
+        frame.f_trace_opcodes = _STEP == "opcode"
+        checkpoint, iterators, last_offset = _Checkpoint(), _iterator_offsets(code), -1
+
+        def on_step(frame: FrameType, event: str, _argument: Any) -> Any:
+            nonlocal last_offset
+            if not self.is_active or (event == "return" and frame is self._frames[-1][0]):
+                self.stop()
+            elif event == _STEP and (line := frame.f_lineno) is not None:
+                offset = frame.f_lasti
+                if offset >= iterators.get(line, sys.maxsize):
+                    # An iterator is in no variable.  It matters if its `for` may enclose the checkpoint.
+                    if iterators[line] <= checkpoint.offset:
+                        checkpoint.state = None
+                elif offset <= last_offset:
+                    self._on_iteration(frame, checkpoint)
+                last_offset = offset
+            return frame.f_trace
+
+        return on_step
+
+    def _on_iteration(self, frame: FrameType, checkpoint: _Checkpoint) -> None:
         try:
-            function(*arguments, **named)
-        except BaseException:  # noqa: S110 - whatever it raises, it ends
-            pass
-        finally:
-            sys.settrace(None)
-
-    def _called(self, frame: FrameType, _: str, __: Any) -> Any:
-        advancing = _advancing(frame.f_code.co_filename)
-        seen = _Seen()
-        before = -1
-        generates = bool(frame.f_code.co_flags & _GENERATES)  # the consumer of its values may go on
-        frame.f_trace_opcodes = ROUNDS == "opcode"
-
-        def step(frame: FrameType, event: str, _: Any) -> Any:
-            nonlocal before
-            if time.monotonic() >= self.until:
-                raise _Told
-            if event == ROUNDS and not generates:
-                if frame.f_lasti <= before:
-                    self._look(frame, seen, advancing)
-                before = frame.f_lasti
-            return step
-
-        return step
-
-    def _look(self, frame: FrameType, seen: _Seen, advancing: frozenset[int]) -> None:
-        """Compare the beginning of a round with one before."""
-        if frame.f_lineno in advancing:  # what a `for` has left is in no variable
-            seen.moment, seen.age = None, 0
+            state = (frame.f_lasti, self._impure_calls, _Snapshot(self._globals).of_frame(frame))
+            repeated = state == checkpoint.state
+        except (_Opaque, RecursionError):
             return
-        try:
-            there = {name: frame.f_globals.get(name) for name in frame.f_code.co_names}
-            moment = (frame.f_lasti, _value(dict(frame.f_locals)), _value(there))
-        except _Unclear:
+        if repeated:
+            self.loop = EndlessLoop(_whole_line(frame.f_code.co_filename, frame.f_lineno), frame)
+            self.stop()
             return
-        if moment == seen.moment:
-            self.found = Round(_at_line(frame.f_code.co_filename, frame.f_lineno), frame)
-            raise _Told
-        seen.age += 1
-        if seen.moment is None or seen.age >= seen.most:
-            seen.moment, seen.age, seen.most = moment, 0, 2 * seen.most
+        checkpoint.age += 1
+        if checkpoint.state is None or checkpoint.age >= checkpoint.lifetime:
+            checkpoint.state, checkpoint.offset, checkpoint.age = state, frame.f_lasti, 0
+            checkpoint.lifetime *= 2
 
 
-def _at_line(file: str, line: int) -> Location:
+class _Snapshot:
+    """Copies everything that some functions can read into nested tuples, which are equal only for equal states."""
+
+    def __init__(self, functions: Mapping[CodeType, Mapping[str, Any]]) -> None:
+        self._functions = functions
+        self._names = {name for code in functions for name in _names(code, _ATTRIBUTE_OPS)}
+        self._visited: dict[int, int] = {}
+        self._size = 0
+
+    def of_frame(self, frame: FrameType) -> object:
+        """The variables of a frame and the globals of the functions; raises _Opaque."""
+        used = [
+            scope.get(name, frame.f_builtins.get(name))
+            for code, scope in self._functions.items()
+            for name in _names(code, _GLOBAL_OPS)
+        ]
+        return self._copy(dict(frame.f_locals)), self._copy(used)
+
+    def _copy(self, value: Any) -> object:
+        cls = type(value)
+        self._size += 1
+        if self._size > MAX_VALUES:
+            raise _Opaque
+        if cls in _ATOMS or isinstance(value, Enum | Sort):
+            return cls, value
+        if cls in (tuple, list, frozenset, set):
+            return cls, tuple(map(self._copy, value))
+        if cls in (dict, Map, Bag):
+            return cls, tuple((self._copy(key), self._copy(item)) for key, item in value.items())
+        if isinstance(value, MethodType):
+            return self._copy(value.__func__), self._copy(value.__self__)
+        if isinstance(value, BuiltinFunctionType):
+            return self._copy_builtin(value)
+        if isinstance(value, FunctionType | ModuleType | type | Model) or attrs.has(cls):
+            return self._copy_object(value)
+        if cls is type(_names):  # functools.cache; on a miss the function itself is traced
+            return self._copy(value.__wrapped__)
+        raise _Opaque
+
+    def _copy_builtin(self, function: BuiltinFunctionType) -> object:
+        owner = function.__self__
+        if not isinstance(owner, ModuleType):
+            return function.__name__, self._copy(owner)
+        if function is time.sleep or (_is_pure(owner.__name__) and function is not input):
+            return function
+        raise _Opaque
+
+    def _copy_object(self, value: Any) -> object:
+        """Copy a function, module, class or instance.  These can refer to each other in cycles."""
+        if id(value) in self._visited:
+            return self._visited[id(value)]
+        self._visited[id(value)] = len(self._visited)
+        if isinstance(value, ModuleType):
+            return value, self._copy_attributes(vars(value))
+        if isinstance(value, type):
+            return value, [self._copy_class(cls) for cls in value.__mro__ if not _is_pure(cls.__module__)]
+        if isinstance(value, FunctionType):
+            if _is_pure(value.__module__):
+                return value
+            if not is_spec_file(value.__code__.co_filename):
+                raise _Opaque
+            try:
+                cells = [cell.cell_contents for cell in value.__closure__ or ()]
+            except ValueError:  # not assigned yet
+                raise _Opaque from None
+            return value.__code__, self._copy([cells, value.__defaults__, value.__kwdefaults__, vars(value)])
+        cls = type(value)
+        fields = [getattr(value, field.name, None) for field in attrs.fields(cls)] if attrs.has(cls) else []
+        return self._copy(cls), self._copy(fields), self._copy_attributes(getattr(value, "__dict__", {}))
+
+    def _copy_class(self, cls: type) -> object:
+        file = getattr(sys.modules.get(cls.__module__), "__file__", None)
+        if file is not None and not is_spec_file(file):
+            raise _Opaque  # `datetime.now()` runs no Python code
+        namespace = {name: getattr(item, "__func__", item) for name, item in vars(cls).items()}
+        return self._copy_attributes(
+            {
+                name: item
+                for name, item in namespace.items()
+                if isinstance(item, FunctionType) or not _is_accessor(item)
+            }
+        )
+
+    def _copy_attributes(self, namespace: Mapping[str, Any]) -> object:
+        return [(name, self._copy(namespace[name])) for name in sorted(self._names & namespace.keys())]
+
+
+def _is_accessor(attribute: object) -> bool:
+    """True for a property, a slot or another descriptor that holds no value itself."""
+    return hasattr(type(attribute), "__get__") and not callable(attribute)
+
+
+def _is_pure(module: str | None) -> bool:
+    return (module or "").partition(".")[0] in _PURE_PACKAGES
+
+
+@cache
+def _names(code: CodeType, opcodes: tuple[str, ...]) -> tuple[str, ...]:
+    return tuple({op.argval for op in dis.get_instructions(code) if op.opname in opcodes})
+
+
+@cache
+def _iterator_offsets(code: CodeType) -> dict[int | None, int]:
+    """For each line with a `for`, the offset from which its instructions advance an iterator."""
+    offsets: dict[int | None, int] = {}
+    for op in dis.get_instructions(code):
+        if op.opname in ("FOR_ITER", "GET_ANEXT") and op.positions is not None:
+            prefixes = max((op.arg or 0).bit_length() - 1, 0) // 8  # a jump lands on the first EXTENDED_ARG
+            offsets.setdefault(op.positions.lineno, op.offset - 2 * prefixes)
+    return offsets
+
+
+def _whole_line(file: str, line: int) -> Location:
     text = linecache.getline(file, line).rstrip()
     return Location(file, line, len(text) - len(text.lstrip()) + 1, len(text) + 1)
-
-
-@cache
-def _tree(file: str) -> ast.Module:
-    try:
-        return ast.parse("".join(linecache.getlines(file)))
-    except SyntaxError:
-        return ast.Module([], [])
-
-
-@cache
-def _catches_everything(file: str) -> bool:
-    """Whether something in a file would not let go of a call that is followed."""
-    return any(
-        (isinstance(node, ast.ExceptHandler) and node.type is None)
-        or (isinstance(node, ast.Name) and node.id == "BaseException")  # also in `suppress`
-        or (isinstance(node, ast.Attribute) and node.attr == "BaseException")
-        for node in ast.walk(_tree(file))
-    )
-
-
-@cache
-def _advancing(file: str) -> frozenset[int]:
-    """The lines of a file where an iterator goes on."""
-    tree = _tree(file)
-    found: set[int] = set()
-    for node in ast.walk(tree):
-        if isinstance(node, ast.For):
-            found.update(range(node.lineno, max(node.lineno + 1, node.body[0].lineno)))
-        elif isinstance(node, ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp):
-            found.update(range(node.lineno, (node.end_lineno or node.lineno) + 1))
-    return frozenset(found)
-
-
-def _value(value: Any) -> Any:
-    """Something that is equal for equal values alone; raises _Unclear for what may change in itself."""
-    kind = type(value)
-    if isinstance(value, _PLAIN):
-        return kind, value
-    if isinstance(value, FunctionType):
-        return kind, value, _value(value.__defaults__), tuple(map(_held, value.__closure__ or ()))
-    if isinstance(value, MethodType | BuiltinFunctionType):
-        return kind, value.__name__, _value(value.__self__)
-    if kind in (tuple, list):
-        return kind, tuple(map(_value, value))
-    if kind in (frozenset, set):
-        return kind, frozenset(map(_value, value))
-    if kind in (dict, Map, Bag):
-        return kind, tuple((_value(key), _value(item)) for key, item in value.items())
-    if attrs.has(kind):
-        return kind, tuple(_value(getattr(value, each.name)) for each in attrs.fields(kind))
-    raise _Unclear
-
-
-def _held(cell: CellType) -> Any:
-    """The value of a variable that a function sees; one of those that see others is not followed further."""
-    try:
-        value = cell.cell_contents
-    except ValueError:
-        raise _Unclear from None
-    if isinstance(value, FunctionType) and value.__closure__:
-        raise _Unclear
-    return _value(value)

@@ -1,13 +1,140 @@
-"""Raises an exception in another thread, in the midst of what that does."""
+"""Runs a callback in another thread, between two bytecode instructions, as a signal handler runs in the main thread.
+
+The callback gets the interrupted frame, so it inspects only its own stack.  Walking another thread's stack is unsafe: reading
+`f_back` can trigger a garbage collection, which lets the owner run and pop the frame.  If the callback returns, the thread
+continues undisturbed; if it raises, the exception appears in the interrupted code.  A thread that is inside a C call runs the
+callback after that call.
+
+CPython has no single API for this:
+
+    main thread                     a pending call
+    other threads, Python 3.12+     a `sys.monitoring` event
+    other threads, Python 3.11      a trace function, installed from outside
+"""
 
 from __future__ import annotations
 
 import ctypes
+import gc
+import operator
+import sys
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from functools import cache, partial
+from types import FrameType
+from typing import Any
+
+_pending: list[Interrupter] = []
 
 
-def raise_in(thread: int, error: type[BaseException]) -> None:
-    """Have CPython raise an exception between two instructions of a thread: later if the thread is in C code.
+class Interrupter:
+    """Interrupts the thread that created it.  That thread must stay alive until `cancel` is called."""
 
-    To take back one that has not come would leave the interpreter looking for it for ever (3.11): let it come.
+    def __init__(self, callback: Callable[[FrameType], None]) -> None:
+        self._callback = callback
+        self._thread = threading.get_ident()
+        self._is_main = threading.current_thread() is threading.main_thread()
+        if sys.version_info < (3, 12) and not self._is_main:
+            self._tracer = None if (tracer := sys.gettrace()) is _DISPATCHER else tracer
+            self._state = ctypes.c_void_p(_c_function("PyThreadState_Get", ctypes.c_void_p)())
+
+    def request(self) -> None:
+        """Ask for one run of the callback.  Call this from another thread, and again if the callback has not run."""
+        repeated = self in _pending
+        if not repeated:
+            _pending.append(self)
+        if self._is_main:
+            if not repeated and _c_function("Py_AddPendingCall", ctypes.c_int)(*_c_callback()) != 0:
+                self.cancel()  # CPython's queue is full
+        elif sys.version_info >= (3, 12):
+            _update_events()
+        else:
+            _c_function("_PyEval_SetTrace", ctypes.c_int)(self._state, *_c_callback())
+            if repeated:
+                self._trace_opcodes()
+
+    def cancel(self) -> None:
+        """Withdraw a request that has not been served."""
+        with suppress(ValueError):
+            _pending.remove(self)
+        if self._is_main:
+            return
+        if sys.version_info >= (3, 12):
+            _update_events()
+        elif sys.gettrace() is _DISPATCHER:
+            sys.settrace(self._tracer)
+
+    def _trace_opcodes(self) -> None:
+        """Python 3.11 has no line event for `while True: pass`, an instruction that jumps to itself."""
+        top_frame = partial(_c_function("PyThreadState_GetFrame", ctypes.py_object), self._state)
+        # No bytecode runs between these calls and no collection starts, so this thread keeps the GIL throughout.
+        calls: tuple[Callable[[], Any], ...] = (
+            gc.disable,
+            top_frame,
+            gc.enable if gc.isenabled() else gc.disable,
+        )
+        _, frame, _ = list(map(operator.call, calls))
+        frame.f_trace_opcodes = True
+
+
+def _dispatch(*_: object) -> None:
+    """Serve the requests for the current thread."""
+    thread = threading.get_ident()
+    requests = [request for request in tuple(_pending) if request._thread == thread]
+    for request in requests:
+        request.cancel()
+    for request in requests:
+        with suppress(RecursionError):  # the interrupted code may be close to the limit
+            request._callback(sys._getframe(1))
+
+
+class _Dispatcher:
+    """The argument of `PyObject_IsTrue`, which serves as the C callback.
+
+    It returns 0, or -1 with the exception set, as CPython expects.  A ctypes callback would swallow the exception.
     """
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(error))
+
+    def __bool__(self) -> bool:
+        _dispatch()
+        return False
+
+    def __call__(self, *_: object) -> None:
+        """Code that saves and restores `sys.gettrace()` may install this object as a Python trace function."""
+        _dispatch()
+
+
+_DISPATCHER = _Dispatcher()
+
+
+def _c_callback() -> tuple[Any, Any]:
+    return ctypes.pythonapi.PyObject_IsTrue, ctypes.py_object(_DISPATCHER)
+
+
+@cache
+def _c_function(name: str, result: Any) -> Any:
+    """A function of the C API.  The attributes of `ctypes.pythonapi` are shared with other libraries."""
+    function = ctypes.pythonapi[name]
+    function.restype = result
+    return function
+
+
+if sys.version_info >= (3, 12):
+    _EVENTS = (sys.monitoring.events.JUMP, sys.monitoring.events.PY_START)
+
+    @cache
+    def _tool() -> int | None:
+        """A free tool id; 3 and 4 are not reserved for debuggers, coverage or profilers."""
+        for tool in (4, 3, 2, 1, 0):
+            with suppress(ValueError):
+                sys.monitoring.use_tool_id(tool, "quorate")
+                for event in _EVENTS:
+                    sys.monitoring.register_callback(tool, event, _dispatch)
+                return tool
+        return None
+
+    def _update_events() -> None:
+        """Events slow down every thread, so they are on only while a request waits.  A repeated request heals a race."""
+        if (tool := _tool()) is not None:
+            waiting = any(not request._is_main for request in tuple(_pending))
+            sys.monitoring.set_events(tool, sum(_EVENTS) if waiting else 0)

@@ -1,12 +1,11 @@
-"""Ends what does not end by itself: a function of a spec that never returns, an explanation that takes too long.
+"""Ends work that does not end by itself: a spec function that never returns, an explanation that takes too long.
 
-Searches look at their budgets between two steps.  A function that loops for ever never comes to its next step.  So a second
-thread watches the thread of the search.  Some time after the budget ran out, or after the user asked to stop, the second thread
-raises an `OutOfBudget` in the first.  The search ends and reports what it has found, and the exception says where the spec
-was.  A call that is certain never to return is ended before the budget runs out.
+Searches check their budgets between steps, and a function that loops forever never reaches the next step.  So when a search
+has not checked for a while, a timer thread interrupts it (`interrupt.py`).  Everything else happens in the interrupted thread:
+it inspects its own stack, and raises `Overdue` if the budget ran out some time ago, the user asked to stop, or the call is in
+an infinite loop (`endless.py`).  The search then reports what it has found, and the traceback says where the spec was.
 
-CPython raises the exception between two instructions, in every thread and on every system, but not within one
-call of C code, as `sum(count())` is.  While that lasts no Python runs, and only the system can end the process: `alive`
+A single C call such as `sum(count())` cannot be interrupted.  Only the operating system can end the process then, and `alive`
 lets a command arrange for that.
 """
 
@@ -16,18 +15,17 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable
-from functools import wraps
+from collections.abc import Callable, Iterable
+from functools import partial, wraps
 from inspect import signature
 from math import inf
-from types import FrameType
+from types import CodeType, FrameType
 from typing import Any, ParamSpec, TypeVar, cast
 
 import attrs
-from attrs import define
 
-from checker.explore.reference.endless import Follower, following, never_repeat
-from checker.explore.reference.interrupt import raise_in
+from checker.explore.reference.endless import LoopDetector, is_being_traced
+from checker.explore.reference.interrupt import Interrupter
 from checker.explore.reference.where_interrupted import Stuck, never_returns, stuck_at, unfinished
 from checker.explore.system import NO_MEMORY, OutOfBudget
 from checker.lang.errors import SpecError
@@ -39,19 +37,16 @@ R = TypeVar("R")
 LOOK_EVERY_S = 0.1
 
 CALL_S = 1.0
-"""So long one call of a function of the spec may last when the time is over."""
+"""How long one call of a spec function may last once the time is up."""
 
 AGAIN_S = 0.25
-"""So long it may last when something had to be ended before."""
+"""The same, after another call had to be ended."""
 
 REST_S = 30.0
-"""So long everything else may take then, unless a search says otherwise: what was found has to be put in words."""
+"""How long everything else may take then, unless a search says otherwise: the results still have to be reported."""
 
 SUSPICIOUS_S = 0.9
-"""After so long a call of the spec is looked at: can it end at all?  Before it is ended for lack of time."""
-
-LOOKED_AT = 3
-"""So many calls are looked at for that, since it takes time."""
+"""A call that lasts this long is checked for an infinite loop.  The threshold doubles after each attempt that finds none."""
 
 
 alive: list[Callable[[float | None], None]] = []
@@ -59,14 +54,13 @@ alive: list[Callable[[float | None], None]] = []
 
 
 class Overdue(OutOfBudget):
-    """Raised from outside in the midst of a function; its traceback tells where that was."""
+    """Raised in the middle of a function; its traceback says where that was."""
 
-    watchdog: Watchdog
-    why: str | None
-    """What ran out; None where a function never returns."""
-
-    def __init__(self) -> None:
+    def __init__(self, watchdog: Watchdog, why: str | None) -> None:
         super().__init__("")
+        self.watchdog = watchdog
+        self.why = why
+        """What ran out; None if a function never returns."""
 
     @property
     def reason(self) -> str:
@@ -97,9 +91,7 @@ def in_time(function: Callable[P, R]) -> Callable[P, R]:
     @wraps(function)
     def ending(*args: P.args, **given: P.kwargs) -> R:
         stopped = cast("Callable[[], bool] | None", given.get("stopped"))
-        for callback in filter(callable, given.values()):
-            never_repeat(callback)
-        watchdog = Watchdog(cast("float | None", given.get("timeout_s")), stopped)
+        watchdog = Watchdog(cast("float | None", given.get("timeout_s")), stopped, given.values())
         if listens:
             given["stopped"] = watchdog
         return watchdog.run(lambda: function(*args, **given))
@@ -114,20 +106,33 @@ class Watchdog:
     the search may go on after its time, but for single calls of the spec.
     """
 
-    def __init__(self, timeout_s: float | None = None, stopped: Callable[[], bool] | None = None) -> None:
+    def __init__(
+        self,
+        timeout_s: float | None = None,
+        stopped: Callable[[], bool] | None = None,
+        callbacks: Iterable[object] = (),
+    ) -> None:
         self._timeout_s = timeout_s
         self._until = None if timeout_s is None else time.monotonic() + timeout_s
         self._ask = stopped
         self._asked = time.monotonic()
+        self._asking = False
         self._told = False
         self._rest_s = REST_S
+        # A caller's callback lies in a user's file as a spec does, but it may wait for another thread.
+        self._callbacks = {_code_of(callback) for callback in (stopped, *callbacks) if callable(callback)}
         self.stuck: Stuck | None = None
         """Where the spec was when it was first interrupted."""
         self._endless: SpecError | None = None
-        self._thread = threading.get_ident()
-        self._rest = threading.Lock()
-        self._watching = False
-        self._done = False
+        self._finished = threading.Event()
+        self._base: FrameType | None = None
+        self._call: FrameType | None = None
+        self._call_since = 0.0
+        self._detector: LoopDetector | None = None
+        self._suspicious_s = SUSPICIOUS_S
+        self._patience_s = CALL_S
+        self._over_since: float | None = None
+        self._inspecting = False
 
     @property
     def rest_s(self) -> float:
@@ -143,23 +148,22 @@ class Watchdog:
     def __call__(self) -> bool:
         """Whether the user asked to stop."""
         self._asked = time.monotonic()
-        self._told = self._told or (self._ask is not None and self._ask())
+        return self._poll()
+
+    def _poll(self) -> bool:
+        if not self._told and not self._asking and self._ask is not None:
+            self._asking = True  # an interruption of the callback must not call it again
+            try:
+                self._told = self._ask()
+            finally:
+                self._asking = False
         return self._told
 
     def run(self, work: Callable[[], R]) -> R:
         """What a piece of work gives, with a note on where the spec was if it was ended."""
-        base = sys._getframe()
-        self._rest.acquire()
-        if (
-            sys.platform != "emscripten"
-        ):  # a browser has no threads; there the page stops a check by ending the whole worker
-            self._watching = True
-            threading.Thread(target=self._watch, args=(base,), name="quorate-watchdog", daemon=True).start()
         try:
-            try:
-                found = work()
-            finally:
-                self._end()
+            # A browser has no threads; there the page stops a check by terminating the worker.
+            found = work() if sys.platform == "emscripten" else self._run_watched(work)
         except OutOfBudget as spent:
             if self._endless is not None:
                 raise self._endless from None
@@ -178,120 +182,119 @@ class Watchdog:
         return cast("R", attrs.evolve(result, notes=(*notes, self.stuck.note)))
 
     def stand_down(self) -> None:
-        """Watch no further: others do."""
-        self._done = True
+        """Stop watching, because the work now enforces its own budget."""
+        self._finished.set()
 
-    def _end(self) -> None:
-        """Stop watching, and let an exception come that was sent and has not come."""
-        ended = False
-        while not ended:
-            try:
-                self._done = True
-                if self._rest.locked():
-                    self._rest.release()
-                while self._watching:
-                    time.sleep(0.0002)
-                for ended in (False, False, True):  # noqa: B007 - between two rounds it comes
-                    pass
-            except Overdue:  # what was to be ended has ended by itself
-                ended = False
-
-    # -- in the thread that watches --
-
-    def _watch(self, base: FrameType) -> None:
-        """End what runs above a frame, again and again, until nothing runs there any more."""
-        latest = _Latest()
+    def _run_watched(self, work: Callable[[], R]) -> R:
+        interrupter = Interrupter(self._on_interrupt)
+        timer = threading.Thread(target=self._tick, args=(interrupter,), name="quorate-watchdog", daemon=True)
+        timer.start()
         try:
-            self._look_after(base, latest)
+            return self._enter(work)
         finally:
-            self._is_alive(None)
-            latest.is_now(None)
-            self._watching = False
+            self._finished.set()
+            timer.join()
+            interrupter.cancel()
+            self._track(None)
+            self._base = None
 
-    def _look_after(self, base: FrameType, latest: _Latest) -> None:
-        over: float | None = None
-        patience = CALL_S
-        while not self._rest.acquire(timeout=LOOK_EVERY_S) and not self._done:
-            self._is_alive(0.0 if self._until is None else max(0.0, self._until - time.monotonic()))
-            there, call = _outermost(self._thread, base)
-            if not there:
+    def _enter(self, work: Callable[[], R]) -> R:
+        """`Overdue` is raised only while this frame is on the stack, so it never reaches the cleanup or the caller."""
+        self._base = sys._getframe()
+        return work()
+
+    def _tick(self, interrupter: Interrupter) -> None:
+        """The timer thread.  It reads no frames and calls no function of the user's."""
+        listeners = alive if self._until is not None else []
+        try:
+            while not self._finished.wait(LOOK_EVERY_S):
+                now = time.monotonic()
+                left = inf if self._until is None else max(0.0, self._until - now)
+                for listener in listeners:
+                    listener(left)
+                responsive = now - self._asked < 2 * LOOK_EVERY_S and left > 0 and not self._told
+                detector = self._detector
+                if not responsive and not self._inspecting and not (detector and detector.is_active):
+                    interrupter.request()
+        finally:
+            for listener in listeners:
+                listener(None)
+
+    def _on_interrupt(self, frame: FrameType) -> None:
+        if self._finished.is_set() or self._inspecting:
+            return
+        self._inspecting = True
+        try:
+            if (frames := _user_frames(frame, self._base)) is not None:
+                self._inspect(frames)
+        finally:
+            self._inspecting = False
+
+    def _inspect(self, frames: list[FrameType]) -> None:
+        """Raise `Overdue`, start looking for an infinite loop, or let the thread continue."""
+        call = frames[-1] if frames else None
+        if call is not self._call:
+            self._track(call)
+        age = -inf if call is None else time.monotonic() - self._call_since
+        attempt = self._detector
+        if call is not None and attempt is not None:
+            if attempt.is_active:
                 return
-            latest.is_now(call)
-            endless, why = latest.endless(), self._over()
-            if endless is not None:
-                self._endless, why = self._endless or endless, None
-            elif why is None:
-                continue
-            else:
-                over = time.monotonic() if over is None or self._rest_s == inf else over
-                if not latest.lasts(patience) and time.monotonic() - over < self._rest_s:
-                    continue
-            raise_in(self._thread, type("Overdue", (Overdue,), {"watchdog": self, "why": why}))
-            latest.is_now(None)
-            over, patience = time.monotonic(), AGAIN_S
+            attempt.stop()
+            self._detector = None
+            if attempt.loop is not None:
+                self._endless = self._endless or never_returns(call, attempt.loop)
+                self._suspicious_s /= 2
+                raise self._overdue(None)
+        is_spec = call is not None and call.f_code not in self._callbacks
+        if is_spec and attempt is None and age >= self._suspicious_s and not is_being_traced():
+            self._suspicious_s *= 2
+            self._detector = LoopDetector()
+            self._detector.start(frames)
+        elif (why := self._over()) is not None:
+            if self._over_since is None or self._rest_s == inf:
+                self._over_since = time.monotonic()
+            if age >= self._patience_s or time.monotonic() - self._over_since >= self._rest_s:
+                raise self._overdue(why)
 
-    def _is_alive(self, seconds: float | None) -> None:
-        for tell in alive if self._until is not None else ():
-            tell(seconds)
+    def _track(self, call: FrameType | None) -> None:
+        if self._detector is not None:
+            self._detector.stop()
+        self._call, self._call_since, self._detector = call, time.monotonic(), None
+
+    def _overdue(self, why: str | None) -> Overdue:
+        self._track(None)
+        self._over_since, self._patience_s = time.monotonic(), AGAIN_S
+        return Overdue(self, why)
 
     def _over(self) -> str | None:
         """What ran out: the time, or the patience of a user who asked to stop."""
         now = time.monotonic()
         if self._until is not None and now >= self._until:
             return f"the time budget of {self._timeout_s:g} s ran out"
-        if self._told or (self._ask is not None and now - self._asked >= CALL_S and self()):
+        if self._told or (now - self._asked >= CALL_S and self._poll()):
             return "interrupted"
         return None
 
 
-@define
-class _Latest:
-    """The call of the spec that runs now, its start time, and the follower that tests whether the call can end."""
+def _user_frames(top: FrameType, base: FrameType | None) -> list[FrameType] | None:
+    """The current thread's frames from `top` down to the outermost call that Quorate does not control.
 
-    call: FrameType | None = None
-    since: float = 0.0
-    looked_at: int = 0
-    follower: Follower | None = None
-
-    def lasts(self, seconds: float) -> bool:
-        """Whether the call lasts that long, and no follower is about to find out that it never ends."""
-        undecided = self.follower is not None and self.follower.is_worth_waiting
-        return self.call is not None and time.monotonic() - self.since >= seconds and not undecided
-
-    def is_now(self, call: FrameType | None) -> None:
-        """Take note of what runs now."""
-        if call is not self.call:
-            if self.follower is not None:
-                self.follower.end()
-            self.call, self.since, self.follower = call, time.monotonic(), None
-
-    def endless(self) -> SpecError | None:
-        """What to say of a call that never returns, once that is certain."""
-        if self.call is None or time.monotonic() - self.since < SUSPICIOUS_S:
-            return None
-        if (
-            self.follower is None
-            and self.looked_at < LOOKED_AT
-            and is_spec_file(self.call.f_code.co_filename)
-        ):
-            self.looked_at += 1
-            self.follower = following(self.call)
-        if self.follower is None or self.follower.found is None:
-            return None
-        self.looked_at -= 1
-        return never_returns(self.call, self.follower.found)
-
-
-def _outermost(thread: int, base: FrameType) -> tuple[bool, FrameType | None]:
-    """Whether a frame is still there in a thread, and the outermost call above it that is not in our hands.
-
-    That is a function of a spec, or one that waits for another program.
+    That is a spec function, or a function that waits for a subprocess.  Returns None if `base` is not on the stack.
     """
-    frame = sys._current_frames().get(thread)
-    found, above = None, ""
+    frames: list[FrameType] = []
+    count, callee = 0, ""
+    frame: FrameType | None = top
     while frame is not None and frame is not base:
+        frames.append(frame)
         file = frame.f_code.co_filename
-        if is_spec_file(file) or above == subprocess.__file__ != file:
-            found = frame
-        frame, above = frame.f_back, file
-    return frame is not None, found
+        if is_spec_file(file) or callee == subprocess.__file__ != file:
+            count = len(frames)
+        frame, callee = frame.f_back, file
+    return None if frame is None else frames[:count]
+
+
+def _code_of(callback: object) -> CodeType | None:
+    while isinstance(callback, partial):
+        callback = callback.func
+    return getattr(callback, "__code__", None) or getattr(type(callback).__call__, "__code__", None)

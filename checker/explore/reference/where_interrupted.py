@@ -9,7 +9,7 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.explore.reference.endless import Round
+from checker.explore.reference.endless import EndlessLoop
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.show import show
@@ -59,7 +59,7 @@ def unfinished(why: str, place: Stuck | None) -> SpecError:
     )
 
 
-def never_returns(call: FrameType, found: Round) -> SpecError:
+def never_returns(call: FrameType, found: EndlessLoop) -> SpecError:
     """The error to raise for a call that stays in a loop for ever."""
     name, given = _named(call), _values(call)
     kept = _values(found.frame)
