@@ -22,7 +22,7 @@ REQUIREMENTS = {
         "z3": "z3-solver>=4.13",
     },
     "cluster": {
-        "cattrs": "cattrs>=24.1",
+        "cattrs": "cattrs>=25.2",
         "cryptography": "cryptography>=43",
         "httptools": "httptools>=0.6.4",
         "httpx": "httpx>=0.27",
