@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
+from checker.checking.broken_variants import flag_unexpected_pass
 from checker.checking.choice import only_safety, select
 from checker.checking.larger_bounds import with_larger_bounds
 from checker.checking.one_check import CheckOptions, run_check
@@ -107,7 +108,7 @@ def check(
     result = run_check(model, options)
     if larger_bounds and isinstance(model, Model) and disk is None and ray is None:
         result = with_larger_bounds(model, result, options, larger_bounds)
-    return _remember(result)
+    return _remember(flag_unexpected_pass(result, model))
 
 
 @in_time

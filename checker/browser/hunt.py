@@ -126,9 +126,5 @@ def _unrefuted(result: Result) -> str:
 
 
 def _limits(result: Result) -> list[str]:
-    """The bounds that were reached, with the properties that are false right behind them."""
-    return [
-        f"bound reached: {one.bound}, first by {one.first}"
-        + (f"; beyond it {', '.join(f'`{name}`' for name in one.hides)} is false" if one.hides else "")
-        for one in result.bounds_reached
-    ]
+    """The bounds that were reached."""
+    return [f"bound reached: {one.bound}, first by {one.first}" for one in result.bounds_reached]

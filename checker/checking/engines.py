@@ -12,6 +12,7 @@ import sys
 
 from attrs import evolve
 
+from checker.checking.initial_bounds import initial_violations
 from checker.checking.python_search import search_by_python
 from checker.checking.task import Engine, Explored, Task, unexplored
 from checker.explore.budget import END_OF_TRIAL, out_of_states
@@ -52,6 +53,11 @@ def explore(task: Task, engine: Engine) -> Explored:
             if not more:
                 return so_far
         return _search_natively(task) if task.shelter else _search_natively_if_possible(task)
+    except SpecError as error:
+        violations = initial_violations(task) if error.problem.code == "state/outside-bounds" else ()
+        if not violations:
+            raise
+        return evolve(so_far, exploration=evolve(so_far.exploration, violations=violations))
     except OutOfBudget as spent:
         return _ended(so_far, spent.reason, spent.not_native)
     except MemoryError:

@@ -225,6 +225,7 @@ class _Raising:
             search="bfs",
             progress=self._telling(larger),
             workers=self._workers(),
+            cut_loops=False,  # only the warnings of the first check are reported
         )
 
     def _workers(self) -> int | None:

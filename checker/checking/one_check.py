@@ -50,6 +50,7 @@ class CheckOptions:
     stopped: Callable[[], bool] | None = None
     shelter: DiskOptions | None = None
     spread: RayOptions | None = None
+    cut_loops: bool = True
 
 
 def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
@@ -72,7 +73,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
         order=options.search,
         deadlock=chosen.deadlock,
         refinements=refined.steps,
-        liveness=liveness_of(declaration, temporal, symmetry=options.symmetry),
+        liveness=liveness_of(declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops),
         keep_going=options.keep_going,
         symmetry=options.symmetry,
         seed=options.seed,

@@ -2,29 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from contextlib import suppress
-
 from attrs import evolve
 
 from checker.explore.exploration import BoundReached
 from checker.explore.system import Arguments, Predicate, State, System
+from checker.lang.errors import SpecError
 from checker.lang.types import Fault
 
 BOUNDARY = "the declared boundary"
 """How a result names the boundary of a model."""
 
-Hidden = Callable[[], tuple[str, ...]]
 
-
-def false_beyond(always: Sequence[Predicate], state: State) -> tuple[str, ...]:
-    """The properties that are false in a state beyond the bounds; none that cannot be asked there."""
-    found = []
-    for predicate in always:
-        with suppress(Exception):  # whatever a spec makes of values that its types rule out
-            if not predicate.holds(state):
-                found.append(predicate.name)
-    return tuple(found)
+def holds_out_of_bounds(predicate: Predicate, fault: Fault, *states: State) -> bool:
+    """Evaluate an invariant or a step property whose last state exceeds a bound of its type."""
+    try:
+        return predicate.holds(*states)
+    except SpecError as error:
+        error.add(
+            f"That state exceeds the bound `{bound_text(fault)}`. It is not explored, but invariants are checked in it. "
+            f"Make `{predicate.name}` handle the value, or guard the action so that it stays within the bound."
+        )
+        raise
 
 
 class BoundsMet:
@@ -34,32 +32,19 @@ class BoundsMet:
         self._system = system
         self._met: dict[str, BoundReached] = {}
 
-    def beyond_type(
-        self, fault: Fault, action: int, arguments: Arguments, depth: int, hidden: Hidden = lambda: ()
-    ) -> None:
-        """A step would leave the bounds of a type; the state it leads to is not taken.
-
-        `hidden` gives what is false there; it is asked for the first step that meets a bound.
-        """
-        self._meet("type", bound_text(fault), action, arguments, depth, hidden)
+    def beyond_type(self, fault: Fault, action: int, arguments: Arguments, depth: int) -> None:
+        """A step leaves the bounds of a type; the state it leads to is not explored."""
+        self._meet("type", bound_text(fault), action, arguments, depth)
 
     def beyond_boundary(self, action: int, arguments: Arguments, depth: int) -> None:
         """A state lies outside the declared boundary."""
         self._meet("boundary", BOUNDARY, action, arguments, depth)
 
-    def _meet(
-        self,
-        kind: str,
-        bound: str,
-        action: int,
-        arguments: Arguments,
-        depth: int,
-        hidden: Hidden = lambda: (),
-    ) -> None:
+    def _meet(self, kind: str, bound: str, action: int, arguments: Arguments, depth: int) -> None:
         known = self._met.get(bound)
         if known is None:
             first = self._system.describe(action, arguments)
-            self._met[bound] = BoundReached(kind, bound, 1, first, depth, hidden())
+            self._met[bound] = BoundReached(kind, bound, 1, first, depth)
         else:
             self._met[bound] = evolve(known, times=known.times + 1)
 

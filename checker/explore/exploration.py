@@ -70,8 +70,7 @@ class BoundReached:
     """A bound that kept the search from going on: which, how often, and where first.
 
     `kind` is "type" for the bounds of a field's type and "boundary" for a declared boundary.
-    `first` describes the first step that met it; `first_depth` counts states, the initial one 1.  `hides` names the
-    `always` properties that are false in the state beyond, where that step leads.
+    `first` describes the first step that met it; `first_depth` counts states, the initial one 1.
     """
 
     kind: str
@@ -79,7 +78,11 @@ class BoundReached:
     times: int
     first: str
     first_depth: int
-    hides: tuple[str, ...] = ()
+
+    @property
+    def path(self) -> str:
+        """The field that has the bound, such as `nodes[].term`."""
+        return self.bound.partition(": ")[0]
 
 
 @define

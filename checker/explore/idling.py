@@ -1,8 +1,9 @@
-"""Which actions may give back the very state that they are given: `return s` for "nothing happens".
+"""Which actions hide a deadlock when they are all that a non-final state has left, and lead back to it.
 
-A step that changes nothing is no evidence of a mistake: a message that is sent again, or a counter that is
-merged again, changes nothing either, and in most specs that is how a behaviour ends.  But an author who writes
-`return s` says that nothing happens, and means None.  So the source decides, and not the state.
+Normally all of them: a message that is sent again changes nothing, and keeps a stuck protocol from deadlocking.  The
+exception is a model that has temporal properties and no `@final` states.  Its temporal properties say what progress it
+must make, and a state in which only duplicates remain is how it ends.  There only `return s` counts: its author means
+"nothing happens", which is None.
 """
 
 from __future__ import annotations
@@ -19,10 +20,12 @@ MOST_CALLS = 4
 
 
 def idle_actions(system: System) -> frozenset[int]:
-    """The actions that may return their state as it is; none of a system without a declared model."""
+    """The actions whose self-loops may hide a deadlock; none of a system without a declared model."""
     declaration = getattr(system, "declaration", None)
     if declaration is None:
         return frozenset()
+    if declaration.final or not declaration.temporal:
+        return frozenset(range(len(declaration.actions)))
     return frozenset(
         number
         for number, action in enumerate(declaration.actions)

@@ -3,9 +3,9 @@
 One loop serves both; they differ in which waiting state comes next.  Every state is stored in full
 and compared in full.  With symmetry, the form of each orbit is stored and expanded instead of its
 states; bounds, boundary and properties are asked of the states themselves.  The counting rules are
-those of TLC: a successor is generated once for every satisfied witness; a state beyond the boundary
-is generated and checked, but neither stored nor counted as distinct; the depth counts levels, the
-initial one 1.
+those of TLC: a successor is generated once for every satisfied witness; a state beyond the boundary,
+or beyond the bounds of its types, is generated and checked, but neither stored nor counted as distinct;
+the depth counts levels, the initial one 1.
 
 A violation ends a depth-first search at once.  A breadth-first one finishes the level that it is
 expanding, so that what is found does not depend on the order within a level.
@@ -22,7 +22,7 @@ from typing import Literal
 from attrs import frozen
 
 from checker.explore.behaviour import Behaviours, Shows, refutes, refutes_step, satisfies
-from checker.explore.bounds import BoundsMet, false_beyond
+from checker.explore.bounds import BoundsMet, holds_out_of_bounds
 from checker.explore.budget import Meter, out_of_depth, out_of_states
 from checker.explore.exploration import (
     ActionCount,
@@ -153,6 +153,8 @@ class Search:
             if self._last_level is not None and self._level > self._last_level:
                 self._done = True
                 return
+            if begins or depth_first:
+                self._drop_violated()
             if begins and self._full(between_levels=True):
                 return
             if max_depth is not None and self._level >= max_depth:
@@ -223,7 +225,7 @@ class Search:
     def _arrive(self, state: State, parent: int, action: int, arguments: Arguments) -> Place:
         """Look at a state for the first time: its types, its boundary, its properties.
 
-        Nothing more can be asked of one that leaves the bounds of its types.
+        Only invariants and step properties are evaluated on one that leaves the bounds of its types.
         """
         fault = self.system.fault(state, None if parent < 0 else self.states[parent])
         if fault is not None:
@@ -273,8 +275,24 @@ class Search:
         before = None if parent < 0 else self.states[parent]
         if fault.bound is None or parent < 0:
             raise self.system.not_in_type(fault, state, before, action, arguments)
-        hidden = partial(false_beyond, self.checks.always, state)
-        self._bounds.beyond_type(fault, action, arguments, self._depth_after(parent), hidden)
+        depth = self._depth_after(parent)
+        self._bounds.beyond_type(fault, action, arguments, depth)
+        checks = [(predicate, (state,), refutes) for predicate in self._always]
+        steps = [(step, (before, state), refutes_step) for step in self._steps if not step.is_refinement]
+        for predicate, states, shows in (*checks, *steps):
+            if predicate.name not in self._violations and not holds_out_of_bounds(predicate, fault, *states):
+                with self._known(predicate.name, depth):
+                    path = self._path_to(state, parent, action, arguments, shows(predicate))
+                self._violate(predicate.name, path)
+
+    def _drop_violated(self) -> None:
+        """Stop evaluating the properties that a state out of bounds has violated.
+
+        They stay open until the level ends, so that an equally short counterexample within the bounds is preferred.
+        """
+        if self._violations:
+            self._always = [each for each in self._always if each.name not in self._violations]
+            self._steps = [each for each in self._steps if each.name not in self._violations]
 
     def _depth_after(self, parent: int) -> int:
         return 1 if parent < 0 else self._depths[parent] + 1

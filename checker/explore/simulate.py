@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from random import Random
 
-from checker.explore.bounds import BoundsMet
+from checker.explore.bounds import BoundsMet, holds_out_of_bounds
 from checker.explore.budget import Meter
 from checker.explore.exploration import (
     ActionCount,
@@ -17,15 +17,17 @@ from checker.explore.exploration import (
     Violation,
 )
 from checker.explore.search import DEADLOCK, Checks
-from checker.explore.system import NO_MEMORY, OutOfBudget, State, System, faults_of
+from checker.explore.system import NO_MEMORY, OutOfBudget, State, System, Transition, faults_of
 from checker.explore.ways_out import ruled_out
+from checker.lang.types import Fault
 
 
 class Simulation:
     """Walks a system at random.
 
     `behaviours` is the number of walks and `depth` the most states in each, the initial one
-    included.  A walk ends early where nothing is enabled or every successor leaves the bounds.
+    included.  A walk ends early where nothing is enabled or every successor leaves the bounds.  Successors that
+    leave the bounds of a type are never taken, so all of them are checked.
     """
 
     def __init__(
@@ -77,7 +79,7 @@ class Simulation:
         """Walk again and again; the reason to stop before all behaviours are done, if there is one."""
         starts = list(self.system.initial())
         for state in starts:
-            self._belongs(Move(state), None, 1)
+            self._fault(Move(state), None)
         while self.walked < self.behaviours and self.violation is None:
             self._walk(self.random.choice(starts))
             self.walked += 1
@@ -107,39 +109,53 @@ class Simulation:
         self.meter.poll()
         state = path[-1].state
         transitions = list(self.system.successors(state))
+        within = {id(step) for step in transitions if self._admit(path, step)}
+        if self.violation is not None:
+            return False
         if all(ruled_out(self.system, self._faults, state, step) for step in transitions):
             if self.checks.deadlock and not self.system.final(state):
                 self.violation = Violation(DEADLOCK, tuple(path))
             return False
         self.random.shuffle(transitions)
-        for action, arguments, successor in transitions:
-            move = Move(successor, action, arguments)
-            if not self._belongs(move, state, len(path) + 1):
-                continue
-            self.generated += 1
-            self.counts[action].taken += 1
-            path.append(move)
-            self._check_step(path)
-            self._check(path)
-            if not self.system.inside(successor):
-                self._bounds.beyond_boundary(action, arguments, len(path))
-                return False
+        chosen = next((step for step in transitions if id(step) in within), None)
+        if chosen is None:
+            return False
+        action, arguments, successor = chosen
+        self.generated += 1
+        self.counts[action].taken += 1
+        path.append(Move(successor, action, arguments))
+        self._check_step(path)
+        self._check(path)
+        if not self.system.inside(successor):
+            self._bounds.beyond_boundary(action, arguments, len(path))
+            return False
+        return True
+
+    def _admit(self, path: list[Move], transition: Transition) -> bool:
+        """Return whether a successor is within its types; if it is not, count the bound and check the invariants."""
+        action, arguments, state = transition
+        before, move = path[-1].state, Move(state, action, arguments)
+        fault = self._fault(move, before)
+        if fault is None:
             return True
+        self._bounds.beyond_type(fault, action, arguments, len(path) + 1)
+        checks = [(predicate, (state,)) for predicate in self.checks.always]
+        steps = [(step, (before, state)) for step in self.checks.steps if not step.is_refinement]
+        for predicate, states in (*checks, *steps):
+            if self.violation is None and not holds_out_of_bounds(predicate, fault, *states):
+                self.violation = Violation(predicate.name, (*path, move))
         return False
 
-    def _belongs(self, move: Move, before: State | None, depth: int) -> bool:
-        """Whether a state is within its types; raises an error for a value of the wrong one."""
+    def _fault(self, move: Move, before: State | None) -> Fault | None:
+        """The bound that a state exceeds, if any; raises an error for a value of the wrong type."""
         state, action = move.state, -1 if move.action is None else move.action
         try:
             fault = self.system.fault(state, before)
         except TypeError:
             raise self.system.unhashable(state, before, action, move.arguments) from None
-        if fault is None:
-            return True
-        if fault.bound is None or before is None:
+        if fault is not None and (fault.bound is None or before is None):
             raise self.system.not_in_type(fault, state, before, action, move.arguments)
-        self._bounds.beyond_type(fault, action, move.arguments, depth)
-        return False
+        return fault
 
     def _check_step(self, path: list[Move]) -> None:
         if path[-2].state == path[-1].state:

@@ -1,8 +1,7 @@
 """States that every step leads back to: no deadlocks, and yet a behaviour that comes there goes nowhere.
 
-`return s` for "nothing happens" hides a deadlock.  So states where only such steps are left are counted, and
-told of beside the verdict; which actions may say so is known by `idling`.  Nothing here knows how a state is
-explored.
+A self-loop, such as `return s` or a message that is sent again, hides a deadlock.  So non-final states that have only
+self-loops are counted and reported with a warning; `idling` says which actions count.
 """
 
 from __future__ import annotations

@@ -21,10 +21,14 @@ Transition = tuple[int, Arguments, State]
 
 @frozen
 class Predicate:
-    """A named predicate over one state, or over two for a step property."""
+    """A named predicate over one state, or over two for a step property.
+
+    A refinement is not evaluated on a step that leaves the bounds of a type: the abstract model has no such state.
+    """
 
     name: str
     holds: Callable[..., bool]
+    is_refinement: bool = False
 
 
 NO_MEMORY = "the system gave this process no more memory"

@@ -69,16 +69,19 @@ class Rebuilder:
             raise self._unshown(stored[0], moves[0].state)
         return tuple(moves)
 
-    def beyond(self, stored: Sequence[Words], last: Words, shows: Shows) -> tuple[Move, ...]:
-        """A behaviour through stored states, and one step on to a state that is perhaps not stored."""
+    def beyond(self, stored: Sequence[Words], last: Words | None, shows: Shows) -> tuple[Move, ...]:
+        """A behaviour through stored states, and one step on to a state that is perhaps not stored.
+
+        `last` is None for a state that leaves the bounds of its types.
+        """
         moves = self.through(stored)
-        before, form = moves[-1].state, self._stored(last)
+        before, form = moves[-1].state, None if last is None else self._stored(last)
         steps = [step for step in self.host.system.successors(before) if self._stored_as(step[2]) == form]
         if not steps:
             raise self._lost(stored[-1], before)
         found = next((step for step in steps if shows(before, step[2])), None)
         if found is None:
-            raise self._unshown(form, steps[0][2])
+            raise self._unshown(stored[-1], before) if form is None else self._unshown(form, steps[0][2])
         action, arguments, successor = found
         return (*moves, Move(successor, action, arguments))
 

@@ -237,11 +237,6 @@ class NativeGraph:
         return self._edges
 
     @property
-    def is_cut_off(self) -> bool:
-        """Whether a step leaves the bounds."""
-        return self.beyond > 0
-
-    @property
     def bytes(self) -> tuple[int, int]:
         """How many bytes it holds, and held at most."""
         found = (c_uint64 * 2)()

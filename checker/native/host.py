@@ -13,11 +13,11 @@ from typing import Any, Protocol
 
 from attrs import Factory, define, frozen
 
-from checker.explore.bounds import bound_text
+from checker.explore.bounds import bound_text, holds_out_of_bounds
 from checker.explore.system import Arguments, Predicate, State, System
 from checker.lang.errors import SpecError
 from checker.lang.types import Fault
-from checker.native.library import Kind, Library, Running, Words
+from checker.native.library import Kind, Library, Offer, Running, Words
 
 __all__ = ["Codec", "Definition", "Host", "Questions"]
 
@@ -69,32 +69,45 @@ class Host:
     def answer(self, running: Running) -> None:
         """Answer all that a search asks; SpecError for what the spec does wrong."""
         for number, (words, action) in enumerate(running.escapes()):
-            running.offer(number, action, self.steps(words, action))
+            running.offer(number, action, self.steps(words, action, running))
         for number, (kind, prop, states) in enumerate(running.questions()):
-            running.must("answer", number, int(self._answered(running, kind, prop, states)))
+            running.must("answer", number, int(self.says(kind, prop, states, running)))
 
-    def _answered(self, running: Running, kind: Kind, prop: int, states: list[Words]) -> bool:
-        """What a predicate says; an exception of a property that is violated already does not matter."""
-        try:
-            return self.says(kind, prop, states)
-        except SpecError:
-            if kind in (Kind.ALWAYS, Kind.STEP) and running.witness(kind, prop) is not None:
-                return True
-            raise
-
-    def says(self, kind: Kind, prop: int, states: Sequence[Words]) -> bool:
+    def says(self, kind: Kind, prop: int, states: Sequence[Words], running: Running | None = None) -> bool:
         """What a predicate says of packed states; an exception does not matter where it is known to be violated."""
         try:
             return self.holds(kind, prop, [self.codec.decode(words) for words in states])
         except SpecError:
-            if kind in (Kind.ALWAYS, Kind.STEP) and self.known(kind, prop):
+            if self._is_violated(kind, prop, running):
                 return True
             raise
 
-    def steps(self, words: Words, action: int) -> Iterator[tuple[int, Words]]:
+    def _is_violated(self, kind: Kind, prop: int, running: Running | None) -> bool:
+        if kind not in (Kind.ALWAYS, Kind.STEP):
+            return False
+        return self.known(kind, prop) or (running is not None and running.witness(kind, prop) is not None)
+
+    def steps(self, words: Words, action: int, running: Running | None = None) -> Iterator[Offer]:
         """What CPython makes of an action that escaped, which is counted."""
-        yield from self.transitions(words, action)
+        state = self.codec.decode(words)
+        for arguments, successor in self.system.transitions(action, state):
+            bound, packed = self.admitted(successor, state, action, arguments)
+            overflows = 0 < bound <= self.library.facts.bounds
+            yield Offer(bound, packed, tuple(self._violated(state, successor, running)) if overflows else ())
         self.escaped[self.system.action_names[action]] += 1
+
+    def _violated(self, before: State, after: State, running: Running | None) -> Iterator[tuple[Kind, int]]:
+        """The properties that a step to an out-of-bounds state violates."""
+        fault = self.system.fault(after, before)
+        assert fault is not None
+        for kind, states in ((Kind.ALWAYS, (after,)), (Kind.STEP, (before, after))):
+            for number, predicate in self.questions.of(kind):
+                try:
+                    if not predicate.is_refinement and not holds_out_of_bounds(predicate, fault, *states):
+                        yield kind, number
+                except SpecError:
+                    if not self._is_violated(kind, number, running):
+                        raise
 
     def transitions(self, words: Words, action: int) -> Iterator[tuple[int, Words]]:
         """What CPython makes of an action: for each transition its bound, if it leaves one, and words."""

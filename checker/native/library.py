@@ -129,6 +129,18 @@ class Listed:
 
 
 @frozen
+class Offer:
+    """A transition that CPython computed for an action that escaped; `bound` is as in `Listed`.
+
+    A successor that leaves a type's bound has no packed form, so `violated` lists the properties that are false of it.
+    """
+
+    bound: int
+    words: Words
+    violated: tuple[tuple[Kind, int], ...] = ()
+
+
+@frozen
 class BoundMet:
     """A bound that was left: how often, and at which depth, from which state by which action first."""
 
@@ -152,6 +164,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "actions": (None, (c_void_p, c_void_p, c_void_p)),
     "bound": (c_uint64, (c_void_p, c_uint64, POINTER(c_uint64), POINTER(c_int64), c_void_p)),
     "witness": (c_uint64, (c_void_p, c_uint64, c_uint64, c_void_p)),
+    "overflows": (c_int, (c_void_p, c_uint64, c_uint64)),
     "trace": (c_int64, (c_void_p, c_void_p, c_uint64, c_uint64, c_void_p)),
     "states": (c_uint64, (c_void_p, c_uint64, c_uint64, c_void_p)),
     "fault": (c_int, (c_void_p, c_uint64)),
@@ -163,6 +176,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "escape": (c_int64, (c_void_p, c_uint64, c_void_p)),
     "answering": (c_int, (c_void_p, c_uint64)),
     "offer": (c_int, (c_void_p, c_int64, c_void_p, c_uint64)),
+    "refute": (c_int, (c_void_p, c_uint64, c_uint64)),
     "questions": (c_uint64, (c_void_p,)),
     "question": (c_int64, (c_void_p, c_uint64, c_void_p)),
     "answer": (c_int, (c_void_p, c_uint64, c_uint64)),
@@ -345,6 +359,10 @@ class Running:
             return None
         return depth, self.library.split(room, 2 if kind is Kind.STEP else 1)
 
+    def overflows(self, kind: Kind, number: int) -> bool:
+        """Whether the witness ends in a state out of bounds; `witness` then gives the state before that one."""
+        return bool(self.call("overflows", kind, number))
+
     def trace(self, words: Words, depth: int, seconds: float | None = None) -> list[Words] | None:
         """The stored states from an initial one to this, which is at that depth.
 
@@ -380,11 +398,13 @@ class Running:
             found.append((self.library.split(room, 1)[0], action))
         return found
 
-    def offer(self, number: int, action: int, steps: Iterable[tuple[int, Words]]) -> None:
+    def offer(self, number: int, action: int, steps: Iterable[Offer]) -> None:
         """Answer an escape by the steps of its action, each with the bound that it leaves."""
         self.must("answering", number)
-        for bound, words in steps:
-            self.must("offer", action, self.library.packed(words), bound)
+        for step in steps:
+            self.must("offer", action, self.library.packed(step.words), step.bound)
+            for kind, prop in step.violated:
+                self.must("refute", kind, prop)
 
     def questions(self) -> list[tuple[Kind, int, list[Words]]]:
         """The predicates that generated code could not evaluate, and the states to ask them of."""

@@ -12,7 +12,7 @@ from functools import partial
 from attrs import define
 
 from checker.explore.behaviour import Shows, refutes, refutes_step, satisfies
-from checker.explore.bounds import BOUNDARY, bound_text, false_beyond
+from checker.explore.bounds import BOUNDARY, bound_text
 from checker.explore.budget import Meter
 from checker.explore.exploration import ActionCount, BoundReached, Move, Stuttering, Violation
 from checker.explore.search import DEADLOCK
@@ -66,25 +66,23 @@ class Outcome:
         for text, number in self.host.bounds.items():
             met = self.running.bound(number)
             if met is not None:
-                first, hides = self._first(met, text)
-                found.append(BoundReached("type", text, met.times, first, met.depth, hides))
+                found.append(BoundReached("type", text, met.times, self._first(met, text), met.depth))
         beyond = self.running.bound(self.running.library.facts.bounds + 1)
         if beyond is not None:
-            first, _ = self._first(beyond, None)
+            first = self._first(beyond, None)
             found.append(BoundReached("boundary", BOUNDARY, beyond.times, first, beyond.depth))
         return tuple(sorted(found, key=lambda bound: bound.first_depth))
 
-    def _first(self, met: BoundMet, text: str | None) -> tuple[str, tuple[str, ...]]:
-        """The first step that met a bound, in words, and what is false beyond; `text` is None for the boundary."""
+    def _first(self, met: BoundMet, text: str | None) -> str:
+        """The first step that met a bound, in words; `text` is None for the boundary."""
         if met.depth <= 1:
-            return self.system.describe(-1, ()), ()
+            return self.system.describe(-1, ())
         before = self.codec.decode(met.parent)
         for arguments, successor in self.system.transitions(met.action, before):
             fault = self.system.fault(successor, before)
             left = not self.system.inside(successor) if fault is None else text == bound_text(fault)
             if left and (fault is None) == (text is None):
-                always = [predicate for _, predicate in self.questions.of(Kind.ALWAYS)]
-                return self.system.describe(met.action, arguments), false_beyond(always, successor)
+                return self.system.describe(met.action, arguments)
         raise InternalError(f"no step of action {met.action} meets the bound {text} from {before!r}")
 
     # -- behaviours --
@@ -147,20 +145,21 @@ class Outcome:
         self, kind: Kind, number: int, predicate: Predicate, shows: Callable[[Predicate], Shows]
     ) -> Iterable[Violation]:
         depth, states = self._witness(kind, number)
-        if depth:
-            stored = self._trace(states[0], depth)
-            yield Violation(predicate.name, self.rebuilder.to(stored, shows(predicate)))
+        if not depth:
+            return
+        if self.running.overflows(kind, number):
+            behaviour = self.rebuilder.beyond(self._trace(states[0], depth - 1), None, shows(predicate))
+        elif kind is Kind.STEP:
+            behaviour = self.rebuilder.beyond(self._trace(states[0], depth - 1), states[1], shows(predicate))
+        else:
+            behaviour = self.rebuilder.to(self._trace(states[0], depth), shows(predicate))
+        yield Violation(predicate.name, behaviour)
 
     def _steps(self) -> Iterable[Violation]:
         for number, predicate in self.questions.steps:
-            yield from self._known(Kind.STEP, number, predicate, self._step(number, predicate))
-
-    def _step(self, number: int, predicate: Predicate) -> Iterable[Violation]:
-        depth, states = self._witness(Kind.STEP, number)
-        if depth:
-            stored = self._trace(states[0], depth - 1)
-            behaviour = self.rebuilder.beyond(stored, states[1], refutes_step(predicate))
-            yield Violation(predicate.name, behaviour)
+            yield from self._known(
+                Kind.STEP, number, predicate, self._of(Kind.STEP, number, predicate, refutes_step)
+            )
 
     def _witness(self, kind: Kind, number: int) -> tuple[int, list[Words]]:
         return self.running.witness(kind, number) or (0, [])

@@ -91,8 +91,16 @@ def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
             return {"#map": [[inner(item, each), copies] for item, copies in counted]}
 
 
+def _option_of(value: Any, kind: UnionType) -> FiniteType:
+    """The option of a union that a value has the shape of: the last state of a counterexample may be out of bounds."""
+    faults = [(option, option.fault(value)) for option in kind.options]
+    return min(faults, key=lambda pair: (pair[1] is not None, pair[1] is not None and pair[1].bound is None))[
+        0
+    ]
+
+
 def _encode_union(value: Any, kind: UnionType, itf: bool) -> Any:
-    chosen = kind.option_of(value)
+    chosen = _option_of(value, kind)
     if itf:
         return _encode_tagged(value, kind, chosen)
     encoded = encode(value, chosen)
@@ -124,13 +132,15 @@ def encode_plain(value: Any) -> Any:
     return repr(value)
 
 
-def decode(data: Any, kind: FiniteType, path: str = "") -> Any:
+def decode(data: Any, kind: FiniteType, path: str = "", *, bounded: bool = True) -> Any:
     """The value of a type that JSON stands for, in our own form or in ITF.
 
     `path` is where the JSON stands, for messages.  Raises CallError for anything that is not a
-    value of the type, within its bounds.
+    value of the type, or that exceeds its bounds unless `bounded` is false.
     """
-    return within(_decode(data, kind, path), kind, path)
+    value = _decode(data, kind, path)
+    fault = None if bounded else kind.fault(value)
+    return value if fault is not None and fault.bound is not None else within(value, kind, path)
 
 
 def within(value: Any, kind: FiniteType, path: str = "") -> Any:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from checker.explore.exploration import BoundReached, Exploration
+from checker.explore.exploration import Exploration
 from checker.lang.declarations import Declaration
 from checker.result.result import PropertyResult
 
@@ -43,22 +43,12 @@ def remarks_of(
 def doubts_of(found: Exploration, judged: Sequence[PropertyResult], declaration: Declaration) -> list[str]:
     """What puts a pass in doubt."""
     doubts = [remark for finding in found.findings for remark in finding.remarks]
-    doubts += [_hidden(bound) for bound in found.bounds if bound.hides]
     doubts += _never_taken(found)
     if not judged:
         doubts.append("no property was checked at all: this run counted states, and shows nothing else.")
     elif not _of_interest(judged) and not _declared(declaration):
         doubts.append(NOTHING_HAPPENS)
     return doubts
-
-
-def _hidden(bound: BoundReached) -> str:
-    """A violation that nobody sees, since it lies beyond a bound."""
-    names = ", ".join(f"`{name}`" for name in bound.hides)
-    return (
-        f"{names} would be false after {bound.first}, and that step is not taken, since it leaves {bound.bound}. "
-        "Widen the type, and the violation is shown; or let a guard of the action forbid the step."
-    )
 
 
 def _of_interest(judged: Sequence[PropertyResult]) -> bool:

@@ -15,7 +15,7 @@ from contextlib import AbstractContextManager
 
 from attrs import evolve, field, frozen
 
-from checker.explore.exploration import Exploration, Finding
+from checker.explore.exploration import BoundReached, Exploration, Finding
 from checker.explore.system import OutOfBudget
 from checker.lang.declarations import Declaration, Temporal
 from checker.lang.errors import InternalError, counted
@@ -23,10 +23,11 @@ from checker.lang.values import Sort
 from checker.temporal.alphabet import Letters
 from checker.temporal.asymmetric_sorts import sorts_told_apart
 from checker.temporal.automaton import ANYTHING, automaton_of
-from checker.temporal.beyond_bounds import cut_off
 from checker.temporal.claims import Claim, claims_of, model_fairness
+from checker.temporal.cut_loops import CutLoops
 from checker.temporal.evaluate import Evaluation
 from checker.temporal.explain import why_fair, why_false
+from checker.temporal.first_state import first_state_warning
 from checker.temporal.graph import Constraint, Question, Source, StateGraph
 from checker.temporal.hints import Candidate, candidates, hints
 from checker.temporal.lasso import Lasso, real_lasso
@@ -45,6 +46,8 @@ class Liveness:
     apart: dict[type[Sort], str]
     """Sorts whose members some claim tells apart, with the words that do."""
     offered: tuple[Candidate, ...] = field(factory=tuple)
+    cut_loops: bool = True
+    """Whether to warn about claims that may hold only because of a bound."""
 
     def questions(self) -> tuple[Question, ...]:
         """What a graph is asked where every claim holds: what refutes a claim, whether any behaviour is fair, and what tests
@@ -58,7 +61,7 @@ class Liveness:
 
 
 def liveness_of(
-    declaration: Declaration, properties: Sequence[Temporal], *, symmetry: bool = True
+    declaration: Declaration, properties: Sequence[Temporal], *, symmetry: bool = True, cut_loops: bool = True
 ) -> Liveness | None:
     """What is to be checked for some temporal properties; None for none.
 
@@ -72,7 +75,7 @@ def liveness_of(
     claims = [claim for prop in properties for claim in claims_of(declaration, prop, letters, fairness)]
     apart = sorts_told_apart(letters)
     offered = candidates(declaration, letters, None if not symmetry else set(apart))
-    return Liveness(letters, tuple(claims), apart, offered)
+    return Liveness(letters, tuple(claims), apart, offered, cut_loops)
 
 
 def look_for_lassos(
@@ -85,7 +88,7 @@ def look_for_lassos(
     began = time.monotonic()
     try:
         with graph as states:
-            known = findings(liveness, states, source, whole=found.complete)
+            known = findings(liveness, states, source, whole=found.complete, bounds=found.bounds)
     except OutOfBudget as spent:
         known = undecided(liveness, spent.reason)
     seconds = found.seconds + time.monotonic() - began
@@ -93,16 +96,20 @@ def look_for_lassos(
     return evolve(found, findings=known, stopped=stopped, seconds=seconds)
 
 
-def findings(liveness: Liveness, graph: StateGraph, source: Source, *, whole: bool) -> tuple[Finding, ...]:
-    """What a graph says of every property; `whole` says that no state of the model is missing but for bounds.
+def findings(
+    liveness: Liveness, graph: StateGraph, source: Source, *, whole: bool, bounds: Sequence[BoundReached] = ()
+) -> tuple[Finding, ...]:
+    """What a graph says of every property; `whole` says that no state of the model is missing but for `bounds`.
 
     Raises OutOfBudget where it runs out before anything is known.
     """
     by_name: dict[str, list[Claim]] = {}
     for claim in liveness.claims:
         by_name.setdefault(claim.name, []).append(claim)
+    cut_loops = CutLoops(graph, source, bounds if whole and liveness.cut_loops else ())
     return tuple(
-        _Property(liveness, graph, source, whole).finding(name, own) for name, own in by_name.items()
+        _Property(liveness, graph, source, whole, cut_loops).finding(name, own)
+        for name, own in by_name.items()
     )
 
 
@@ -123,12 +130,12 @@ class _Property:
     graph: StateGraph
     source: Source
     whole: bool
+    cut_loops: CutLoops
 
     def finding(self, name: str, claims: Sequence[Claim]) -> Finding:
         """What is found out about a property: the first refutation ends it."""
         untested: list[Untested] = []
         empty: str | None = None
-        hidden: str | None = None
         try:
             for place, claim in enumerate(claims):
                 began = time.monotonic()
@@ -139,13 +146,15 @@ class _Property:
                     return self._violated(claims[place:], lasso, time.monotonic() - began)
                 empty = empty or self._empty(claim)  # another claim may be refuted all the same
                 untested += () if empty else self._untested(claim)
-                hidden = hidden or self._hidden(claim)
+            if empty is not None:
+                return Finding(name, None, empty)
+            tested = [claim for claim in claims if all(claim is not each.claim for each in untested)]
+            at_start = next(filter(None, (first_state_warning(claim, self.source) for claim in tested)), None)
+            hidden = next(filter(None, map(self.cut_loops.warning, claims)), None)
         except OutOfBudget as spent:
             return _undecided(name, spent.reason)
-        if empty is not None:
-            return Finding(name, None, empty)
         seen = f"{counted(self.graph.states, 'state')} and {counted(self.graph.edges, 'step')}"
-        told = (*remarks(claims, untested), *([hidden] if hidden else []))
+        told = (*remarks(claims, untested), *filter(None, (at_start, hidden)))
         return Finding(name, True, f"no fair lasso in {seen} refutes it", remarks=told)
 
     def _violated(self, claims: Sequence[Claim], lasso: Lasso, seconds: float) -> Finding:
@@ -197,13 +206,6 @@ class _Property:
         if self.graph.has(ANYTHING, claim.constraints):
             return None
         return "no fair behaviour stays within the bounds: it would hold for want of behaviours"
-
-    def _hidden(self, claim: Claim) -> str | None:
-        """What to say of a claim that nothing within the bounds refutes, if something beyond them may."""
-        if not (self.whole and self.graph.is_cut_off):
-            return None
-        path = self.graph.find(automaton_of(claim.counter), claim.constraints, beyond=True)
-        return None if path is None else cut_off(claim, path, self.graph, self.source)
 
     def _untested(self, claim: Claim) -> list[Untested]:
         """The claim, if nothing tests it; of a part of the graph that is not known."""

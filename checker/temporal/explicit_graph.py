@@ -53,11 +53,6 @@ class ListedGraph:
         """How many different edges it has."""
         return sum(map(len, self.steps))
 
-    @property
-    def is_cut_off(self) -> bool:
-        """Whether a step leaves the bounds."""
-        return bool(self.leaving)
-
     def all_steps(self, number: int) -> Iterator[tuple[int, int]]:
         """The steps out of a state; those that leave the bounds lead back to it."""
         yield from self.steps[number]
@@ -78,7 +73,7 @@ class ListedGraph:
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False) -> Path | None:
         """A short fair lasso that the automaton accepts, or None."""
-        asked = reading_beyond(automaton, self.source.letters, beyond) if self.is_cut_off else automaton
+        asked = reading_beyond(automaton, self.source.letters, beyond) if self.leaving else automaton
         return _Product(self, asked, fair).lasso()
 
 

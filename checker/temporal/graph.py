@@ -65,10 +65,6 @@ class StateGraph(Protocol):
         """How many different edges it has: those with the same ends and marks are one, and steps beyond the
         bounds are none."""
 
-    @property
-    def is_cut_off(self) -> bool:
-        """Whether a step leaves the bounds."""
-
     def state(self, number: int) -> State:
         """A state as it is stored: with symmetry, the one that stands for its orbit."""
 

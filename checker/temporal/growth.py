@@ -41,3 +41,18 @@ def _has_all(before: frozenset[Any], after: frozenset[Any]) -> bool:
     return len(before) <= len(after) and all(
         one in after or any(has_grown(one, a) for a in after) for one in before
     )
+
+
+def magnitude(value: Any) -> int:
+    """The sum of the numbers and collection sizes in a value; a value that has grown is larger."""
+    if type(value) is int:
+        return abs(value)
+    if isinstance(value, tuple | frozenset):
+        return len(value) + sum(map(magnitude, value))
+    if isinstance(value, Bag):
+        return sum(copies * (1 + magnitude(item)) for item, copies in value.items())
+    if isinstance(value, Map):
+        return sum(map(magnitude, value.values()))
+    if attrs.has(type(value)):
+        return sum(magnitude(getattr(value, field.name)) for field in attrs.fields(type(value)))
+    return 0

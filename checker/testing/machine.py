@@ -22,12 +22,14 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from checker.api import checks_of
 from checker.checking.choice import only_safety, select
+from checker.explore.bounds import holds_out_of_bounds
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK, Checks
 from checker.explore.system import Arguments, Predicate, State, faults_of
 from checker.lang.declarations import Declaration, declare
 from checker.lang.model import Model
 from checker.lang.show import show
+from checker.lang.types import Fault
 
 CHOICE = "choice"
 """The one parameter of each rule."""
@@ -131,9 +133,19 @@ class SpecMachine(RuleBasedStateMachine):
                 raise self.system.not_in_type(fault, successor, state, action, arguments)
             else:
                 event(f"bound reached: {fault.bound}")
+                self._check_out_of_bounds(action, arguments, successor, fault)
                 left_out = left_out or action not in faults_of(self.system)
         self._outside = left_out and not found
         return found
+
+    def _check_out_of_bounds(self, action: int, arguments: Arguments, after: State, fault: Fault) -> None:
+        """A step that leaves the bounds is never drawn, so the invariants are checked as soon as it is enabled."""
+        checks = [(predicate, (after,)) for predicate in self.checks.always]
+        steps = [(step, (self.current, after)) for step in self.checks.steps if not step.is_refinement]
+        for predicate, states in (*checks, *steps):
+            if not holds_out_of_bounds(predicate, fault, *states):
+                self.calls, self.current = (*self.calls, self.system.describe(action, arguments)), after
+                raise AssertionError(self._message(predicate.name, _doc(self.declaration, predicate.name)))
 
     def _holds(self, predicate: Predicate, *states: State) -> None:
         if not predicate.holds(*states):

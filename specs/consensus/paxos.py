@@ -30,6 +30,7 @@ from checker.lang import (
     action,
     always,
     evolve,
+    final,
     frozen,
     initial,
     lemma,
@@ -201,6 +202,11 @@ class Paxos(Model[PaxosState]):
                 for b in range(self.max_ballot + 1)
             )
         )
+
+    @final
+    def no_ballot_is_left(self, s: PaxosState) -> bool:
+        """The ballots of this model are used up, and messages can only be repeated."""
+        return all(s.max_bal[a] == self.max_ballot for a in s.max_bal)
 
     @always
     def agreement(self, s: PaxosState) -> bool:

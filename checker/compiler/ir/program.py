@@ -101,6 +101,7 @@ class Predicate:
     body: Expr
     doc: str = ""
     at: Location | None = None
+    is_refinement: bool = False
 
 
 @frozen

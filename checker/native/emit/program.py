@@ -59,6 +59,11 @@ def _letters(program: Program) -> dict[str, int]:
     return {"LETTERS": 1, "ATOMS": len(program.atoms), "MARKS": program.marks}
 
 
+def _refinements(program: Program) -> dict[str, str]:
+    mask = sum(1 << number for number, step in enumerate(program.asked("step")) if step.is_refinement)
+    return {"REFINEMENTS": f"UINT64_C({mask})"} if mask else {}
+
+
 def _defines(unit: Unit, packed: PackedState, symmetry: Part | None) -> str:
     """What the runtime must know of the model before anything else."""
     program = unit.program
@@ -76,5 +81,6 @@ def _defines(unit: Unit, packed: PackedState, symmetry: Part | None) -> str:
         "SYMMETRY": int(symmetry is not None),
         **(symmetry.defines if symmetry else {}),
         **_letters(program),
+        **_refinements(program),
     }
     return "".join(f"#define {name} {value}\n" for name, value in values.items())

@@ -20,7 +20,7 @@ from attrs import field, frozen
 from checker.lang.errors import CallError, InternalError
 from checker.native import cache
 from checker.native.compiler import needed_compiler
-from checker.native.library import Kind, Library, Options, Reason, Status, Words
+from checker.native.library import Kind, Library, Offer, Options, Reason, Status, Words
 from checker.native.parts.checkpoint import Checkpoint, Part
 from checker.native.parts.divided import Divided, Recalled, Tally
 from checker.native.parts.loaded_parts import LoadedParts
@@ -60,7 +60,7 @@ class Suspension:
         return bool(self.escapes or self.questions)
 
 
-Answers = tuple[list[list[tuple[int, Words]]], list[bool]]
+Answers = tuple[list[list[Offer]], list[bool]]
 """The transitions of each escape, with the bounds that they leave, and what each predicate says."""
 
 

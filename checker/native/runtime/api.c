@@ -245,23 +245,38 @@ EXPORT uint64_t quorate_bound(Search *s, uint64_t number, uint64_t *depth, int64
     return first.times;
 }
 
-/* The witness of a property's violation, of a deadlock (property STUCK), of a state that every step
- * leads back to (STUTTERING), or that a `sometimes` is reached: the states in its trace, or 0 if
- * there is none. A step property has two states: before and after. */
-EXPORT uint64_t quorate_witness(Search *s, uint64_t kind, uint64_t property, uint64_t *words)
+/* The best witness of a property so far; NULL if there is no such property. */
+static const Witness *witness_best(const Search *s, uint64_t kind, uint64_t property)
 {
     RULE(is_at_rest(s));
     static const uint64_t counts[] = { ALWAYS, STEPS, SOMETIMES, RESTS };
-    if (kind > KIND_DEADLOCK || property >= counts[kind]) return 0;
+    if (kind > KIND_DEADLOCK || property >= counts[kind]) return NULL;
     int number = witness_number((Kind)kind, (int)property);
     const Witness *witness = &s->witnesses[number];
     for (uint64_t i = 0; i < s->options.workers; i++) {   /* of a level that waits for the host */
         const Witness *own = &s->workers[i].witnesses[number];
         if (own->depth && (!witness->depth || witness_compare(own, witness) < 0)) witness = own;
     }
+    return witness;
+}
+
+/* The witness of a property's violation, of a deadlock (property STUCK), of a state that every step
+ * leads back to (STUTTERING), or that a `sometimes` is reached: the states in its trace, or 0 if
+ * there is none. A step property has two states: before and after. */
+EXPORT uint64_t quorate_witness(Search *s, uint64_t kind, uint64_t property, uint64_t *words)
+{
+    const Witness *witness = witness_best(s, kind, property);
+    if (!witness) return 0;
     words_copy(words, witness->words);
     if (kind == KIND_STEP) words_copy(words + STATE_WORDS, witness->after);
     return witness->depth;
+}
+
+/* Whether the witness ends in an out-of-bounds state; quorate_witness then gives the one before. */
+EXPORT int quorate_overflows(Search *s, uint64_t kind, uint64_t property)
+{
+    const Witness *witness = witness_best(s, kind, property);
+    return witness && witness->overflow;
 }
 
 /* Lets every search of this library begin with one state, instead of the initial ones. */
@@ -279,8 +294,8 @@ EXPORT int quorate_fault(Search *s, uint64_t action)
     return ERROR_NONE;
 }
 
-/* Says before the start that an action may give back its state as it is, which means that nothing
- * happens. Without such actions no search looks for states that only stutter. */
+/* Says before the start that the self-loops of an action may hide a deadlock.
+ * Without such actions no search looks for states that only stutter. */
 EXPORT int quorate_idle(Search *s, uint64_t action)
 {
     if (s->crew || action >= ACTIONS) return ERROR_STATE;

@@ -1,7 +1,7 @@
 /* Properties and bounds: what is asked of states and steps, and which witness of each is kept.
  *
- * Of all states that violate a property the witness is the one with the least depth, and among
- * those the one with the smallest words; so it does not depend on the number of workers. A
+ * Of all states that violate a property the witness is the one with the least depth, within bounds
+ * if possible, and among those the one with the smallest words; so it does not depend on the number of workers. A
  * predicate that escapes goes onto a list for the host. This file knows no table and no order of
  * search.
  */
@@ -69,6 +69,7 @@ static int witness_compare(const Witness *a, const Witness *b)
 {
     if (a->walk != b->walk) return a->walk < b->walk ? -1 : 1;
     if (a->depth != b->depth) return a->depth < b->depth ? -1 : 1;
+    if (a->overflow != b->overflow) return a->overflow ? 1 : -1;
     int order = words_compare(a->words, b->words);
     return order ? order : words_compare(a->after, b->after);
 }
@@ -94,6 +95,14 @@ static void witness_close(Worker *w, Kind kind, int property)
     if (kind != KIND_SOMETIMES && !s->options.keep_going) halt_for(s, &s->violated);
 }
 
+static void witness_keep(Worker *w, Kind kind, int property, Witness *witness)
+{
+    walk_keep_path(w, witness);
+    Witness *kept = &w->witnesses[witness_number(kind, property)];
+    if (!witness_offer(kept, witness)) free(witness->path);
+    witness_close(w, kind, property);
+}
+
 /* Notes that a property is violated (or, `sometimes`, reached) by a state or a step. */
 static __attribute__((noinline))
 void witness_note(Worker *w, Kind kind, int property, uint64_t depth,
@@ -102,10 +111,16 @@ void witness_note(Worker *w, Kind kind, int property, uint64_t depth,
     Witness witness = { .depth = depth };
     words_copy(witness.words, words);
     if (after) words_copy(witness.after, after);
-    walk_keep_path(w, &witness);
-    Witness *kept = &w->witnesses[witness_number(kind, property)];
-    if (!witness_offer(kept, &witness)) free(witness.path);
-    witness_close(w, kind, property);
+    witness_keep(w, kind, property, &witness);
+}
+
+/* Notes that a property is violated by an out-of-bounds successor of a stored state. */
+static __attribute__((noinline, cold))
+void overflow_note(Worker *w, Kind kind, int property, uint64_t parent_depth, const uint64_t *parent)
+{
+    Witness witness = { .depth = parent_depth + 1, .overflow = 1 };
+    words_copy(witness.words, parent);
+    witness_keep(w, kind, property, &witness);
 }
 
 static __attribute__((noinline, cold))
@@ -176,6 +191,26 @@ static MAYBE_UNUSED void left_boundary(Worker *w, const State *t, const uint64_t
 #endif
     ask_state(w, t, stored, w->depth + 1);
     w->pending[BOUNDARY]++;
+    w->hits++;
+}
+
+/* An out-of-bounds state cannot be packed for the host, so if a property escapes on it, the whole
+ * action does. */
+static inline void ask_overflow(Worker *w, Kind kind, uint64_t open, const State *s, const State *t)
+{
+    for (; open; open &= open - 1) {
+        int property = __builtin_ctzll(open);
+        if (UNLIKELY(!predicate(kind, property, s, t)))
+            overflow_note(w, kind, property, w->depth, w->words);
+    }
+}
+
+/* A successor that leaves the bounds of its types is checked and counted, but not stored. */
+static __attribute__((noinline)) void left_type(Worker *w, const State *t, int bound)
+{
+    if (ALWAYS) ask_overflow(w, KIND_ALWAYS, w->asked[KIND_ALWAYS], t, NULL);
+    if (STEPS) ask_overflow(w, KIND_STEP, w->asked[KIND_STEP] & ~(uint64_t)REFINEMENTS, w->state, t);
+    w->pending[bound]++;
     w->hits++;
 }
 

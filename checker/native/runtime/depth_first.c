@@ -42,12 +42,8 @@ static void deep_insert(Worker *w, Entry *e)
 
 static void deep_found(Worker *w, const State *t, Entry *e, int bound)
 {
-    if (bound) {
-        w->pending[bound]++;
-        w->hits++;
-    } else if (successor_admitted(w, t, e->words)) {
-        deep_insert(w, e);
-    }
+    if (bound) left_type(w, t, bound);
+    else if (successor_admitted(w, t, e->words)) deep_insert(w, e);
 }
 
 static void deep_share(Worker *w)

@@ -114,6 +114,17 @@ EXPORT int quorate_offer(Search *s, int64_t action, const uint64_t *words, uint6
     return noted && !s->failed ? ERROR_NONE : ERROR_MEMORY;
 }
 
+/* Reports that an out-of-bounds successor of the escape being answered violates a property. */
+EXPORT int quorate_refute(Search *s, uint64_t kind, uint64_t property)
+{
+    const Escape *escaped = s->answering;
+    if (!escaped || kind > KIND_STEP || property >= 64) return ERROR_STATE;
+    Worker *w = &s->workers[0];
+    if (w->asked[kind] >> property & 1)
+        overflow_note(w, (Kind)kind, (int)property, escaped->depth, escaped->words);
+    return ERROR_NONE;
+}
+
 EXPORT uint64_t quorate_questions(Search *s)
 {
     uint64_t count = 0;

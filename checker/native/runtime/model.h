@@ -31,7 +31,8 @@
  *
  * The rules kept here: packing is injective, so equal words are equal states; every call of found
  * counts once as generated; nothing is stored that leaves a bound or lies beyond the boundary, and
- * each such successor is counted at its bound (the boundary is number BOUNDS + 1).
+ * each such successor is counted at its bound (the boundary is number BOUNDS + 1). Invariants
+ * and step properties are still evaluated on it: a State has room for values beyond the bounds.
  */
 #ifndef MODEL_H
 #define MODEL_H
@@ -49,6 +50,10 @@
 
 #ifndef LETTERS
 #define LETTERS 0                                     /* ATOMS and MARKS are defined, for graph.c */
+#endif
+
+#ifndef REFINEMENTS
+#define REFINEMENTS 0                                 /* mask of the step properties that are refinements */
 #endif
 
 #if ALWAYS > 64 || STEPS > 64 || SOMETIMES > 64
@@ -127,6 +132,8 @@ typedef struct Bound {
 typedef struct Witness {
     uint64_t depth;                               /* states in its trace; 0: there is none */
     uint64_t walk;                                /* which random walk met it, from 1 */
+    uint64_t overflow;                            /* 1: the last state leaves a bound and cannot be
+                                                   * packed, so `words` is the state before it */
     uint64_t words[STATE_WORDS], after[STATE_WORDS];
     uint64_t *path;                               /* a walk's states up to here */
 } Witness;
@@ -228,6 +235,7 @@ static void batch_flush(Worker *w);
 static void successor_route(Worker *w, const Entry *e);
 static void departures_flush(Worker *w);
 static uint64_t bounds_settle(Worker *w);
+static void left_type(Worker *w, const State *t, int bound);
 static inline bool successor_admitted(Worker *w, const State *t, const uint64_t *words);
 
 /* For rules: whether words are those of a state within its bounds, as state_pack writes them; and
@@ -314,8 +322,7 @@ static inline void found(Worker *w, const State *t)
         return;
     }
     if (UNLIKELY(bound)) {
-        w->pending[bound]++;
-        w->hits++;
+        left_type(w, t, bound);
         return;
     }
     if (successor_admitted(w, t, e->words)) entry_hand_on(w, e);

@@ -227,7 +227,7 @@ static int64_t trace_walk(Search *s, const uint64_t *words, uint64_t depth, uint
 {
     for (int n = 0; n < WITNESSES; n++) {
         const Witness *witness = &s->witnesses[n];
-        if (!witness->path || witness->depth < depth) continue;
+        if (!witness->path || witness->depth - witness->overflow < depth) continue;
         if (!words_equal(witness->path + (depth - 1) * STATE_WORDS, words)) continue;
         memcpy(out, witness->path, depth * STATE_WORDS * 8);
         return (int64_t)depth;

@@ -50,8 +50,7 @@ static void walk_found(Worker *w, const State *t, Entry *e, int bound)
     w->taken[w->action]--;
     w->any |= !w->search->faults[w->action] || (!bound && ask(w, KIND_INSIDE, 0, t, NULL) != NO);
     if (bound) {
-        w->pending[bound]++;
-        w->hits++;
+        left_type(w, t, bound);
         return;
     }
     if (scale(walk_random(walk), ++walk->choices)) return;
@@ -118,7 +117,7 @@ static void walk_go(Worker *w, Walk *walk)
         w->depth = walk->length;
         walk->choices = 0;
         successors_find(w, &state, words);
-        if (w->escaped) break;
+        if (w->escaped || (!s->options.keep_going && walk_violating(w) == walk->number)) break;
         if (!w->any) ask_rest(w, STUCK, &state, words, w->depth);
     }
     if (w->escaped || w->ask_count) w->abandoned++;

@@ -51,7 +51,7 @@ class Mapping:
     @property
     def predicate(self) -> Predicate:
         """The refinement as a property of steps."""
-        return Predicate(self.name, self.allows)
+        return Predicate(self.name, self.allows, is_refinement=True)
 
     def allows(self, before: State, after: State) -> bool:
         """Whether a step is mapped to a step of the abstract model, or to none."""

@@ -165,7 +165,9 @@ class _Refined:
         second = Let(THERE, Call(mapping.name, (after,), type=there.type), asked, type=BOOL)
         body = Let(HERE, Call(mapping.name, (before,), type=here.type), second, type=BOOL)
         doc = self._refinement.doc
-        return Predicate(self._refinement.name, "step", (BEFORE, AFTER), body, doc, self._at)
+        return Predicate(
+            self._refinement.name, "step", (BEFORE, AFTER), body, doc, self._at, is_refinement=True
+        )
 
     def _within(self, state: Expr) -> Expr:
         return self._inside(state, self._abstract.state)

@@ -37,7 +37,13 @@ def with_bodies(program: Program, change: Change) -> Program:
 
 
 def _predicates(parts: tuple[Predicate, ...], change: Change) -> tuple[Predicate, ...]:
-    return tuple(evolve(part, body=change(part.body, frozenset(part.states))) for part in parts)
+    return tuple(evolve(part, body=change(part.body, _states_in_bounds(part))) for part in parts)
+
+
+def _states_in_bounds(predicate: Predicate) -> Knowing:
+    """Invariants and step properties are also evaluated on successors that leave the bounds of their types."""
+    sees_overflow = predicate.kind in ("always", "lemma", "step") and not predicate.is_refinement
+    return frozenset(predicate.states[:-1] if sees_overflow else predicate.states)
 
 
 def _transition(transition: Transition, change: Change) -> Transition:

@@ -1,0 +1,73 @@
+"""Detects formulas that test a predicate in the initial state only, usually because `always(...)` is missing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from checker.lang.temporal import (
+    Conjunction,
+    Disjunction,
+    Enabled,
+    Formula,
+    Implication,
+    Negation,
+    NextState,
+    Now,
+    Taken,
+)
+from checker.temporal.claims import Claim
+from checker.temporal.graph import Source
+from checker.temporal.titles import formula_title
+
+
+def first_state_warning(claim: Claim, source: Source) -> str | None:
+    """A warning if a claim reads something only at the start of a behaviour.
+
+    A predicate that selects some of the initial states for a temporal formula is deliberate, as in
+    `implies(all_vote_yes, eventually(commits))`.
+    """
+    operands = list(_operands(claim.formula))
+    at_start = [operand for operand in operands if _is_local(operand)]
+    if len(at_start) < len(operands):
+        at_start = [operand for operand in at_start if not _selects_initial_states(operand, source)]
+    if not at_start:
+        return None
+    return (
+        f"`{claim.name}` evaluates `{formula_title(at_start[0], values=False)}` only at the start of a behaviour, "
+        "because no always(...) or eventually(...) encloses it: that part only constrains the initial state. If it "
+        "must hold in every state, wrap the formula in always(...), or use leads_to(p, q)."
+    )
+
+
+def _operands(formula: Formula[Any]) -> Iterator[Formula[Any]]:
+    """The outermost subformulas that are not Boolean connectives."""
+    match formula:
+        case Negation(operand):
+            yield from _operands(operand)
+        case Conjunction(parts) | Disjunction(parts):
+            for part in parts:
+                yield from _operands(part)
+        case Implication(premise, conclusion):
+            yield from _operands(premise)
+            yield from _operands(conclusion)
+        case _:
+            yield formula
+
+
+def _is_local(formula: Formula[Any]) -> bool:
+    """True if a fixed number of steps decides the formula."""
+    if isinstance(formula, NextState):
+        return all(map(_is_local, _operands(formula.operand)))
+    return isinstance(formula, Now | Enabled | Taken)
+
+
+def _selects_initial_states(formula: Formula[Any], source: Source) -> bool:
+    if not isinstance(formula, Now):
+        return False
+    atom, values = source.letters.atom(formula.predicate), set()
+    for state in filter(source.system.inside, source.system.initial()):
+        values.add(source.letters.atoms_of(state) >> atom & 1)
+        if len(values) == 2:
+            return True
+    return False

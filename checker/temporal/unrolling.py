@@ -1,0 +1,157 @@
+"""Follows a model a little way beyond its bounds, to close the loops that a bound cuts open.
+
+A retry loop with a counter is a spiral, not a cycle, and a bound ends the spiral.  Here the steps that leave the bounds
+are taken.  A state out of bounds is folded onto the largest known state that it has grown from, if formulas and fairness
+see no difference between the two; any other state is explored further.  The result is a finite graph in which the
+spirals are cycles.  It is an abstraction: a lasso in it justifies a warning, never a violation.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from collections.abc import Iterable
+from functools import reduce
+from operator import or_
+
+from attrs import frozen
+
+from checker.explore.system import State
+from checker.lang.errors import SpecError
+from checker.lang.world import World
+from checker.temporal.explicit_graph import ListedGraph
+from checker.temporal.graph import Path, Source
+from checker.temporal.growth import has_grown, magnitude
+from checker.temporal.steps import Step
+
+COMPARISONS_PER_STEP = 20
+"""Number of state comparisons that count as one step of the budget."""
+
+
+class _Incomplete(Exception):
+    """The budget ran out, or the spec is not defined for a state out of bounds."""
+
+
+@frozen
+class _Node:
+    state: State
+    inside: bool
+    atoms: int
+    enabled: int
+    steps: tuple[Step, ...]
+
+
+class Unrolling:
+    """The graph of some states within the bounds, and of what follows them beyond the bounds.
+
+    Exploration starts at `roots`; the states of `stem` are only included.  `is_complete` is false if it ended early.
+    """
+
+    def __init__(self, source: Source, stem: Iterable[State], roots: Iterable[State], max_steps: int) -> None:
+        self._source = source
+        self._budget = float(max_steps)
+        self._nodes: list[_Node] = []
+        self._numbers: dict[State, int] = {}
+        self._similar: defaultdict[tuple[int, int], list[tuple[int, int]]] = defaultdict(list)
+        """By atoms and enabled marks: the magnitude and number of each node."""
+        self.is_complete = True
+        try:
+            self._explore(list(stem), list(roots))
+        except _Incomplete:
+            self.is_complete = False
+        self.graph = self._graph()
+
+    def exit_of(self, path: Path) -> tuple[int, State, Step] | None:
+        """The first step of a lasso that leaves the bounds, with its position and the state before it."""
+        nodes = [self._nodes[number] for number in path.states]
+        exits = [
+            (position, node.state, step)
+            for position, node in enumerate(nodes)
+            if node.inside
+            for step in node.steps
+            if not step.inside
+        ]
+        # A lasso that takes none of them was unfair only because such a step counted as enabled.
+        return next((each for each in exits if self._takes(path, each[0], each[2])), next(iter(exits), None))
+
+    def _takes(self, path: Path, position: int, step: Step) -> bool:
+        if position >= len(path.marks):
+            return False
+        return (self._numbers.get(step.after), step.marks) == (
+            path.states[position + 1],
+            path.marks[position],
+        )
+
+    def _explore(self, stem: list[State], roots: list[State]) -> None:
+        for state in dict.fromkeys([*stem, *roots]):
+            self._add(self._expand(state, inside=True))
+        queue = deque(step for state in roots for step in self._nodes[self._numbers[state]].steps)
+        while queue:
+            step = queue.popleft()
+            if step.after in self._numbers:
+                continue
+            node = self._expand(step.after, inside=step.inside)
+            earlier = None if step.inside else self._grown_from(node)
+            if earlier is None:
+                self._add(node)
+                queue.extend(node.steps)
+            else:
+                self._numbers[node.state] = earlier
+
+    def _add(self, node: _Node) -> None:
+        self._numbers[node.state] = len(self._nodes)
+        self._similar[node.atoms, node.enabled].append((magnitude(node.state), len(self._nodes)))
+        self._nodes.append(node)
+
+    def _grown_from(self, node: _Node) -> int | None:
+        """The largest state that a node has grown from: folding onto a smaller one would undo real progress."""
+        size, similar = magnitude(node.state), self._similar[node.atoms, node.enabled]
+        similar.sort()
+        for other_size, number in reversed(similar):
+            if other_size <= size:
+                self._spend(1 / COMPARISONS_PER_STEP)
+                if has_grown(self._nodes[number].state, node.state):
+                    return number
+        return None
+
+    def _spend(self, steps: float) -> None:
+        self._budget -= steps
+        if self._budget < 0:
+            raise _Incomplete
+
+    def _expand(self, state: State, *, inside: bool) -> _Node:
+        system, letters = self._source.system, self._source.letters
+        self._source.poll()
+        try:
+            transitions = [each for each in system.successors(state) if each[2] != state]
+            self._spend(len(transitions))
+            marks: defaultdict[State, int] = defaultdict(int)
+            for action, arguments, after in transitions:
+                marks[after] |= letters.step(state, action, arguments, after)
+            steps = []
+            for action, arguments, after in transitions:
+                if self._exceeds_crashes(after):
+                    continue
+                within = system.fault(after, state if inside else None) is None and system.inside(after)
+                target = self._source.stored(after) if within else after
+                steps.append(Step(target, within, marks[after], action, arguments))
+            return _Node(state, inside, letters.atoms_of(state), reduce(or_, marks.values(), 0), tuple(steps))
+        except (SpecError, TypeError) as error:  # TypeError: a successor is not hashable
+            raise _Incomplete from error
+
+    def _exceeds_crashes(self, state: State) -> bool:
+        """The number of crashes in a cluster is an assumption about failures, not a limit of the search."""
+        return isinstance(state, World) and state.crashes > getattr(
+            self._source.letters.declaration.model, "crashes", state.crashes
+        )
+
+    def _graph(self) -> ListedGraph:
+        source, numbers = self._source, self._numbers
+        graph = ListedGraph(source)
+        for node in self._nodes:
+            edges = ((numbers[step.after], step.marks) for step in node.steps if step.after in numbers)
+            graph.steps.append(tuple(dict.fromkeys(edges)))
+            graph.atoms.append(node.atoms)
+            graph.enabled.append(node.enabled)
+        initial = (source.stored(state) for state in source.system.initial() if source.system.inside(state))
+        graph.initial = list(dict.fromkeys(numbers[state] for state in initial if state in numbers))
+        return graph
