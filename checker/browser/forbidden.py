@@ -34,6 +34,8 @@ def _known(game: Game, action: Action) -> str | None:
 def forbidden(game: Game, state: State) -> list[dict[str, Any]]:
     """For each reason, the steps that it forbids in a state."""
     declaration = game.system.declaration
+    if game.is_out_of_bounds(state):
+        return [{"why": "this state lies beyond the bounds of its types", "steps": ["every step"]}]
     if not game.system.inside(state):
         doc = " ".join(each.doc or each.name for each in declaration.boundary)
         return [{"why": f"this state lies beyond the boundary of the model: {doc}", "steps": ["every step"]}]

@@ -77,6 +77,12 @@ class Hunt:
 
     def _search(self) -> dict[str, Any]:
         declaration = declare(self.model)
+        if declaration.state.fault(self.moments[-1].state) is not None:
+            return {
+                "found": False,
+                "said": "No search starts from a state beyond the bounds of its types.",
+                "more": [],
+            }
         false = {name for moment in self.moments for name, holds in moment.truth.items() if not holds}
         promises = [one.name for one in declaration.properties if one.kind != "sometimes"]
         asked = [name for name in promises if name not in false]

@@ -192,17 +192,33 @@ class Game:
             )
         arguments = _read(actions[index], given)
         described = f"take {self.system.describe(index, arguments)}"
+        if self.is_out_of_bounds(before.state):
+            raise Impossible(described, ["the state before lies beyond the bounds of its types"])
         if not self.system.inside(before.state):
             raise Impossible(described, ["the state before lies beyond the declared boundary"])
         found = next(self.system.transitions(index, before.state, lambda each: each == arguments), None)
         if found is None:
             raise Impossible(described, self._refusal(index, before.state, arguments))
-        fault = self.system.fault(found[1], before.state)
-        if fault is not None:
-            if fault.bound is None:
-                raise self.system.not_in_type(fault, found[1], before.state, index, arguments)
-            raise Impossible(described, [f"a bound of the model ends there: {bound_text(fault)}"])
+        bound = self._forbidding_bound(before.state, index, arguments, found[1])
+        if bound:
+            raise Impossible(described, [f"a bound of the model ends there: {bound}"])
         return self._moment(before.state, index, arguments, found[1])
+
+    def is_out_of_bounds(self, state: State) -> bool:
+        """True for the last state of a counterexample that leaves the bounds of a type."""
+        return self.system.fault(state, None) is not None
+
+    def _forbidding_bound(self, before: State, index: int, arguments: Arguments, state: State) -> str:
+        """The bound that rules out a step, if any.  A step that violates a property may leave the bounds."""
+        fault = self.system.fault(state, before)
+        if fault is None:
+            return ""
+        if fault.bound is None:
+            raise self.system.not_in_type(fault, state, before, index, arguments)
+        old, new = self._truth(None, before), self._truth(before, state)
+        return (
+            "" if any(old.get(name, True) and not holds for name, holds in new.items()) else bound_text(fault)
+        )
 
     def _refusal(self, index: int, state: State, arguments: Arguments) -> list[str]:
         action = self.system.declaration.actions[index]
@@ -223,6 +239,8 @@ class Game:
         """What holds in a state, and for the step to it.  A step that changes nothing is none."""
         properties = self.system.declaration.properties
         moved = before is not None and before != state
+        if self.is_out_of_bounds(state):
+            properties = tuple(prop for prop in properties if prop.kind != "sometimes")
         asked = [prop.name for prop in properties if prop.kind != "step" or moved]
         steps = {prop.name for prop in properties if prop.kind == "step"}
         return {
@@ -236,21 +254,18 @@ class Game:
 
     def choices(self, before: State, leaving_out: frozenset[str] = frozenset()) -> Iterator[Choice]:
         """Every step out of a state, also those to states that a bound rules out; not of the actions left out."""
-        if not self.system.inside(before):
+        if self.is_out_of_bounds(before) or not self.system.inside(before):
             return
         for index, action in enumerate(self.system.declaration.actions):
             if action.name in leaving_out:
                 continue
             for arguments, state in self.system.transitions(index, before):
-                fault = self.system.fault(state, before)
-                if fault is not None and fault.bound is None:
-                    raise self.system.not_in_type(fault, state, before, index, arguments)
                 yield Choice(
                     taken_by(action, arguments),
                     self._event(index, arguments, state),
                     action.fault,
                     state != before,
-                    "" if fault is None else bound_text(fault),
+                    self._forbidding_bound(before, index, arguments, state),
                 )
 
     def _event(self, index: int, arguments: Arguments, state: State) -> Event:

@@ -27,7 +27,7 @@ def steps_of_file(game: Game, recorded: Recorded) -> tuple[Taken, ...]:
     kind = game.system.declaration.state
 
     def state(number: int) -> State:
-        return decode(recorded.steps[number]["state"], kind, f"steps[{number}].state")
+        return decode(recorded.steps[number]["state"], kind, f"steps[{number}].state", bounded=False)
 
     taken = [_beginning(game, state(0))]
     for number, step in enumerate(recorded.steps[1:], start=1):

@@ -21,7 +21,8 @@ def view(game: Game, moments: Sequence[Moment], at: int, parted: Parted | None =
     state = here[-1].state
     steps = placed(game, here)
     before = here[-2].state if at else None
-    stuck = not steps["moves"] and game.system.inside(state) and not game.system.final(state)
+    inside = not game.is_out_of_bounds(state) and game.system.inside(state)
+    stuck = not steps["moves"] and inside and not game.system.final(state)
     return {
         "at": at,
         "state": Cards(game.model, game.system.declaration.state).of(state, before),

@@ -61,7 +61,7 @@ class Unrolling:
         self.graph = self._graph()
 
     def exit_of(self, path: Path) -> tuple[int, State, Step] | None:
-        """The first step of a lasso that leaves the bounds, with its position and the state before it."""
+        """The last step of a lasso that leaves the bounds, with its position and the state before it."""
         nodes = [self._nodes[number] for number in path.states]
         exits = [
             (position, node.state, step)
@@ -71,7 +71,8 @@ class Unrolling:
             if not step.inside
         ]
         # A lasso that takes none of them was unfair only because such a step counted as enabled.
-        return next((each for each in exits if self._takes(path, each[0], each[2])), next(iter(exits), None))
+        taken = [each for each in exits if self._takes(path, each[0], each[2])] or exits
+        return taken[-1] if taken else None
 
     def _takes(self, path: Path, position: int, step: Step) -> bool:
         if position >= len(path.marks):

@@ -48,7 +48,7 @@ def test_what_lies_beyond_the_bounds_may_be_a_way_on() -> None:
 
 
 def test_a_step_that_repeats_what_was_done_is_how_a_protocol_ends() -> None:
-    """In two-phase commit whoever has learned of the decision may learn of it again, and nobody minds."""
+    """Two-phase commit has no final states: its temporal property says what progress it must make."""
     seen = found(TwoPhaseCommit(rms=2))
     assert (seen.complete, seen.violations, seen.stuttering) == (True, (), None)
 

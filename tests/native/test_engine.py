@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from itertools import pairwise
 from math import comb, factorial
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from checker import check, simulate
 from checker.lang.errors import CallError, SpecError
+from checker.native.outcome import Outcome
 from checker.report.text import render
 from checker.result.result import Evidence, Result
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
-from tests.more_time import with_more_time
 from tests.native.specs import (
     AssertsNothingMore,
     Detour,
@@ -354,38 +356,43 @@ def test_long_behaviours_are_steps_of_the_spec(symmetry: bool, wide: int, search
     assert any("CPython ran `climbs`" in note for note in found.notes) == (wide > 1)
 
 
+@pytest.fixture
+def late_after_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The budget's clock jumps two hours ahead when the search has ended and traces are about to be rebuilt."""
+    late = SimpleNamespace(monotonic=lambda: time.monotonic() + 7200, process_time=time.process_time)
+    violations = Outcome.violations
+
+    def violations_when_late(outcome: Outcome, *, deadlock: bool) -> Any:
+        monkeypatch.setattr("checker.explore.budget.time", late)
+        return violations(outcome, deadlock=deadlock)
+
+    monkeypatch.setattr(Outcome, "violations", violations_when_late)
+
+
+@pytest.mark.usefixtures("late_after_the_search")
 def test_a_witness_that_takes_too_long_is_left_out_and_the_verdict_stays(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """A depth of 200,001 states is known at once; how it was reached is not, when the time is over."""
-    monkeypatch.setattr("checker.native.outcome.GRACE_S", 0.2)
-    check(Ladder(most=100_000), engine="native", max_states=10)
-
-    @with_more_time
-    def _(seconds: float) -> None:
-        found = check(Ladder(most=100_000), engine="native", timeout_s=seconds)
-        assert found.stopped is None
-        assert found.holds
-        top = found["top"]
-        assert (top.verdict.evidence, top.trace) == (Evidence.WITHIN_BOUNDS, None)
-        assert top.evidence == "reached at depth 200001"
-        (note,) = [text for text in found.notes if text.startswith("how `top` was reached is left out: ")]
-        spent = f"the time budget of {seconds:g} s ran out"
-        assert f"{spent} before the 200,001 states were found again that lead there." in note
-        assert "left out" in " ".join(render(found).split())
+    """The depth is known at once; how it was reached is not, when the time is over."""
+    monkeypatch.setattr("checker.native.outcome.GRACE_S", 0.0)
+    found = check(Ladder(), engine="native", timeout_s=3600)
+    assert found.stopped is None
+    assert found.holds
+    top = found["top"]
+    assert (top.verdict.evidence, top.trace) == (Evidence.WITHIN_BOUNDS, None)
+    assert top.evidence == "reached at depth 19"
+    (note,) = [text for text in found.notes if text.startswith("how `top` was reached is left out: ")]
+    assert "the time budget of 3600 s ran out before the 19 states were found again that lead there." in note
+    assert "left out" in " ".join(render(found).split())
 
 
+@pytest.mark.usefixtures("late_after_the_search")
 def test_a_counterexample_is_rebuilt_when_the_time_is_over() -> None:
     """What refutes a property is wanted, whatever is left of the time."""
-    asked = ["not_at_the_top"]
-    check(Falls(most=25_000), engine="native", max_states=10, properties=asked)
-
-    @with_more_time
-    def _(seconds: float) -> None:
-        found = check(Falls(most=25_000), engine="native", timeout_s=seconds, properties=asked)
-        trace = found["not_at_the_top"].trace
-        assert trace is not None
-        assert len(trace.steps) == 50_001
+    found = check(Falls(), engine="native", timeout_s=3600, properties=["not_at_the_top"])
+    trace = found["not_at_the_top"].trace
+    assert trace is not None
+    assert len(trace.steps) == 19
 
 
 @pytest.mark.parametrize("act", [check, simulate], ids=["check", "simulate"])

@@ -3,17 +3,15 @@
 from __future__ import annotations
 
 from itertools import accumulate
-from typing import Annotated, Any
+from typing import Any
 
 import pytest
 from attrs import evolve
 
-from checker import check
 from checker.checking.one_check import CheckOptions, run_check
 from checker.explore.budget import Budget, Meter
 from checker.explore.exploration import Exploration
 from checker.explore.system import OutOfBudget
-from checker.lang import Between, Model, action, always, frozen, initial
 from checker.native.host import Host
 from checker.native.library import Running
 from specs.consensus.paxos import Paxos
@@ -143,33 +141,3 @@ def test_whole_levels_are_the_same_for_every_engine(workers: int) -> None:
     assert slow.states == fast.states
     assert slow.unfinished == fast.unfinished
     assert sum(slow.unfinished.levels) == slow.states.distinct >= 50
-
-
-@frozen
-class Balance:
-    left: Annotated[int, Between(0, 3)]
-
-
-@frozen
-class Account(Model[Balance]):
-    """Pays out more than there is, and its type forbids that."""
-
-    @initial
-    def opens(self) -> Balance:
-        return Balance(3)
-
-    @action
-    def pays(self, s: Balance, sum_: Annotated[int, Between(1, 2)]) -> Balance:
-        return Balance(s.left - sum_)
-
-    @always
-    def never_overdrawn(self, s: Balance) -> bool:
-        return s.left >= 0
-
-
-@pytest.mark.parametrize("engine", ["python", "native"])
-def test_a_violation_beyond_a_bound_is_told(engine: Any) -> None:
-    """The type keeps the search from seeing it, and so does the pass."""
-    found = check(Account(), engine=engine)
-    assert [bound.hides for bound in found.bounds_reached] == [("never_overdrawn",)]
-    assert "`never_overdrawn` would be false after pays(" in found.warnings[0]

@@ -18,6 +18,7 @@ from checker.lang import (
     boundary,
     enabled,
     eventually,
+    eventually_always,
     evolve,
     frozen,
     infinitely_often,
@@ -180,6 +181,123 @@ def test_a_bound_that_hides_nothing_is_no_warning(engine: str) -> None:
     result = run(Ticking(), engine)
     assert result.bounds_reached
     assert warned(result) == []
+
+
+@frozen
+class Round:
+    tries: Annotated[int, Between(0, "most")]
+    step: Annotated[int, Between(0, 2)] = 0
+    done: bool = False
+
+
+@frozen
+class Spinning(Model[Round]):
+    """A loop of three fair steps, of which the first counts.  Giving up is possible only before that one."""
+
+    most: int = 3
+
+    @initial
+    def start(self) -> Round:
+        return Round(0)
+
+    @action(fair="weak")
+    def send(self, s: Round) -> Round | None:
+        return evolve(s, tries=s.tries + 1, step=1) if s.step == 0 and not s.done else None
+
+    @action(fair="strong")
+    def deliver(self, s: Round) -> Round | None:
+        return evolve(s, step=(s.step + 1) % 3) if s.step > 0 else None
+
+    @action(fair="weak")
+    def give_up(self, s: Round) -> Round | None:
+        return evolve(s, done=True) if s.step == 0 and not s.done else None
+
+    @temporal
+    def finishes(self) -> Formula[Round]:
+        return eventually(lambda s: s.done)
+
+    @temporal
+    def settles(self) -> Formula[Round]:
+        return eventually_always(lambda s: s.step == 0)
+
+    @temporal
+    def moves(self) -> Formula[Round]:
+        return eventually(lambda s: s.done or s.step == 1)
+
+
+@frozen
+class SpinningWithin(Spinning):
+    most: int = 9
+
+    @boundary
+    def few(self, s: Round) -> bool:
+        return s.tries <= 2
+
+
+@frozen
+class GivingUp(Spinning):
+    """Strong fairness ends the loop, with or without a bound."""
+
+    @action(fair="strong")
+    def give_up(self, s: Round) -> Round | None:
+        return super().give_up(s)
+
+
+@frozen
+class UndefinedBeyond(GivingUp):
+    @action(fair="strong")
+    def deliver(self, s: Round) -> Round | None:
+        assert s.tries <= self.most
+        return super().deliver(s)
+
+
+def doubted(result: Result) -> list[str]:
+    """The properties that have a warning about a bound."""
+    assert result.exit_code == 0
+    return [warning.split("`")[1] for warning in warned(result)]
+
+
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("model", [Spinning(), SpinningWithin()], ids=["type", "boundary"])
+def test_a_loop_of_several_fair_steps_that_a_bound_cuts_is_named(engine: str, model: Model[Any]) -> None:
+    result = run(model, engine)
+    assert doubted(result) == ["finishes", "settles"]
+    assert "could not be ruled out" not in warned(result)[0]
+
+
+def test_a_loop_that_never_closes_within_the_bounds_is_named() -> None:
+    assert doubted(run(Spinning(most=0), properties=["finishes"])) == ["finishes"]
+
+
+def test_a_loop_that_fairness_ends_is_no_warning() -> None:
+    assert doubted(run(GivingUp())) == []
+
+
+def test_what_cannot_be_ruled_out_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    """`moves` is settled before any bound is reached."""
+    undefined = run(UndefinedBeyond())
+    monkeypatch.setattr("checker.temporal.cut_loops.MAX_STATES", 3)
+    for result in (undefined, run(GivingUp())):
+        assert doubted(result) == ["finishes", "settles"]
+        assert "could not be ruled out" in warned(result)[0]
+
+
+@frozen
+class Climbing(Spinning):
+    """Every step leads one level deeper, which is where the native engine tries to do without a graph."""
+
+    @action(fair="strong")
+    def deliver(self, s: Round) -> Round | None:
+        return evolve(s, step=0) if s.step > 0 else None
+
+    @action(fair="weak")
+    def give_up(self, s: Round) -> Round | None:
+        return evolve(s, done=True) if s.step == 0 and not s.done and s.tries % 2 == 0 else None
+
+
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+def test_a_cut_loop_is_found_in_a_graph_without_cycles(engine: str) -> None:
+    assert doubted(run(Climbing(), engine, properties=["finishes"])) == ["finishes"]
 
 
 # -- against the twin -----------------------------------------------------------------------------

@@ -19,7 +19,6 @@ from checker.explore.budget import GIB, Progress
 from checker.result.result import Evidence, Result
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.benchmarks.two_phase_waits import TwoPhaseCommitWaits
-from tests.more_time import with_more_time
 
 ROOT = Path(__file__).parents[2]
 LAST = 5
@@ -29,7 +28,6 @@ SLOW = '''
 """Counts; the formula does something else in one state."""
 
 import signal
-import time
 from typing import Annotated
 
 from checker.lang import Between, Formula, Model, action, always, eventually, frozen, initial, temporal
@@ -44,8 +42,7 @@ class Count:
 class Slow(Model[Count]):
     slow_at: Annotated[int, Between(0, 5)] = 0
     pressed: bool = True
-    wait: Annotated[int, Between(0, 1_000_000)] = 0
-    """In milliseconds."""
+    late: bool = False
 
     @initial
     def zero(self) -> Count:
@@ -67,10 +64,20 @@ class Slow(Model[Count]):
         if s.n == self.slow_at:
             if self.pressed:
                 signal.raise_signal(signal.SIGINT)
-            time.sleep(self.wait / 1000)
+            if self.late:
+                signal.raise_signal(signal.SIGUSR1)
         return s.n == 5
 '''
 """The predicate is asked once of each state, after the search: of the last one before lassos are looked for."""
+
+WITH_CLOCK = """
+import runpy, signal, time, types
+from checker.explore import budget
+late = types.SimpleNamespace(monotonic=lambda: time.monotonic() + 7200, process_time=time.process_time)
+signal.signal(signal.SIGUSR1, lambda *_: setattr(budget, "time", late))
+runpy.run_module("checker", run_name="__main__")
+"""
+"""Runs the command; SIGUSR1 sets the budget's clock two hours ahead."""
 
 
 def quorate(tmp_path: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -79,8 +86,8 @@ def quorate(tmp_path: Path, *arguments: str) -> subprocess.CompletedProcess[str]
     spec.write_text(SLOW, encoding="utf-8")
     command = [
         sys.executable,
-        "-m",
-        "checker",
+        "-c",
+        WITH_CLOCK,
         "check",
         f"{spec}:Slow",
         "--engine",
@@ -100,14 +107,16 @@ def of(result: dict[str, Any], name: str) -> dict[str, Any]:
 @pytest.mark.parametrize("pressed", [True, False], ids=["interrupted", "out of time"])
 def test_what_ended_the_look_for_lassos_is_reported(tmp_path: Path, pressed: bool, slow_at: int) -> None:
     """Also while the graph is made; what the whole search has shown is known all the same."""
-    if pressed:
-        is_reported(tmp_path, "interrupted", "-c", f"slow_at={slow_at}", "-c", "pressed=true")
-        return
-
-    @with_more_time
-    def _(seconds: float) -> None:
-        waits = ("-c", f"slow_at={slow_at}", "-c", "pressed=false", "-c", f"wait={round(2000 * seconds)}")
-        is_reported(tmp_path, f"the time budget of {seconds:g} s ran out", *waits, "--timeout", f"{seconds}")
+    reason = "interrupted" if pressed else "the time budget of 3600 s ran out"
+    constants = (
+        "-c",
+        f"slow_at={slow_at}",
+        "-c",
+        f"pressed={str(pressed).lower()}",
+        "-c",
+        f"late={str(not pressed).lower()}",
+    )
+    is_reported(tmp_path, reason, *constants, "--timeout", "3600")
 
 
 def is_reported(tmp_path: Path, reason: str, *options: str) -> None:
