@@ -8,7 +8,7 @@
     X | None         the data of X, or null
     other unions     {"Vote": …}
 
-cattrs converts attrs classes by their annotations.  The bounds of the model do not apply: a term may grow without
+cattrs converts attrs classes by their annotations, as `checker.lang.hints` evaluates them.  The bounds of the model do not apply: a term may grow without
 limit.  Data that do not fit the annotations raise `Malformed`.
 """
 
@@ -17,14 +17,18 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, partial
 from operator import eq
+from threading import get_ident
 from types import NoneType, UnionType
 from typing import Any, Generic, TypeVar, Union, get_args, get_origin
 
+import attrs
 import cattrs
 import msgpack
 from attrs import frozen
+from cattrs.gen import make_dict_structure_fn_from_attrs, make_dict_unstructure_fn_from_attrs
 
 from checker.lang import Map, Sort
+from checker.lang.hints import Place, evaluate_hint, field_hints_of, own_arguments
 from checker.lang.values import order
 from impl.packing import in_parts
 from impl.tables import Table
@@ -94,17 +98,18 @@ class Hooks:
 
     def __init__(self, converter: cattrs.Converter, kind: Any) -> None:
         self._converter = converter
-        self._kind = kind  # no other type gets its identity while the hooks are kept
+        self._written = kind  # no other type gets its identity while the hooks are kept
+        self.kind = _evaluated(kind)
 
     @cached_property
     def to_data(self) -> Callable[[Any], Any]:
         """From a value to plain data."""
-        return self._converter.get_unstructure_hook(self._kind)
+        return self._converter.get_unstructure_hook(self.kind)
 
     @cached_property
     def from_data(self) -> Callable[[Any, Any], Any]:
         """From plain data and the type to a value."""
-        return self._converter.get_structure_hook(self._kind)
+        return self._converter.get_structure_hook(self.kind)
 
 
 MOST_HOOKS = 1000
@@ -122,9 +127,10 @@ class Codec:
     ) -> None:
         self._names = names
         self._members = {(type(member), name): member for member, name in names.items()}
-        self._values = values or {}
+        self._values = {_evaluated(kind): form for kind, form in (values or {}).items()}
         self._forms = forms or {}
         self._hooks: dict[int, Hooks] = {}  # by the identity of a type, since the hash of a union takes long
+        self._generating: set[tuple[int, Any]] = set()  # the records whose hooks each thread is making
 
     # -- values --
 
@@ -139,7 +145,8 @@ class Codec:
             Malformed: if they do not fit the type.
         """
         try:
-            return self._hooks_of(kind).from_data(data, kind)
+            hooks = self._hooks_of(kind)
+            return hooks.from_data(data, hooks.kind)
         except Exception as error:  # cattrs raises whatever its hooks and the classes raise
             raise Malformed(f"{type(error).__name__}: {error}") from error
 
@@ -194,6 +201,8 @@ class Codec:
     def _converter(self) -> cattrs.Converter:
         """The converter, which is made on first use: that takes longer than a short simulation."""
         converter = cattrs.Converter(forbid_extra_keys=True, detailed_validation=False)
+        converter.register_unstructure_hook_factory(is_record, self._record_to_data)
+        converter.register_structure_hook_factory(is_record, self._record_from_data)
         converter.register_unstructure_hook_factory(is_sort, lambda kind: self._names.__getitem__)
         converter.register_structure_hook_factory(is_sort, self._member_from_name)
         converter.register_unstructure_hook_factory(is_map, self._map_to_data)
@@ -211,6 +220,24 @@ class Codec:
             converter.register_unstructure_hook(kind, partial(self._form_to_data, form))
             converter.register_structure_hook(kind, partial(self._form_from_data, form))
         return converter
+
+    def _record_to_data(self, kind: Any) -> Callable[[Any], Any]:
+        return self._record_hook(make_dict_unstructure_fn_from_attrs, kind)
+
+    def _record_from_data(self, kind: Any) -> Callable[[Any, Any], Any]:
+        return self._record_hook(make_dict_structure_fn_from_attrs, kind)
+
+    def _record_hook(self, make: Callable[..., Callable[..., Any]], kind: Any) -> Callable[..., Any]:
+        """Generate a hook from evaluated field types: cattrs cannot read all annotations of all versions of Python."""
+        key = (get_ident(), kind)
+        if key in self._generating:
+            raise RecursionError  # tells cattrs to look up the hook of a record that contains itself at each call
+        self._generating.add(key)
+        try:
+            names = {one.__name__: given for one, given in own_arguments(kind).items() if given is not one}
+            return make(typed_fields(kind), get_origin(kind) or kind, self._converter, names)
+        finally:
+            self._generating.discard(key)
 
     def _form_to_data(self, form: Form[Any], value: Any) -> Any:
         return self._converter.unstructure(form.written(value), unstructure_as=form.record)
@@ -281,12 +308,30 @@ def unpacked(packed: bytes) -> Any:
         raise Malformed(f"this is not MessagePack: {type(error).__name__} {error}") from error
 
 
+def _evaluated(kind: Any) -> Any:
+    """A type without `type` aliases, as the types of fields are."""
+    return evaluate_hint(kind, Place("a value to convert", lambda: None))
+
+
 def _itself(value: V) -> V:
     return value
 
 
 def _without_type(from_data: Callable[[Any], Any]) -> Callable[[Any, Any], Any]:
     return lambda data, _: from_data(data)
+
+
+def is_record(kind: Any) -> bool:
+    """Whether a type is an attrs class, with or without type arguments."""
+    cls = get_origin(kind) or kind
+    return isinstance(cls, type) and attrs.has(cls)
+
+
+def typed_fields(kind: Any) -> list[Any]:
+    """The fields of a record, with evaluated types in which the type arguments are filled in."""
+    cls = get_origin(kind) or kind
+    hints = field_hints_of(kind)
+    return [field.evolve(type=hints.get(field.name, field.type)) for field in attrs.fields(cls)]
 
 
 def is_sort(kind: Any) -> bool:

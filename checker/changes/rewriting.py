@@ -13,6 +13,7 @@ import sys
 import types
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from copy import deepcopy
 from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any, TypeVar, cast
@@ -23,7 +24,7 @@ from checker.changes.methods import Method, calls_in, mangled, name_of_model
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
-from checker.lang.hints import type_arguments
+from checker.lang.hints import readable_hints, type_arguments
 from checker.lang.introspection import (
     annotated_namespace,
     copy_function,
@@ -188,7 +189,8 @@ def derived(
         meant = _type_parameters(base, draft.like)
         made = _function(codes[draft.node.name], draft, f"{name}.{draft.node.name}", module.__name__, meant)
         if meant:
-            set_annotations(made, method_hints(base, draft.like))
+            with suppress(SpecError):  # a helper may use a name that only type checkers know
+                set_annotations(made, method_hints(base, draft.like))
         namespace[draft.node.name] = made if draft.around is None else draft.around(made)
     given = constants or {}
     namespace |= annotated_namespace({constant: kind for constant, (kind, _) in given.items()})
@@ -242,7 +244,9 @@ def _function(
         code, around, code.co_name, like.__defaults__, tuple(CellType() for _ in code.co_freevars)
     )
     found.__kwdefaults__ = like.__kwdefaults__
-    set_annotations(found, own_annotations(like))
+    set_annotations(
+        found, {**own_annotations(like), **readable_hints(like)}
+    )  # strings would lose their scope
     found.__doc__, found.__qualname__, found.__module__ = like.__doc__, title, module
     if draft.marked and hasattr(like, ROLE):
         setattr(found, ROLE, getattr(like, ROLE))

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from enum import Enum
 from functools import partial
-from typing import Annotated, Any, TypeVar, get_args, get_origin
+from typing import Annotated, Any, TypeVar, Union, get_args, get_origin
 
 import attrs
 
@@ -298,7 +298,7 @@ def _is_open(hint: Any) -> bool:
 def _says_little(hint: Any) -> bool:
     """Whether an annotation only says what can be done with a value: `Iterable[Node]`."""
     origin = get_origin(hint) or hint
-    if origin is Annotated or not isinstance(origin, type):
+    if origin in (Annotated, Union) or not isinstance(origin, type):  # classes of `typing` in some versions
         return False
     return origin.__module__ in ("collections.abc", "typing")
 

@@ -27,7 +27,9 @@ def lambda_definition(function: FunctionType, at: Location | None = None) -> tup
         )
     file, node = found
     result = ast.copy_location(ast.Return(node.body), node.body)
-    made = ast.FunctionDef("lambda_", node.args, [result], [], None, None)
+    made = ast.parse("def lambda_(): pass").body[0]  # the fields of a FunctionDef differ between versions
+    assert isinstance(made, ast.FunctionDef)
+    made.args, made.body = node.args, [result]
     return file, ast.copy_location(made, node)
 
 

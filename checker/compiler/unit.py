@@ -25,7 +25,7 @@ from checker.lang import source as places
 from checker.lang.declarations import Declaration
 from checker.lang.errors import InternalError, Location, QuorateError
 from checker.lang.extensions import meaning
-from checker.lang.hints import Place, field_hints, function_hints
+from checker.lang.hints import Place, field_hints, readable_hints
 from checker.lang.model import resolver
 from checker.lang.types import FiniteType, IntType
 
@@ -67,7 +67,7 @@ class Unit:
     def hints(self, source: Source) -> dict[str, Any]:
         """The annotations of a function."""
         if source.function not in self._hints:
-            self._hints[source.function] = function_hints(source.function)
+            self._hints[source.function] = readable_hints(source.function)
         return self._hints[source.function]
 
     def locals_of(self, node: ast.FunctionDef) -> frozenset[str]:

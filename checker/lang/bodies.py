@@ -131,9 +131,12 @@ def _marks(cls: type[Any], file: str, method: ast.FunctionDef | ast.AsyncFunctio
             at=source.at_name(file, method, method.name),
         )
     for inner in source.statements(method.body):
-        if not isinstance(inner, ast.FunctionDef) or not _marks_above(cls, inner):
+        if not isinstance(inner, ast.FunctionDef) or not (marks := _marks_above(cls, inner)):
             continue
-        if inner.args.args and inner.args.args[0].arg == "self":
+        takes_self = bool(inner.args.args) and inner.args.args[0].arg == "self"
+        names = (node for node in ast.walk(method) if isinstance(node, ast.Name))
+        # Without self, `@always` is the temporal operator, and the method may use the formula.
+        if takes_self or marks != ["always"] or not any(node.id == inner.name for node in names):
             raise SpecError(
                 "model/mark-inside",
                 f"`{inner.name}` is marked inside `{method.name}`, so `{cls.__name__}` does not have it",

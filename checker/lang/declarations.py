@@ -41,6 +41,7 @@ from checker.lang.parameters import Signature, parameters_of
 from checker.lang.reading import spec_classes
 from checker.lang.resolve import Resolver, require_frozen
 from checker.lang.review import review
+from checker.lang.stray_marks import check_stray_marks
 from checker.lang.temporal import Strength
 from checker.lang.types import NOTHING, RecordType
 from checker.lang.unread import likely_mark
@@ -123,6 +124,8 @@ class _Reader:
                 Fairness(n, self._alone(f), _first_line(f)) for n, f in self._of(marked, "fairness")
             ),
         )
+        if not found.initial or not found.actions:
+            check_stray_marks(self.cls, [state])  # the likely reason
         if not found.initial:
             raise self._without("initial", marked, state, "it has no initial state")
         if not found.actions:

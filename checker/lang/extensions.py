@@ -106,7 +106,7 @@ class Meanings:
         if not self._levels:
             return {}
         if record not in self._known:
-            level = next((one for one in self._levels if record in _records_of(one)), None)
+            level = next((one for one in self._levels if record in records_in_type_arguments(one)), None)
             beside = next((one for one in self._levels if one.__module__ == record.__module__), None)
             speaks = level or beside
             given = meaning(self._cls, speaks) if speaks is not None else {}
@@ -115,7 +115,7 @@ class Meanings:
 
 
 @remembered
-def _records_of(owner: type[Any]) -> frozenset[type[Any]]:
+def records_in_type_arguments(owner: type[Any]) -> frozenset[type[Any]]:
     """The records that a class gives for type parameters, and those in their fields."""
     found: set[type[Any]] = set()
     waiting = [hint for generic in owner.__mro__ for hint in type_arguments(owner, generic).values()]

@@ -9,6 +9,7 @@ import inspect
 import sys
 import typing
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache, partial
 from itertools import zip_longest
 from types import NoneType, UnionType
@@ -83,7 +84,21 @@ def function_hints(function: Callable[..., Any]) -> dict[str, Any]:
 
     Those of a function in a wrapper are read where it was written.
     """
-    function = inspect.unwrap(function)
+    return {name: evaluate() for name, evaluate in _evaluators(inspect.unwrap(function))}
+
+
+@lru_cache(maxsize=8192)
+def readable_hints(function: Callable[..., Any]) -> dict[str, Any]:
+    """Like `function_hints`, for helpers, which need no types: annotations that cannot be evaluated are left out."""
+    found = {}
+    for name, evaluate in _evaluators(inspect.unwrap(function)):
+        with suppress(SpecError):
+            found[name] = evaluate()
+    return found
+
+
+def _evaluators(function: Callable[..., Any]) -> Iterator[tuple[str, Callable[[], Any]]]:
+    """For each annotation of a function, a call that evaluates it or raises SpecError."""
     names = dict(getattr(function, "__globals__", {}))
     for scope in enclosing_scopes(function)[-1:]:
         names.update(_class_names(scope) if isinstance(scope, type) else {})
@@ -94,15 +109,13 @@ def function_hints(function: Callable[..., Any]) -> dict[str, Any]:
             names[name] = cell.cell_contents
         except ValueError:
             continue
-    found = {}
     for name, hint in own_annotations(function).items():
         what = "the result" if name == "return" else f"parameter `{name}`"
 
         def where(name: str = name) -> Location | None:
             return source.at_returns(function) if name == "return" else source.at_parameter(function, name)
 
-        found[name] = evaluate_hint(hint, Place(f"{what} of `{function.__name__}`", where), names)
-    return found
+        yield name, partial(evaluate_hint, hint, Place(f"{what} of `{function.__name__}`", where), names)
 
 
 def _module_names(owner: Any) -> Mapping[str, Any]:
@@ -239,6 +252,16 @@ def type_arguments_of(hint: Any, generic: type[Any]) -> dict[Any, Any]:
     own = own_arguments(hint)
     inherited = type_arguments_in(get_origin(hint) or hint, generic)
     return {parameter: substitute(argument, own) for parameter, argument in inherited.items()}
+
+
+def field_hints_of(record: Any) -> dict[str, Any]:
+    """The types of the fields of a class, with or without type arguments, in which those are filled in."""
+    cls = get_origin(record) or record
+    owners = {name: owner for owner in reversed(cls.__mro__) for name in own_annotations(owner)}
+    return {
+        name: substitute(hint, type_arguments_of(record, owners[name]))
+        for name, hint in field_hints(cls).items()
+    }
 
 
 @remembered

@@ -13,7 +13,7 @@ from typing import Any, get_origin
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
-from checker.lang.hints import function_hints
+from checker.lang.hints import readable_hints
 from checker.lang.introspection import signature
 from checker.lang.marks import Marked, role_of
 from checker.lang.protocol import NodeProtocol
@@ -75,4 +75,4 @@ def _is_accident(owner: type[Any], name: str, function: Callable[..., Any], base
     knows = issubclass(owner, Cluster) or not issubclass(owner, NodeProtocol) or name in HOOKS
     if knows or base is not Cluster:
         return False
-    return not any((get_origin(hint) or hint) is World for hint in function_hints(function).values())
+    return not any((get_origin(hint) or hint) is World for hint in readable_hints(function).values())

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Generic, Never, cast
 
 import attrs
 
-from checker.lang.hints import durability
+from checker.lang.hints import durability, is_alias
 from checker.lang.model import Universe
 from checker.lang.records import evolve
 from checker.lang.type_parameters import default_of
@@ -138,9 +138,17 @@ def padded(given: Any, parameters: Any) -> tuple[Any, ...]:
     left_out = (default_of(parameter) for parameter in parameters[len(listed) :])
     filled = (*listed, *(None if isinstance(default, TypeVar) else default for default in left_out))
     return tuple(
-        Never if argument is None and parameter is not H else argument
+        Never if parameter is not H and _means_none(argument) else argument
         for argument, parameter in zip(filled, parameters, strict=True)
     )
+
+
+def _means_none(argument: Any) -> bool:
+    """Whether a type argument is None, or a `type` alias of it."""
+    try:
+        return _means_none(argument.__value__) if is_alias(argument) else argument is None
+    except (NameError, RecursionError):  # it names a later class, or itself
+        return False
 
 
 class NodeProtocol(Universe, Generic[N, S, M, T, C, R]):

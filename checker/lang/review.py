@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from types import FunctionType
 from typing import Any
 
@@ -15,6 +15,7 @@ from checker.lang.names import check_names
 from checker.lang.node_rules import check_node_protocol
 from checker.lang.purity import check_purity
 from checker.lang.reading import is_of_spec, methods_in, modules_of
+from checker.lang.stray_marks import check_stray_marks
 from checker.lang.types import FiniteType, RecordType
 from checker.lang.unread import unread
 from checker.lang.value_classes import classes_of, value_notes
@@ -23,7 +24,7 @@ _known: dict[type[Any], tuple[str, ...]] = {}
 
 
 def review(
-    cls: type[Model[Any]], state: RecordType, marked: Marked, types: Iterable[FiniteType]
+    cls: type[Model[Any]], state: RecordType, marked: Marked, types: Sequence[FiniteType]
 ) -> tuple[str, ...]:
     """Notes about a model and the classes of its values; SpecError for what can only be a mistake.
 
@@ -31,6 +32,7 @@ def review(
     """
     if cls not in _known:
         values = classes_of([state, *types])
+        check_stray_marks(cls, [state, *types])
         check_node_protocol(cls)
         check_extensions(cls)
         check_names(cls, marked)

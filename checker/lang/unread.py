@@ -18,14 +18,14 @@ import attrs
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
-from checker.lang.hints import durability, function_hints, type_arguments
+from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
-from checker.lang.marks import Marked, role_of
+from checker.lang.marks import Marked
 from checker.lang.model import Model
 from checker.lang.node_rules import HANDLERS, written
 from checker.lang.protocol import C, M, NodeProtocol, T
 from checker.lang.reading import is_of_spec, modules_of, names_read, read_beside, spec_classes
-from checker.lang.temporal import Always, Formula, Now
+from checker.lang.temporal import Formula
 
 CLOSE = 0.75
 """How alike two names are, from 0 to 1, for one to be a slip of the other."""
@@ -159,7 +159,7 @@ def _like_handler(cls: type[Any], handler: str) -> str:
     for owner in spec_classes(cls):
         for name, function in vars(owner).items():
             if inspect.isfunction(function) and name not in HANDLERS and name not in names_read(cls):
-                hints = function_hints(function)
+                hints = readable_hints(function)
                 if [hints.get(one) for one in list(signature(function).parameters)[1:]] == expected:
                     return str(name)
     return ""
@@ -175,21 +175,14 @@ def _kept(cls: type[Any], state: type[Any]) -> Iterator[str]:
             )
 
 
-# -- marks outside of models --
+# -- functions outside of models --
 
 
 def _outside(cls: type[Any], state: type[Any]) -> Iterator[str]:
-    """Functions beside a model that are marked, or look like a property, and that no class has."""
+    """Unmarked functions beside a model that look like a property."""
     for module in modules_of(cls):
-        classes = [value for value in list(vars(module).values()) if isinstance(value, type)]
-        attached = {id(value) for one in classes for value in vars(one).values()}
-        for name, value in list(vars(module).items()):
-            mark = _mark_outside(module, value)
-            if mark and id(value) not in attached and name not in names_read(cls):
-                yield f"`{name}` is marked @{mark} outside of any class, so no model has it: move it into the model"
-            elif (
-                module.__name__ == cls.__module__ and _is_predicate(module, value, state) and _idle(cls, name)
-            ):
+        for name, value in list(vars(module).items()) if module.__name__ == cls.__module__ else ():
+            if _is_predicate(module, value, state) and _idle(cls, name):
                 yield f"`{name}` looks like a property outside of any class, and nothing calls it: move it into the model"
 
 
@@ -202,23 +195,8 @@ def _is_predicate(module: ModuleType, value: Any, state: type[Any]) -> bool:
     """Whether a value is a function of this module that takes the state and says True or False."""
     if not inspect.isfunction(value) or value.__module__ != module.__name__ or value.__name__.startswith("_"):
         return False
-    try:
-        hints = function_hints(value)
-    except SpecError:
-        return False
+    hints = readable_hints(value)
     return hints.get("return") is bool and any((get_origin(hint) or hint) is state for hint in hints.values())
-
-
-def _mark_outside(module: ModuleType, value: Any) -> str:
-    function, mark = value, ""
-    if isinstance(value, Always) and isinstance(value.operand, Now):
-        function, mark = value.operand.predicate, "always"
-    if not isinstance(function, FunctionType) or function.__module__ != module.__name__:
-        return ""
-    if function.__qualname__ != function.__name__ or function.__name__ == "<lambda>":
-        return ""
-    role = role_of(function)
-    return role.kind if role else mark
 
 
 # -- constants and annotations --

@@ -17,7 +17,7 @@ from attrs import frozen
 
 from checker.lang import source
 from checker.lang.declarations import Declaration
-from checker.lang.hints import function_hints, substitute, type_arguments
+from checker.lang.hints import readable_hints, substitute, type_arguments
 from checker.lang.introspection import own_annotations, own_attributes
 from checker.lang.model import ROLE, Model, Role
 from checker.lang.spec_files import is_spec_file
@@ -48,7 +48,7 @@ class Looked:
     @property
     def result(self) -> Hint:
         """The declared type of the result: None if there is none, its source text if it cannot be evaluated."""
-        return _hints(self.function, {}).get("return", own_annotations(self.function).get("return"))
+        return readable_hints(self.function).get("return", own_annotations(self.function).get("return"))
 
     @property
     def role(self) -> str | None:
@@ -140,10 +140,7 @@ def _looked(
 
 
 def _hints(function: FunctionType, given: dict[Any, Any]) -> dict[str, Hint]:
-    try:
-        return {name: substitute(hint, given) for name, hint in function_hints(function).items()}
-    except Exception:  # an unreadable annotation: the code that needs the type reports it
-        return {}
+    return {name: substitute(hint, given) for name, hint in readable_hints(function).items()}
 
 
 def _with_locals(

@@ -5,14 +5,12 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable
 from enum import Enum
-from functools import cache
 from types import FunctionType
 from typing import Any, get_args
 
 import attrs
 
-from checker.lang.hints import field_hints, function_hints, substitute, type_arguments
-from checker.lang.introspection import own_annotations
+from checker.lang.hints import field_hints, readable_hints, substitute, type_arguments
 from checker.lang.values import Bag, Map
 from checker.lint.hints import Hint, Lazy, Named, Uncalled, View, class_of, joined, made, of_value
 from checker.lint.names import MISSING
@@ -60,18 +58,12 @@ def _filled(hint: Hint, cls: type[Any], option: Hint) -> Hint:
         return Any
 
 
-@cache
-def _result(function: FunctionType) -> Hint:
-    """The annotation of a function's result, evaluated."""
-    return function_hints(function)["return"]
-
-
 def returned(function: Any, cls: type[Any] | None, option: Hint = None) -> Hint:
     """The type that a function declares for its result."""
     function = inspect.unwrap(function)
-    if not isinstance(function, FunctionType) or "return" not in own_annotations(function):
+    if not isinstance(function, FunctionType) or "return" not in readable_hints(function):
         return Any
-    hint = _result(function)
+    hint = readable_hints(function)["return"]
     return hint if cls is None else _filled(hint, cls, option or cls)
 
 

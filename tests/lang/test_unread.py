@@ -73,14 +73,6 @@ def test_what_something_reads_has_no_note(tmp_path: Path, body: str) -> None:
 
 
 BESIDE = """
-@always
-def low(self, s: State) -> bool:
-    return s.x <= 2
-
-@action
-def jumps(self, s: State) -> State | None:
-    return State(9)
-
 def is_high(s: State) -> bool:
     return s.x > 2
 
@@ -96,11 +88,8 @@ class Made(Up):
 
 
 def test_what_stands_beside_the_model_is_noted(tmp_path: Path) -> None:
-    """A decorator outside of a class marks nothing that a model has."""
-    outside = "outside of any class, so no model has it: move it into the model"
+    """A predicate that nothing calls was probably meant to be a property."""
     assert declared(tmp_path, COUNTER + BESIDE).notes == (
-        f"`low` is marked @always {outside}",
-        f"`jumps` is marked @action {outside}",
         "`is_high` looks like a property outside of any class, and nothing calls it: move it into the model",
     )
 

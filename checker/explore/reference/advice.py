@@ -85,6 +85,14 @@ def _of_types(error: TypeError) -> str:
             f"A member of `{member}` is no number, and can be exchanged for another one: keep what belongs to each in a "
             f"map of the state, as table: Map[{member}, ...], and read s.table[x]."
         )
+    if (
+        text.startswith("isinstance() arg 2 must be")
+        or "'typing.TypeAliasType' object is not callable" in text
+    ):
+        return (
+            "Name the classes themselves. An alias from a `type` statement works only in annotations and in every(...); "
+            "`Message = Ping | Pong`, without `type`, also works with isinstance."
+        )
     if "does not support item assignment" in text:
         return _INSTEAD_OF_ASSIGNMENT.get(text.split("'")[1], "")
     compared = _COMPARED.match(text)

@@ -22,6 +22,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
 from checker.lang import source
 from checker.lang.declarations import Property
+from checker.lang.introspection import type_parameters_in_scope
 
 PROBE = "__quorate_asked__"
 """What a probe is called in the code of a property."""
@@ -81,7 +82,7 @@ def _probed(
     if made is None:
         return None
     code, conclusions = made
-    namespace = {**function.__globals__, PROBE: told}
+    namespace = {**function.__globals__, **type_parameters_in_scope(function), PROBE: told}
     exec(code, namespace)  # noqa: S102 - the spec's own text
     return namespace[function.__name__], conclusions
 
@@ -90,7 +91,9 @@ def _probed(
 def _with_probes(function: Callable[..., bool]) -> tuple[CodeType, list[str]] | None:
     """The definition of a function with probes, compiled, and its conclusions; None where it has none."""
     known = source.function_node(function)
-    if known is None or not isinstance(function, FunctionType) or function.__closure__:
+    if known is None or not isinstance(function, FunctionType):
+        return None
+    if set(function.__code__.co_freevars) - type_parameters_in_scope(function).keys():
         return None
     node = deepcopy(known[1])
     node.decorator_list, node.returns = [], None

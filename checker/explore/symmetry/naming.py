@@ -14,10 +14,11 @@ from __future__ import annotations
 import builtins
 import sys
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import cached_property, partial
 from os.path import basename
 from types import BuiltinFunctionType, CodeType, FunctionType, MemberDescriptorType, MethodType, ModuleType
-from typing import Any, TypeVar
+from typing import Any, TypeVar, get_args, get_origin
 
 import attrs
 from attrs import define, field, frozen
@@ -26,6 +27,7 @@ from checker.explore.symmetry.order_choices import Picks
 from checker.explore.symmetry.reading import Reading, Use, reading
 from checker.explore.system import Predicate
 from checker.lang.declarations import Declaration
+from checker.lang.hints import is_alias
 from checker.lang.introspection import own_attributes
 from checker.lang.model import Universe
 from checker.lang.per_class import once_per_class
@@ -244,6 +246,10 @@ class Naming:
         names = [name for owner in type(value).__mro__ for name in _slots(owner)]
         held += [getattr(value, name) for name in names if hasattr(value, name)]
         held += getattr(value, "__dict__", {}).values()
+        held += get_args(value)  # some versions of Python keep the members of a union out of sight
+        if is_alias(value):
+            with suppress(NameError):  # code that evaluated it would fail too
+                held.append(value.__value__)
         if not _is_plain(type(value)):
             self.meet(type(value))
             if not held and not type(value).__flags__ & MADE_IN_PYTHON:
@@ -299,7 +305,7 @@ class Naming:
             if not use.asks:
                 sort = value if issubclass(value, Sort) else Sort
                 self._add(sort, who, f"names `{use.text or value.__name__}`", at)
-        else:
+        elif not ((get_origin(value) or is_alias(value)) and use.asks):
             self._later([value], who, "" if use.root == "free" else at)
 
     def _read(self, name: str, who: str, at: str) -> None:

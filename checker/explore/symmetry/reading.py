@@ -29,6 +29,7 @@ ASKS_OF_A_CLASS = {"every", "isinstance", "issubclass", "cast"}
 _ROOTS: dict[str, Root] = {
     "LOAD_GLOBAL": "global",
     "LOAD_NAME": "global",
+    "LOAD_FROM_DICT_OR_GLOBALS": "global",
     "LOAD_DEREF": "free",
     "LOAD_CLASSDEREF": "free",
     "LOAD_FROM_DICT_OR_DEREF": "free",
@@ -126,7 +127,7 @@ def reading(code: CodeType) -> Reading:
                 attributes.setdefault(str(step.argval), line)
             elif (step.opname in _FORMATS or _fills_in(steps, place)) and not _raises(steps, place):
                 texts.append(line)
-            elif step.opname == "LOAD_CONST" and isinstance(step.argval, str):
+            elif step.opcode in dis.hasconst and isinstance(step.argval, str):
                 strings.append(step.argval)
     return Reading(tuple(uses), tuple(attributes.items()), tuple(texts), tuple(strings))
 

@@ -1,0 +1,128 @@
+"""Rejects marks such as `@always` and `@action` on anything that is not a method of a model.
+
+Only the model's class is searched for actions and properties, so a check would pass without ever running these.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Iterable, Iterator
+from types import FunctionType, ModuleType
+from typing import Any
+
+from checker.lang import source
+from checker.lang.errors import SpecError
+from checker.lang.extensions import records_in_type_arguments
+from checker.lang.marks import role_of
+from checker.lang.model import Universe
+from checker.lang.reading import is_of_spec, modules_of, spec_classes
+from checker.lang.temporal import Always, Formula, Now
+from checker.lang.type_parts import all_parts
+from checker.lang.types import EnumType, FiniteType, RecordType, SortType
+from checker.lang.wrappers import inside
+
+
+def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> None:
+    """Raise SpecError for a mark in the classes of a model's values, or in its files, that no model picks up."""
+    values = [kind.cls for kind in all_parts(*types) if isinstance(kind, RecordType | EnumType | SortType)]
+    values += sorted(records_in_type_arguments(cls), key=lambda record: record.__qualname__)
+    modules = modules_of(cls)
+    classes = _with_nested([*spec_classes(cls), *(value for one in modules for value in vars(one).values())])
+    model_bases = {base for one in classes if issubclass(one, Universe) for base in one.__mro__}
+    attached = {id(inside(value)) for base in model_bases for value in vars(base).values()}
+
+    for owner in dict.fromkeys(base for value in values for base in spec_classes(value)):
+        if not issubclass(owner, Universe):
+            _check_class(cls, owner, attached if owner in cls.__mro__ else set(), is_value=True)
+    for owner in classes:
+        # A mixin in the file of a base class may be an option for other variants.
+        if owner.__module__ == cls.__module__ and owner not in model_bases:
+            _check_class(cls, owner, attached, is_value=False)
+    for module in modules:
+        _check_module(cls, module, attached)
+
+
+def _with_nested(values: Iterable[Any]) -> list[type[Any]]:
+    """The classes of specs among some values, and the classes defined inside them."""
+    classes = list(dict.fromkeys(one for one in values if isinstance(one, type) and is_of_spec(one)))
+    nested = [
+        inner
+        for outer in classes
+        for inner in vars(outer).values()
+        if isinstance(inner, type) and inner.__qualname__ == f"{outer.__qualname__}.{inner.__name__}"
+    ]
+    return classes + _with_nested(nested) if nested else classes
+
+
+def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_value: bool) -> None:
+    for name, value in vars(owner).items():
+        role = role_of(value)
+        is_formula = is_value and isinstance(value, Formula)
+        if (role is None and not is_formula) or id(inside(value)) in attached:
+            continue
+        kind = role.kind if role else "temporal"
+        move = f"Move `{name}` into `{cls.__name__}`"
+        raise SpecError(
+            "model/stray-mark",
+            f"`{name}` of `{owner.__name__}` is {f'marked @{kind}' if role else 'a temporal formula'}, and "
+            f"`{owner.__name__}` is not a model",
+            why=_WHY,
+            instead=f"{move}: {_header(kind, name)}. It may call an unmarked method of `{owner.__name__}`."
+            if is_value
+            else f"{move}, or add `{owner.__name__}` to the bases of `{cls.__name__}`. If `{owner.__name__}` is a "
+            "mixin for models in other files, derive it from Model.",
+            at=source.at_function(inside(value)) or source.at_class(owner),
+        )
+
+
+def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> None:
+    for name, value in list(vars(module).items()):
+        role = role_of(value) if isinstance(inside(value), FunctionType) else None
+        if role is not None and id(inside(value)) not in attached:
+            kind, function = role.kind, inside(value)
+        elif (function := _unused_invariant(module, name, value)) is not None:
+            kind = "always"
+        else:
+            continue
+        raise SpecError(
+            "model/stray-mark",
+            f"`{name}` is marked @{kind} outside of any model",
+            why=_WHY,
+            instead=f"Move `{name}` into `{cls.__name__}`: {_header(kind, name)}.",
+            at=source.at_function(function) or source.at_class(cls),
+        )
+
+
+def _unused_invariant(module: ModuleType, name: str, value: Any) -> FunctionType | None:
+    """The predicate of `always(...)` at the top of a file, unless some code uses the formula.
+
+    Outside a class `@always` is the temporal operator, so it returns a formula and leaves no mark.
+    """
+    if not (isinstance(value, Always) and isinstance(value.operand, Now)):
+        return None
+    function = inside(value.operand.predicate)
+    if not isinstance(function, FunctionType):
+        return None
+    home = sys.modules.get(function.__module__, module)
+    is_used = name in _loaded_names(module) or (vars(home).get(name) is value and name in _loaded_names(home))
+    return None if is_used else function
+
+
+def _loaded_names(module: ModuleType) -> Iterator[str]:
+    """The variables that the source of a module reads; without a source, any of them may be read."""
+    tree = source.module_tree(getattr(module, "__file__", None) or "")
+    if tree is None:
+        return iter(vars(module))
+    return (
+        node.id for node in ast.walk(tree) if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)
+    )
+
+
+_WHY = "Actions and properties are looked up on the model only, so this one would never run."
+
+
+def _header(kind: str, name: str) -> str:
+    """How a method with this mark begins."""
+    parameters = "self" if kind in ("initial", "temporal", "fairness") else "self, s: State"
+    return f"@{kind} def {name}({parameters})"
