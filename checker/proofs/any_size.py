@@ -5,6 +5,7 @@
 2. What it proves there is proved for any size, as far as that can be done (`checker.proofs.first_order`).
 3. Of what is left, the prover for one size is asked at other sizes.  A behaviour that violates a property there is the
    result.  Otherwise the verdict is `unknown`, with the sizes for which the property holds.
+4. What is proved is cross-checked by searching two larger instances (`checker.proofs.cross_check`).
 
 Only an answer "unsat" of step 2 is ever called `proved for any size`.
 """
@@ -23,13 +24,14 @@ from checker.lang.declarations import FAIRNESS, Declaration
 from checker.lang.errors import InternalError
 from checker.proofs.api import RECURSION, ProofRequest, attempted_proof, proof_of
 from checker.proofs.attempt import Plan
+from checker.proofs.cross_check import cross_check
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.evidence import ask_again, write
-from checker.proofs.first_order.free_constants import FreeConstants, free_constants
+from checker.proofs.first_order.free_constants import FreeConstants, free_constants, with_unread
 from checker.proofs.first_order.induction import Induction, Inductor
+from checker.proofs.first_order.instances import small_instances
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.refinements import Refined
-from checker.proofs.first_order.small_instances import small_instances
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniform import require_uniform
 from checker.proofs.session import Session
@@ -78,8 +80,8 @@ def claims_of(request: ProofRequest) -> tuple[Claims, FreeConstants]:
     declaration = request.declaration
     if request.refined is not None:
         declaration = evolve(declaration, properties=request.refined.own)
-    free = free_constants(declaration)
     program = compile_model(declaration)
+    free = with_unread(free_constants(declaration), declaration, program)
     require_uniform(declaration, program, free)
     model = FormulaModel(program, free)
     about = "the state"
@@ -125,16 +127,46 @@ class _AnySize:
             self.session.begin("bounds that steps can leave")
             found.bounds = inductor.bounds_left(found)
         open_ones = [one.name for one in self.small.properties if self._is_open(one, found)]
-        held: Mapping[str, list[int]] = {name: [] for name in open_ones}
+        tried: list[tuple[int, Result | None]] = []
         for instance in small_instances(self.request.declaration, self.free) if open_ones else ():
             other = self._at(instance.declaration, open_ones)
             if other is not None and _real(other):
                 return other
-            for one in () if other is None else other.properties:
-                if one.name in held and one.verdict.evidence in KNOWN and instance.size:
-                    held[one.name].append(instance.size)
+            if instance.size is not None:
+                tried.append((instance.size, other))
+        held = {name: self._holds_for(name, tried) for name in open_ones}
         shown = [one for one in self.small.properties if one.name not in found.unneeded]
-        return self._composed(tuple(self._judged(one, found, held) for one in shown), found)
+        judged = tuple(self._judged(one, found, held) for one in shown)
+        notes = self._cross_checked(
+            [one.name for one in judged if one.verdict.evidence is Evidence.PROVED_ANY]
+        )
+        return evolve(self._composed(judged, found), notes=(*self.small.notes, *notes))
+
+    def _cross_checked(self, proved: Sequence[str]) -> list[str]:
+        """Cross-check what is proved; returns a note that says how far."""
+        if not proved:
+            return []
+        refinements = {} if self.request.refined is None else self.request.refined.mappings
+        refined = any(name in refinements for name in proved)
+        checks = cross_check(self.request.declaration, self.free, proved, self.session, refined=refined)
+        if checks:
+            return [f"cross-checked by a search with {' and with '.join(map(str, checks))}."]
+        return [
+            f"not cross-checked by a search: {self.session.out_of_budget() or 'the model allows no larger instance'}."
+        ]
+
+    def _holds_for(self, name: str, tried: Sequence[tuple[int, Result | None]]) -> str:
+        """For which sizes a property holds in all instances that were tried, and what their other constants are."""
+        failed = {size for size, result in tried if not _holds(name, result)}
+        sizes = sorted({size for size, _ in tried} - failed)
+        if not sizes:
+            return ""
+        given = ["all sorts of that size"] if len(self.free.sizes) > 1 else []
+        given += [f"each admissible {one} from 0 to that size" for one in self.free.quorums]
+        given += [f"{one}={self.free.values[one]}" for one in self.free.highest]
+        if any(result is not None and result.limits for size, result in tried if size in sizes):
+            given.append("within the bounds")
+        return f"holds for {_sizes(sizes)}" + (f" ({', '.join(given)})" if given else "")
 
     def _candidates(self, invariant: Sequence[str]) -> list[str]:
         """What is inductive at one size, and has a formula: nothing else can be inductive for any."""
@@ -161,9 +193,7 @@ class _AnySize:
             or one.name.endswith(FAIRNESS)
         )
 
-    def _judged(
-        self, one: PropertyResult, found: Induction, held: Mapping[str, Sequence[int]]
-    ) -> PropertyResult:
+    def _judged(self, one: PropertyResult, found: Induction, held: Mapping[str, str]) -> PropertyResult:
         if self._settled(one):
             return one
         if self._proved(one, found):
@@ -176,8 +206,7 @@ class _AnySize:
             if found.bounds:
                 ground = f"{ground}; for states within the bounds only"
             return evolve(one, verdict=Verdict(Evidence.PROVED_ANY), evidence=ground)
-        sizes = _sizes(held.get(one.name, ()))
-        ground = f"{sizes}; not proved for any size: {self._why_not(one, found)}"
+        ground = f"{held.get(one.name, '')}; not proved for any size: {self._why_not(one, found)}"
         return evolve(one, verdict=Verdict(Evidence.UNKNOWN), evidence=ground.removeprefix("; "))
 
     def _why_not(self, one: PropertyResult, found: Induction) -> str:
@@ -258,10 +287,13 @@ class _AnySize:
         return evolve(self.small, properties=judged, verdict=verdict, seconds=seconds, proof=proof)
 
 
-def _sizes(held: Sequence[int]) -> str:
-    """For which sizes something holds, in words."""
-    if not held:
-        return ""
-    if len(held) > 1 and list(held) == list(range(held[0], held[-1] + 1)):
-        return f"holds for sizes {held[0]} to {held[-1]}"
-    return f"holds for size{'s' * (len(held) > 1)} {', '.join(map(str, held))}"
+def _holds(name: str, result: Result | None) -> bool:
+    properties = () if result is None else result.properties
+    return any(one.name == name and one.verdict.evidence in KNOWN for one in properties)
+
+
+def _sizes(sizes: Sequence[int]) -> str:
+    """Some sizes in words."""
+    if len(sizes) > 1 and list(sizes) == list(range(sizes[0], sizes[-1] + 1)):
+        return f"sizes {sizes[0]} to {sizes[-1]}"
+    return f"size{'s' * (len(sizes) > 1)} {', '.join(map(str, sizes))}"

@@ -23,7 +23,7 @@ from checker.lang.errors import InternalError
 from checker.proofs.session import Question, Session
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
-from checker.proofs.symbolic.transition_formulas import SymbolicModel
+from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
 from checker.proofs.theory import INITIAL
 from checker.proofs.unrolling import Frame, Unrolling
 from checker.result.proof import WELL_DEFINED, Obligation, Outcome
@@ -31,14 +31,21 @@ from checker.result.proof import WELL_DEFINED, Obligation, Outcome
 AT_DEPTH = "depth "
 """How the action of a question about all behaviours of a length begins."""
 
+LastSteps = Mapping[str, Sequence[tuple[Step, Lit]]]
+"""For each target the steps that may end a behaviour out of bounds, each with the condition that it violates the target."""
+
 
 @frozen
 class Target:
-    """What a behaviour is to show in its last state, or in its last step."""
+    """What a behaviour is to show in its last state, or in its last step.
+
+    With `out_of_bounds` that state may exceed the bounds of its types.
+    """
 
     name: str
     kind: str
     predicate: Predicate | None
+    out_of_bounds: bool = False
 
 
 @define
@@ -114,27 +121,62 @@ class BoundedChecker:
         return answer.reason
 
     def _level(self, solver: Z3Solver, targets: list[Target], bounded: Bounded) -> None:
+        if bounded.depth:  # before a next state is required: there may be none within the bounds
+            self._out_of_bounds(solver, targets, bounded)
+            if bounded.stopped:
+                return
         frame = self.unrolling.frames[0] if bounded.depth == 0 else self.unrolling.extend()
         solver.require(frame.reached)
         self._known.append(frame.reached)
         wrong = {target.name: self._shown(target, frame) for target in targets}
         wrong[WELL_DEFINED] = self._raising(frame)
-        while True:
-            any_wrong = self.circuit.any(wrong.values())
-            if any_wrong == FALSE:
-                break
+        self._decide(solver, targets, wrong, bounded, {})
+        if not bounded.stopped:
+            bounded.depth += 1
+
+    def _out_of_bounds(self, solver: Z3Solver, targets: list[Target], bounded: Bounded) -> None:
+        """Look for violations by a step from the last state that exceeds the bounds of the types."""
+        c, last = self.circuit, self.unrolling.frames[-1]
+        steps: LastSteps = {
+            target.name: [
+                (step, self.model.violates_out_of_bounds(target.predicate, last.value, step))
+                for step in last.steps
+            ]
+            for target in targets
+            if target.out_of_bounds and target.predicate is not None
+        }
+        inside = self.model.inside(last.value)
+        wrong = {
+            one.name: c.both(inside, c.any(lit for _, lit in steps.get(one.name, ()))) for one in targets
+        }
+        self._decide(solver, targets, wrong, bounded, steps)
+
+    def _decide(
+        self,
+        solver: Z3Solver,
+        targets: list[Target],
+        wrong: dict[str, Lit],
+        bounded: Bounded,
+        steps: LastSteps,
+    ) -> None:
+        """Find a behaviour for each condition that can hold, until the others cannot or the solver gives up."""
+        while (any_wrong := self.circuit.any(wrong.values())) != FALSE:
             answer = self.session.ask(solver, [any_wrong])
             if answer.status == "unknown":
                 bounded.stopped = answer.reason
                 return
             if answer.status == "unsat":
                 self._settled(wrong, any_wrong, bounded)
-                break
-            self._take(answer.assignment, targets, wrong, bounded)
-        bounded.depth += 1
+                return
+            self._take(answer.assignment, targets, wrong, bounded, steps)
 
     def _take(
-        self, assignment: Mapping[int, bool], targets: list[Target], wrong: dict[str, Lit], bounded: Bounded
+        self,
+        assignment: Mapping[int, bool],
+        targets: list[Target],
+        wrong: dict[str, Lit],
+        bounded: Bounded,
+        steps: LastSteps,
     ) -> None:
         """Keep a behaviour for everything that it shows."""
         moves = self._behaviour(assignment)
@@ -147,8 +189,16 @@ class BoundedChecker:
             target = next(each for each in targets if each.name == name)
             if name == DEADLOCK and self._untried and self._goes_on(moves[-1].state):
                 raise TooLarge(f"{DEADLOCK}: {self._untried}")
-            self._check(target, moves)
-            bounded.behaviours[name] = moves
+            behaviour = moves
+            if name in steps:
+                step = next(step for step, lit in steps[name] if self.model.true(assignment, lit))
+                after = self.model.state(assignment, step.outcome)
+                behaviour = (
+                    *moves,
+                    self._move(self.unrolling.frames[-1], moves[-1].state, after, assignment),
+                )
+            self._check(target, behaviour)
+            bounded.behaviours[name] = behaviour
             targets.remove(target)
             del wrong[name]
 

@@ -133,7 +133,7 @@ class Failures:
         before = model.state(assignment, self.theory.state)
         if step is None or not model.true(assignment, step.taken):
             return (Move(before),)
-        after = model.state(assignment, step.successor)
+        after = model.state(assignment, step.outcome)
         index = self.theory.actions.index(claim.action)
         arguments = self._arguments(step, index, before, after, assignment)
         if arguments is None:

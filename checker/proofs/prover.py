@@ -47,7 +47,7 @@ from checker.proofs.lemmas.instances import small_instance
 from checker.proofs.reachable_states import search_reachable_states
 from checker.proofs.session import Conditions, Session
 from checker.proofs.symbolic.circuit import TooLarge
-from checker.proofs.theory import Theory
+from checker.proofs.theory import Theory, checked_out_of_bounds
 from checker.result.proof import WELL_DEFINED
 from checker.result.result import Evidence
 from checker.temporal.refinement.program import initially
@@ -312,7 +312,7 @@ class Prover:
     def _theory(self, found: Sequence[Candidate], k: int) -> Theory:
         extra = [candidate.predicate for candidate in found]
         poll = self.session.out_of_budget
-        return Theory(self.program, extra=extra, begins=self._begins, k=k, poll=poll)
+        return Theory(self.program, extra=extra, begins=self._begins, goals=self.goals, k=k, poll=poll)
 
     def _wanted(self) -> list[str]:
         """What lemmas are looked for to show."""
@@ -324,12 +324,13 @@ class Prover:
     def _targets(self, names: Sequence[str], found: Sequence[Candidate] = ()) -> list[Target]:
         predicates = [*self.program.properties, *(candidate.predicate for candidate in found)]
         known = {predicate.name: predicate for predicate in predicates}
+        out_of_bounds = checked_out_of_bounds(self.program, self.goals, [one.name for one in self._begins])
         targets = []
         for name in names:
             if name == DEADLOCK:
                 targets.append(Target(name, "deadlock", None))
             elif name != WELL_DEFINED:  # which is always looked for
-                targets.append(Target(name, known[name].kind, known[name]))
+                targets.append(Target(name, known[name].kind, known[name], name in out_of_bounds))
         return targets
 
     def _bounded(self) -> None:

@@ -19,7 +19,7 @@ def search_reachable_states(
     names: Sequence[str],
     options: CheckOptions,
     *,
-    timeout_s: float,
+    timeout_s: float | None,
     stopped: Callable[[], bool] | None = None,
 ) -> Result:
     """The result of a check of these properties, within so many seconds.

@@ -9,7 +9,7 @@ Two more are ours: `deadlock_freedom`, and `well_defined`, that no action and no
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from functools import cached_property
 
 from attrs import frozen
@@ -17,7 +17,7 @@ from attrs import frozen
 from checker.compiler.ir.program import Predicate, Program
 from checker.explore.search import DEADLOCK
 from checker.proofs.session import Question
-from checker.proofs.symbolic.circuit import FALSE, Lit
+from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit
 from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
 from checker.proofs.symbolic.values import Value
 from checker.proofs.unrolling import Unrolling
@@ -45,6 +45,21 @@ class Claim:
     inexact: str = ""
 
 
+def checked_out_of_bounds(
+    program: Program, goals: Container[str], refinements: Container[str]
+) -> frozenset[str]:
+    """The conjuncts that must also hold of a successor that exceeds the bounds of its types.
+
+    They are those that a search checks there: invariants, step properties, and lemmas that are asked for by name.
+    """
+    return frozenset(
+        one.name
+        for one in program.properties
+        if one.name not in refinements
+        and (one.kind in ("always", "step") or (one.kind == "lemma" and one.name in goals))
+    )
+
+
 class Theory:
     """The formulas of one program about a state `s`, the last of k, and the steps from it."""
 
@@ -54,6 +69,7 @@ class Theory:
         *,
         extra: Sequence[Predicate] = (),
         begins: Sequence[Predicate] = (),
+        goals: Container[str] = (),
         k: int = 1,
         poll: Callable[[], str] = lambda: "",
     ) -> None:
@@ -68,6 +84,7 @@ class Theory:
         self.invariants = {p.name: p for p in asked if p.kind in ("always", "lemma")}
         self.of_steps = {p.name: p for p in asked if p.kind == "step"}
         self.of_beginnings = {p.name: p for p in begins}
+        self._out_of_bounds = checked_out_of_bounds(program, goals, self.of_beginnings)
         self._holds: dict[tuple[str, Value], Lit] = {}
         self._initial: list[Step] | None = None
         self._deadlock: Claim | None = None
@@ -127,6 +144,11 @@ class Theory:
     def preserved(self, name: str, action: str) -> Claim:
         """That an action preserves a conjunct, or that a step of it satisfies one."""
         step = self.step(action)
+        if name in self._out_of_bounds and step.within != TRUE:
+            c, predicate = self.circuit, {**self.invariants, **self.of_steps}[name]
+            in_bounds = c.both(step.within, self.model.violates(predicate, self.state, step.successor))
+            wrong = c.either(in_bounds, self.model.violates_out_of_bounds(predicate, self.state, step))
+            return Claim(name, action, (*self.somewhere, step.taken), wrong, step)
         taken = (*self.somewhere, step.taken, step.within)
         if name in self.of_steps:
             asked = self.model.ask(self.of_steps[name], self.state, step.successor).holds

@@ -120,9 +120,7 @@ def _found(proof: Proof) -> list[Line]:
 def _bounds(proof: Proof, width: int) -> list[Line]:
     if not proof.bounds:
         return []
-    title = (
-        "bounds that a step can leave: such a step is not taken, and the proof is about states within them"
-    )
+    title = "bounds that a step can leave: behaviours end there, and the proof is about states within them"
     lines = [line(), *wrapped(title, width, 0, "bold yellow")]
     return lines + [each for text in proof.bounds for each in wrapped(text, width, 2)]
 

@@ -2,9 +2,22 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
+import pytest
+
 from checker.api import prove
+from checker.compiler.ir import nodes
+from checker.lang import Between, Map, Model, Provided, Size, action, always, evolve, frozen, initial
+from checker.lang.declarations import declare
+from checker.lang.errors import InternalError
 from checker.library.finding import find
-from tests.proofs.first_order.test_careless import Adding
+from checker.proofs.first_order import rows
+from checker.proofs.first_order.free_constants import free_constants
+from checker.proofs.first_order.instances import larger_instances
+from checker.proofs.first_order.logic import TRUE
+from tests.proofs.first_order.small_truths import BoundaryRaises, Node
+from tests.proofs.first_order.test_careless import Adding, Vote
 from tests.proofs.first_order.test_soundness import Party
 from tests.proofs.locks import TestAndSet
 
@@ -46,3 +59,185 @@ def test_bounds_that_a_proof_does_not_look_beyond_are_named() -> None:
     assert result.proof is not None
     assert result.proof.bounds == ("`small_rises` may leave the bounds of `small`",)
     assert result["the_sum_is_no_less"].evidence.endswith("for states within the bounds only")
+
+
+# -- free bounds --
+
+Level = Annotated[int, Between(0, "top")]
+
+
+@frozen
+class Gauge:
+    level: Level
+    alarm: bool
+
+
+@frozen
+class Rises(Model[Gauge]):
+    """Nothing but the type of a field names `top`."""
+
+    top: Annotated[int, Between(1, 9)] = 2
+
+    @initial
+    def begins(self) -> Gauge:
+        return Gauge(0, alarm=False)
+
+    @action
+    def rises(self, s: Gauge) -> Gauge:
+        return evolve(s, level=s.level + 1)
+
+    @always
+    def no_alarm(self, s: Gauge) -> bool:
+        return not s.alarm
+
+
+@frozen
+class ReadByHelper(Rises):
+    """The alarm would ring one step after the bound."""
+
+    def is_too_high(self, level: int) -> bool:
+        return level > self.top
+
+    @action
+    def rings(self, s: Gauge) -> Gauge | None:
+        return evolve(s, alarm=True) if self.is_too_high(s.level) else None
+
+
+@frozen
+class ReadByEvery(ReadByHelper):
+    def is_too_high(self, level: int) -> bool:
+        return level not in self.every(Level)
+
+
+@frozen
+class ReadByKeys(ReadByHelper):
+    def flags(self) -> Map[Level, bool]:
+        return Map.fill(self.every(Level), False)
+
+    def is_too_high(self, level: int) -> bool:
+        return level not in self.flags()
+
+
+@frozen
+class ReadByParameter(Rises):
+    @action
+    def jumps(self, s: Gauge, level: Level) -> Gauge:
+        return evolve(s, level=level)
+
+
+@frozen
+class ReadByConstant(Rises):
+    spare: Annotated[int, Between("top - 2", 9)] = 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "model", [Rises, ReadByHelper, ReadByEvery, ReadByKeys, ReadByParameter, ReadByConstant]
+)
+def test_a_free_bound_that_is_read_cuts_behaviours_off(model: type[Rises]) -> None:
+    result = prove(model(), any_size=True, deadlock=False)
+    assert str(result.verdict) == "proved for any size"
+    is_read = model is not Rises
+    assert result.limits == (("`rises` may leave the bounds of `level`",) if is_read else ())
+    assert result["no_alarm"].evidence.endswith("for states within the bounds only") is is_read
+
+
+# -- the sizes for which a property holds --
+
+
+@frozen
+class NearlyAll(Vote):
+    """Both sides win with a quorum of one of two nodes, which is neither the model's own nor the largest."""
+
+    quorum: Annotated[int, Between(1, 9), Provided("quorum <= nodes and quorum >= nodes - 1")] = 2
+
+
+@pytest.mark.slow
+def test_every_admissible_quorum_is_tried() -> None:
+    result = prove(NearlyAll(), any_size=True, deadlock=False)
+    assert (result.exit_code, result.constants) == (1, (("nodes", 2), ("quorum", 1)))
+
+
+@frozen
+class Guests:
+    inside: frozenset[Node]
+    songs: Level
+
+
+@frozen
+class LoudParty(Model[Guests]):
+    nodes: Size[Node] = 2
+    quorum: Annotated[int, Between(1, 9), Provided("quorum <= nodes")] = 1
+    top: Annotated[int, Between(1, 9)] = 2
+
+    @initial
+    def begins(self) -> Guests:
+        return Guests(frozenset(), 0)
+
+    @action
+    def enters(self, s: Guests, n: Node) -> Guests:
+        return Guests(s.inside | {n}, s.songs + 1)
+
+    @always
+    def four_fit(self, s: Guests) -> bool:
+        return len(s.inside) <= 4
+
+
+@pytest.mark.slow
+def test_the_evidence_names_the_other_constants_that_were_tried() -> None:
+    evidence = prove(LoudParty(), any_size=True, deadlock=False)["four_fit"].evidence
+    assert evidence.startswith(
+        "holds for sizes 1 to 4 (each admissible quorum from 0 to that size, top=2, within the bounds); not proved"
+    )
+
+
+# -- the cross-check --
+
+
+def test_the_result_says_what_was_cross_checked() -> None:
+    result = prove(Vote(), any_size=True, deadlock=False)
+    assert result.exit_code == 0
+    assert (
+        "cross-checked by a search with nodes=4 quorum=3 (all 81 states) and with nodes=5 quorum=3 (all 243 states)."
+        in result.notes
+    )
+
+
+@pytest.mark.slow
+def test_the_cross_check_has_a_budget_of_states() -> None:
+    (note,) = prove(Vote(nodes=4, quorum=3), any_size=True, deadlock=False).notes
+    assert note.endswith("nodes=6 quorum=4 (the first 300 states).")
+
+
+def test_a_proof_without_a_larger_instance_says_so() -> None:
+    result = prove(Rises(top=9), any_size=True, deadlock=False)
+    assert "not cross-checked by a search: the model allows no larger instance." in result.notes
+
+
+@frozen
+class OddVote(Vote):
+    quorum: Annotated[int, Between(1, 9), Provided("2 * quorum == nodes + 1")] = 2
+
+
+def test_larger_instances_satisfy_the_conditions() -> None:
+    declaration = declare(OddVote())
+    instances = larger_instances(declaration, free_constants(declaration), refined=False)
+    assert [one.model for one in instances] == [OddVote(5, 3), OddVote(7, 4), OddVote(9, 5)]
+
+
+@pytest.mark.parametrize("guests", [3, 4])
+def test_a_broken_encoding_is_an_internal_error(guests: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Every comparison is encoded as true.  The property is false from five guests on: two more, or one more."""
+    monkeypatch.setitem(rows.ROWS, nodes.Less, lambda *_: TRUE)
+    with pytest.raises(
+        InternalError, match="`four_fit` is proved for any size, but a search with guests=5 violates it"
+    ):
+        prove(Party(guests), any_size=True, deadlock=False)
+
+
+def test_an_encoding_that_overlooks_an_exception_is_an_internal_error(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setitem(rows.ROWS, nodes.Less, lambda *_: TRUE)
+    with pytest.raises(InternalError, match="nothing raises, but with nodes=3"):
+        prove(BoundaryRaises(), any_size=True)

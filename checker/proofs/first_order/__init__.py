@@ -30,5 +30,6 @@ From formulas to a proof:
 row that means something else than the spec shows up.  `checker.proofs.any_size` makes a result of all this.
 
 To add a row: say in `machine`'s terms what the node means for sets of any size, and raise `Outside` where there is no
-formula.  Never add an axiom to `signature` that some finite instance does not satisfy.
+formula.  A value must be exact, because the spec may negate it: only `Machine.stuck` and `shapes.may_exceed` may say too
+much, and they are only ever refuted.  Never add an axiom to `signature` that some finite instance does not satisfy.
 """

@@ -94,6 +94,21 @@ class Claims:
         """That a state does not violate a conjunct."""
         return Claim(name, EVERY_STATE, self.here[name].wrong)
 
+    def violated_out_of_bounds(self, name: str) -> Iterator[tuple[Claim, Claim]]:
+        """For each step two claims, either of which shows that it does not violate a conjunct by exceeding a bound.
+
+        `violated` assumes the bounds of the state's types, and a search also checks the successors that exceed them.
+        """
+        for action in self.actions:
+            for step in self.steps(action).steps:
+                exceeds = conj((step.taken, disj(self.model.overflows(step.successor).values())))
+                if exceeds != FALSE:
+                    wrong = self.model.ask(self.predicates[name], step.successor).wrong
+                    yield (
+                        Claim(name, action, exceeds),
+                        Claim(name, action, conj((exceeds, wrong)), step.successor),
+                    )
+
     def boundary(self) -> list[Formula]:
         """That a state lies within the boundary, as far as there are formulas for it."""
         found = []
@@ -166,9 +181,12 @@ class Claims:
     def no_deadlock(self) -> Iterator[Claim]:
         """That a state that is not final has a successor.  Raises `Outside`."""
         program, state = self.model.program, self.model.state
-        final = [neg(self.model.ask(part, state).wrong) for part in program.final]  # what raises says nothing
+        final: Formula = FALSE
+        for part in reversed(program.final):  # one that raises hides those after it
+            asked = self.model.ask(part, state)
+            final = conj((neg(asked.stuck), disj((asked.holds, final))))
         ways_out = [self._enabled(action) for action in program.actions]
-        yield from _claim(DEADLOCK, EVERY_STATE, TRUE, conj(map(neg, (*final, *ways_out))))
+        yield from _claim(DEADLOCK, EVERY_STATE, TRUE, conj(map(neg, (final, *ways_out))))
 
     def _enabled(self, action: Transition) -> Formula:
         try:
@@ -177,17 +195,24 @@ class Claims:
             return FALSE  # a way out less: what is shown without it holds with it
 
     def leaves_bounds(self, action: str) -> Iterator[tuple[str, Claim]]:
-        """That an action keeps the boundary, and for each part of the state those bounds that have one value.
-
-        A bound that is free cuts nothing off: a behaviour that leaves it is one of a larger instance.
-        """
+        """That an action stays within the boundary, and within the bounds of each field."""
         for step in self.steps(action).steps:
-            parts = self.model.fixed_bounds(step.successor)
-            inside = {f"the bounds of `{name}`": held for name, held in parts.items()}
-            asked = [self.model.ask(part, step.successor).holds for part in self.model.program.boundary]
-            for what, held in {**inside, "the boundary": conj(asked)}.items():
-                for claim in _claim(BOUNDS, action, step.taken, neg(held)):
+            leaves = {
+                f"the bounds of `{name}`": where
+                for name, where in self.model.overflows(step.successor).items()
+            }
+            for what, where in {**leaves, "the boundary": self._beyond_boundary(step)}.items():
+                for claim in _claim(BOUNDS, action, step.taken, where):
                     yield what, claim
+
+    def begins_beyond_boundary(self) -> Iterator[Claim]:
+        """That initial states lie within the boundary."""
+        for source in self.model.program.initial:
+            for step in self.model.steps(source, None).steps:
+                yield from _claim(BOUNDS, INITIAL, step.taken, self._beyond_boundary(step))
+
+    def _beyond_boundary(self, step: Step) -> Formula:
+        return disj(neg(self.model.ask(part, step.successor).holds) for part in self.model.program.boundary)
 
 
 def _new(after: Question, before: Question) -> Formula:

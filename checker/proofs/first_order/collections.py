@@ -21,19 +21,19 @@ from checker.proofs.first_order.logic import (
     conj,
     disj,
     exists,
-    forall,
     fresh,
     holds,
-    iff,
     neg,
 )
-from checker.proofs.first_order.machine import Environment, Machine, Row
+from checker.proofs.first_order.machine import Environment, Machine, Row, expect
 from checker.proofs.first_order.outside import Nowhere, Outside
 from checker.proofs.first_order.shapes import as_number, every, sort_of, within
 from checker.proofs.first_order.signature import INTEGER
 from checker.proofs.first_order.values import (
     Items,
     Many,
+    Member,
+    Number,
     Size,
     Table,
     Value,
@@ -41,8 +41,7 @@ from checker.proofs.first_order.values import (
     known,
     member,
     number,
-    options,
-    tag,
+    tagged,
 )
 
 # -- collections of all kinds -----------------------------------------------------------------------
@@ -67,8 +66,6 @@ def _has(m: Machine, collection: Value, item: Value) -> Formula:
         case Many():
             return collection.has(item)
         case Table(key=key):
-            if any(isinstance(held, Size) for _, held in options(item)):
-                raise Outside("whether a count is a key")
             return within(m, key, item)
     raise Outside("asking whether this collection has a member")
 
@@ -101,7 +98,7 @@ def members_of(sort: Sort) -> Many:
 
     def has(value: Value) -> Formula:
         """A value of a union may be something else, such as None."""
-        return disj(condition for condition, held in options(value) if tag(held) is sort.of)
+        return disj(condition for condition, _ in tagged(value, sort.of))
 
     return Many(has, ways, all_of=sort)
 
@@ -176,14 +173,16 @@ def _range(m: Machine, node: nodes.Range, env: Environment) -> Value:
     if node.step == -1:  # the same numbers, in another order
         low, high = numbers.plus(high, 1), numbers.plus(low, 1)
 
+    def between(one: Number) -> Formula:
+        too_high = numbers.less_equal(m.signature, high, one)
+        return conj((numbers.less_equal(m.signature, low, one), neg(too_high)))
+
     def has(value: Value) -> Formula:
-        one = as_number(value)
-        inside = numbers.less_equal(m.signature, high, one)
-        return conj((numbers.less_equal(m.signature, low, one), neg(inside)))
+        return disj(conj((condition, between(as_number(held)))) for condition, held in tagged(value, int))
 
     def ways() -> list[Way]:
-        one = number(fresh(INTEGER))
-        return [Way(tuple(one.cases[0][1].free), has(one), one)]  # type: ignore[union-attr]
+        one = fresh(INTEGER)
+        return [Way((one,), between(number(one)), number(one))]
 
     return Many(has, ways, counted=Many(has, ways))
 
@@ -221,7 +220,7 @@ def _narrowed(left: Many, keep: Any) -> Many:
 
 
 def _set_operation(m: Machine, node: nodes.SetOperation, env: Environment) -> Value:
-    left, right = cast(Many, m.value(node.left, env)), cast(Many, m.value(node.right, env))
+    left, right = expect(Many, m.value(node.left, env)), expect(Many, m.value(node.right, env))
     if node.operator == "&":
         return _narrowed(left, right.has)
     without = _narrowed(left, lambda value: neg(right.has(value)))
@@ -233,14 +232,14 @@ def _set_operation(m: Machine, node: nodes.SetOperation, env: Environment) -> Va
 
 
 def _subset(m: Machine, node: nodes.Subset, env: Environment) -> Value:
-    left, right = cast(Many, m.value(node.left, env)), cast(Many, m.value(node.right, env))
+    left, right = expect(Many, m.value(node.left, env)), expect(Many, m.value(node.right, env))
     found = included(left, right)
     return conj((found, neg(included(right, left)))) if node.strict else found
 
 
 def _subsets(m: Machine, node: nodes.Subsets, env: Environment) -> Value:
     """The smallest majorities of a sort: its quorums."""
-    base = cast(Many, m.value(node.base, env))
+    base = expect(Many, m.value(node.base, env))
     size = None if node.size is None else m.value(node.size, env)
     match size:
         case Size(sets=(), halves=((1, sort),), constant=1, quorums=()) if sort == base.all_of:
@@ -259,21 +258,19 @@ def _quorums(m: Machine, sort: Sort) -> Many:
             return [Way((one,), holds(inside, one, quorum), member(one))]
 
         def has(value: Value) -> Formula:
-            cases = getattr(value, "cases", ())
-            return disj(conj((condition, holds(inside, term, quorum))) for condition, term in cases)
+            return disj(
+                conj((is_member, condition, holds(inside, term, quorum)))
+                for is_member, held in tagged(value, sort.of)
+                for condition, term in expect(Member, held).cases
+            )
 
         return Many(has, ways)
-
-    def has(value: Value) -> Formula:
-        quorum, one = fresh(quorums), fresh(sort)
-        same = forall((one,), iff(holds(inside, one, quorum), cast(Many, value).has(member(one))))
-        return exists((quorum,), same)
 
     def ways() -> list[Way]:
         quorum = fresh(quorums)
         return [Way((quorum,), TRUE, of(quorum))]
 
-    return Many(has, ways)
+    return gathered(m, ways)
 
 
 # -- maps -------------------------------------------------------------------------------------------------
@@ -285,13 +282,13 @@ def _fill(m: Machine, node: nodes.Fill, env: Environment) -> Value:
 
 
 def _get(m: Machine, node: nodes.Get, env: Environment) -> Value:
-    table, key = cast(Table, m.value(node.map, env)), m.value(node.key, env)
+    table, key = expect(Table, m.value(node.map, env)), m.value(node.key, env)
     m.fail(neg(within(m, table.key, key)))
     return table.at(key)
 
 
 def _put(m: Machine, node: nodes.Put, env: Environment) -> Value:
-    table, key = cast(Table, m.value(node.map, env)), m.value(node.key, env)
+    table, key = expect(Table, m.value(node.map, env)), m.value(node.key, env)
     value = m.value(node.value, env)
     m.fail(neg(within(m, table.key, key)))
 
@@ -305,7 +302,7 @@ def _put(m: Machine, node: nodes.Put, env: Environment) -> Value:
 
 
 def _keys(m: Machine, node: nodes.Keys, env: Environment) -> Value:
-    return every_value(m, cast(Table, m.value(node.map, env)).key)
+    return every_value(m, expect(Table, m.value(node.map, env)).key)
 
 
 # -- bags ---------------------------------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, cast
 
 from checker.proofs.first_order import numbers
@@ -20,7 +21,7 @@ from checker.proofs.first_order.logic import (
 )
 from checker.proofs.first_order.machine import Machine
 from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.shapes import every
+from checker.proofs.first_order.shapes import every, require_same_keys
 from checker.proofs.first_order.values import (
     Items,
     Many,
@@ -51,27 +52,29 @@ def equal(m: Machine, left: Value, right: Value) -> Formula:
             conj((here, there, equal(m, one, other)))
             for here, one in options(left)
             for there, other in options(right)
-            if tag(one) == tag(other) or {type(one), type(other)} == {Items, Many}  # both may be sequences
         )
+    if tag(left) != tag(right):
+        return FALSE
     match left, right:
         case Formula(), Formula():
             return iff(left, right)
-        case Member(cases=a), Member(cases=b) if tag(left) == tag(right):
+        case Member(cases=a), Member(cases=b):
             return disj(conj((here, there, same(one, other))) for here, one in a for there, other in b)
         case Number(), Number():
             return numbers.equal(m.signature, left, right)
-        case Named(cases=a), Named(cases=b) if left.cls is right.cls:
+        case Named(cases=a), Named(cases=b):
             there = dict(b)
             return disj(conj((condition, there.get(one, FALSE))) for one, condition in a)
         case Nothing(), Nothing():
             return TRUE
-        case Record(fields=a), Record() if left.cls is right.cls:
+        case Record(fields=a), Record():
             return conj(equal(m, value, right[name]) for name, value in a)
-        case Items(items=a), Items(items=b) if len(a) == len(b):
-            return conj(equal(m, one, other) for one, other in zip(a, b, strict=True))
+        case Items(items=a), Items(items=b):
+            return conj(map(partial(equal, m), a, b)) if len(a) == len(b) else FALSE
         case Many(counted=None), Many(counted=None):
             return conj((included(left, right), included(right, left)))
         case Table(key=key), Table():
+            require_same_keys(m, key, right.key)
             return conj(
                 forall(
                     way.variables, implies(way.condition, equal(m, left.at(way.value), right.at(way.value)))
@@ -80,12 +83,7 @@ def equal(m: Machine, left: Value, right: Value) -> Formula:
             )
         case (Size(), _) | (_, Size()):
             raise Outside("a count inside a value that is compared")
-        case (Many(), _) | (_, Many()) if tag(left) == tag(right) or {Items, Many} == {
-            type(left),
-            type(right),
-        }:
-            raise Outside("comparing sequences whose length is not known")
-    return FALSE
+    raise Outside("comparing sequences whose length is not known")
 
 
 def included(left: Many, right: Many) -> Formula:
@@ -98,13 +96,12 @@ def included(left: Many, right: Many) -> Formula:
 def chosen(m: Machine, choices: Sequence[Choice]) -> Value:
     """The value whose condition holds, of conditions of which exactly one does."""
     choices = [(condition, value) for condition, value in choices if condition != FALSE]
+    if not choices:
+        raise Outside("a value that no case gives, such as that of a key that a map does not have")
     first = choices[0][1]
     if all(value is first for _, value in choices):
         return first
-    if (
-        any(isinstance(value, Options) for _, value in choices)
-        or len({tag(value) for _, value in choices}) > 1
-    ):
+    if not all(_merges(value) and tag(value) == tag(first) for _, value in choices):
         return Options(
             tuple(
                 (both, held)
@@ -114,6 +111,11 @@ def chosen(m: Machine, choices: Sequence[Choice]) -> Value:
             )
         )
     return _SELECTIONS[_kind(first)](m, choices)
+
+
+def _merges(value: Value) -> bool:
+    """Whether a value can be merged with others of its tag.  A sequence of unknown length stays a case of its own."""
+    return not isinstance(value, Options) and not (isinstance(value, Many) and value.counted is not None)
 
 
 def _kind(value: Value) -> type[Any]:
@@ -183,8 +185,6 @@ def _items(m: Machine, choices: Sequence[Choice]) -> Value:
 
 def _many(_: Machine, choices: Sequence[Choice]) -> Value:
     held = [(condition, cast(Many, value)) for condition, value in choices]
-    if any(some.counted is not None for _, some in held):
-        raise Outside("a choice between sequences whose length is not known")
 
     def ways() -> list[Way]:
         found = []
@@ -200,6 +200,8 @@ def _many(_: Machine, choices: Sequence[Choice]) -> Value:
 
 def _table(m: Machine, choices: Sequence[Choice]) -> Value:
     held = [(condition, cast(Table, value)) for condition, value in choices]
+    for _, table in held[1:]:
+        require_same_keys(m, held[0][1].key, table.key)
     return Table(
         held[0][1].key, lambda key: chosen(m, [(condition, table.at(key)) for condition, table in held])
     )

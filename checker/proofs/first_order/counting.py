@@ -27,7 +27,7 @@ from checker.proofs.first_order.logic import (
 )
 from checker.proofs.first_order.machine import Machine
 from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.values import Many, Member, Number, Size, Value, Way, known, member
+from checker.proofs.first_order.values import Many, Member, Size, Value, Way, known, member
 
 MOST = 8
 """Formulas count up to so many members."""
@@ -47,9 +47,9 @@ def as_size(value: Value) -> Size:
 
 def combined(left: Size, right: Size, times: int = 1) -> Size:
     """One number and so many times another."""
-    sets: dict[int, tuple[int, Many]] = {}
+    sets: dict[Many | Sort, tuple[int, Many]] = {}
     for factor, part in (*left.sets, *((times * factor, part) for factor, part in right.sets)):
-        key = id(part) if part.all_of is None else hash(part.all_of)
+        key = part.all_of or part
         sets[key] = (factor + sets.get(key, (0, part))[0], part)
     halves: dict[Sort, int] = {}
     for factor, sort in (*left.halves, *((times * factor, sort) for factor, sort in right.halves)):
@@ -194,8 +194,3 @@ def number_equal(m: Machine, left: Value, right: Value) -> Formula:
     """Whether two numbers are the same, of which one counts."""
     one, other = as_size(left), as_size(right)
     return conj((less_equal(m, one, other), less_equal(m, other, one)))
-
-
-def is_count(*values: Value) -> bool:
-    """Whether one of some numbers counts members."""
-    return any(isinstance(value, Size) and not isinstance(value, Number) for value in values)

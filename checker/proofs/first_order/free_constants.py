@@ -9,11 +9,15 @@ values for which that condition holds.  All other constants keep their values, a
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Container, Iterable, Iterator, Mapping
 from typing import Any
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
+from checker.compiler.ir import nodes
+from checker.compiler.ir.program import Program
+from checker.compiler.ir.walk import everything
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
 from checker.lang.bounds import Provided, SizeOf
@@ -23,7 +27,7 @@ from checker.lang.hints import Place, field_hints
 from checker.lang.marks import marked_methods
 from checker.lang.model import Model, constants_of
 from checker.lang.relaxed import marks_of_constants, relaxed_constants
-from checker.lang.types import FiniteType, IntType
+from checker.lang.types import FiniteType, IntType, MapType
 from checker.lang.values import Sort
 from checker.proofs.first_order.outside import CODE, Outside
 from checker.proofs.first_order.quorum_sizes import Quorums, QuorumSizes
@@ -44,6 +48,10 @@ class FreeConstants:
     conditions: tuple[str, ...] = ()
     """What holds of the constants: a proof is about no other values."""
     quorum_sizes: QuorumSizes = field(factory=QuorumSizes, eq=False)
+    values: Mapping[str, Any] = field(factory=dict, eq=False)
+    """The values of all constants in the model as it was given."""
+    unread: frozenset[str] = frozenset()
+    """Free bounds that cut nothing off: a behaviour that exceeds one is a behaviour of a larger instance."""
 
     def __contains__(self, name: object) -> bool:
         return name in self.sizes or name in self.highest or name in self.quorums
@@ -61,11 +69,16 @@ class FreeConstants:
                 None if kind.high is None else ("", kind.high),
             )
         written = _written(kind.text)
-        if written is None:
+        if written is None or [self._value(one) for one in written] != [kind.low, kind.high]:
             raise Outside(
-                f"the bound `{kind.text}`", 'Let a bound name one constant: Between(0, "max_ballot").'
+                f"the bound `{kind}`", 'Write one bound that names one constant: Between(0, "max_ballot").'
             )
-        return written
+        low, high = (one if one[0] in self else ("", self._value(one)) for one in written)
+        return low, high
+
+    def _value(self, bound: BoundOf) -> int:
+        name, added = bound
+        return added + (int(self.values[name]) if name else 0)
 
 
 def free_constants(declaration: Declaration) -> FreeConstants:
@@ -97,10 +110,31 @@ def free_constants(declaration: Declaration) -> FreeConstants:
         for name, kind in kinds.items()
         if name in free and isinstance(kind, IntType)
     }
-    fixed = {one.name: one.value for one in declaration.constants if one.name not in free}
-    found = FreeConstants(sizes, highest, quorums, texts, QuorumSizes(texts, lowest, fixed))
+    values = {one.name: one.value for one in declaration.constants}
+    fixed = {name: value for name, value in values.items() if name not in free}
+    found = FreeConstants(sizes, highest, quorums, texts, QuorumSizes(texts, lowest, fixed), values)
     _require_same_actions(declaration, found)
     return found
+
+
+def with_unread(free: FreeConstants, declaration: Declaration, program: Program) -> FreeConstants:
+    """The same constants, and which free bounds among them are only upper bounds of values in the state."""
+    if declaration.refinements:  # the abstract model gets the constants, and may read any of them
+        return free
+    transitions = (*program.initial, *program.actions)
+    choices = [choice for transition in transitions for choice in transition.choices]
+    bodies = [one.body for one in transitions] + [one.body for one in program.functions]
+    bodies += [*program.conditions(), *(choice.domain for choice in choices if choice.domain is not None)]
+    expressions = [node for body in bodies for node in everything(body)]
+    # A type is read where its values are enumerated or tested: parameters, `every`, keys of maps, other constants.
+    visible = [one.type for one in choices] + [one.type for one in declaration.constants]
+    visible += [node.type for node in expressions if isinstance(node, nodes.Every)]
+    kinds = _inside([program.state, *(node.type for node in expressions)])
+    visible += [kind.key for kind in kinds if isinstance(kind, MapType)]
+    texts = [*free.conditions, *(getattr(kind, "text", "") for kind in _inside(visible))]
+    texts += [getattr(kind, "text", "") for kind in _inside([program.state]) if not isinstance(kind, IntType)]
+    read = {node.name for node in expressions if isinstance(node, nodes.Constant)}
+    return evolve(free, unread=frozenset(free.highest).difference(read, *map(named_in, texts)))
 
 
 def _least(kind: IntType, constants: Container[str]) -> int | None:
@@ -143,15 +177,8 @@ def _only_highest(name: str, used: Iterable[IntType]) -> bool:
 
 
 def named_in(text: str) -> set[str]:
-    """The constants that a bound names."""
-    found: set[str] = set()
-    for part in text.replace(" .. ", ",").split(","):
-        try:
-            tree = ast.parse(part.strip(), mode="eval")
-        except SyntaxError:
-            continue
-        found |= {node.id for node in ast.walk(tree) if isinstance(node, ast.Name)}
-    return found
+    """The identifiers in a bound or a condition, among them all constants that it names."""
+    return set(re.findall(r"[^\W\d]\w*", text))
 
 
 def _written(text: str) -> tuple[BoundOf, BoundOf] | None:
@@ -184,9 +211,18 @@ def _simple(text: str) -> BoundOf | None:
 
 def _types(declaration: Declaration) -> Iterator[FiniteType]:
     """All types inside the state and the parameters."""
-    waiting: list[FiniteType] = [declaration.state]
-    for action in (*declaration.initial, *declaration.actions):
-        waiting += [parameter.type for parameter in action.parameters]
+    actions = (*declaration.initial, *declaration.actions)
+    return _inside([declaration.state, *(one.type for action in actions for one in action.parameters)])
+
+
+def contains(kind: FiniteType, *classes: type[Any]) -> bool:
+    """Whether a type is of one of some classes, or has such a type inside."""
+    return any(isinstance(one, classes) for one in _inside([kind]))
+
+
+def _inside(kinds: Iterable[FiniteType]) -> Iterator[FiniteType]:
+    """Some types, and all types inside them."""
+    waiting = list(kinds)
     seen: set[int] = set()
     while waiting:
         kind = waiting.pop()

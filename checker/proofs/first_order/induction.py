@@ -41,8 +41,8 @@ class Induction:
     """What came of it: the conjuncts that are left, and why others are not."""
 
     invariant: list[str]
-    follows: dict[str, Proved] = field(factory=dict)
-    """Conjuncts that follow from others in any state."""
+    follows: dict[str, list[Proved]] = field(factory=dict)
+    """Conjuncts that follow from others in any state, and in any successor that exceeds a bound."""
     tried: set[str] = field(factory=set)
     """Conjuncts of which it was asked whether they follow."""
     undecided: dict[str, str] = field(factory=dict)
@@ -58,7 +58,10 @@ class Induction:
     def proofs(self) -> list[Proved]:
         """Every proof that the invariant rests on."""
         mine = [one for (name, _), some in self.proved.items() if name in self.invariant for one in some]
-        return [*(one for name, one in self.follows.items() if name in self.invariant), *mine]
+        return [
+            *(one for name, some in self.follows.items() if name in self.invariant for one in some),
+            *mine,
+        ]
 
 
 class Inductor:
@@ -140,7 +143,7 @@ class Inductor:
 
     def _needed(self, found: Induction, name: str) -> set[str]:
         """What the proofs of one conjunct assume."""
-        follows = [found.follows[name]] if name in found.follows else []
+        follows = found.follows.get(name, [])
         proofs = [one for (mine, _), some in found.proved.items() if mine == name for one in some]
         return {other for one in (*follows, *([] if follows else proofs)) for other in one.condition.assumed}
 
@@ -149,7 +152,7 @@ class Inductor:
 
     def _asked(self, found: Induction, name: str) -> None:
         """Ask whether a conjunct follows from others, or else whether all actions preserve it."""
-        if name in found.follows and not self._stands(found, [found.follows[name]]):
+        if name in found.follows and not self._stands(found, found.follows[name]):
             del found.follows[name]
             found.tried.discard(name)
         if name not in found.follows and name not in found.tried and self._may_follow(name):
@@ -169,10 +172,25 @@ class Inductor:
 
     def _follow(self, found: Induction, name: str) -> None:
         """Find out whether a conjunct follows from others, none of which was found to follow itself."""
-        (answer,) = self._answers([self._conditions(found, self.claims.violated(name), without=name)], QUICK)
-        if isinstance(answer, Proved):
-            found.follows[name] = answer
-            self.session.settle(Obligation(name, EVERY_STATE, "proved", answer.seconds, ("z3",)))
+        conditions = partial(self._conditions, found, without=name)
+        in_bounds = [conditions(self.claims.violated(name))]
+        out_of_bounds = (
+            [*conditions(exceeds), *conditions(violates)]
+            for exceeds, violates in self.claims.violated_out_of_bounds(name)
+        )
+        proofs = []
+        for questions in (in_bounds, out_of_bounds):
+            try:
+                with closing(self._answers(questions, QUICK)) as answers:
+                    for answer in answers:
+                        if isinstance(answer, str):
+                            return
+                        proofs.append(answer)
+            except Outside:
+                return
+        found.follows[name] = proofs
+        seconds = sum(one.seconds for one in proofs)
+        self.session.settle(Obligation(name, EVERY_STATE, "proved", seconds, ("z3",)))
 
     # -- one conjunct --
 
@@ -220,25 +238,27 @@ class Inductor:
         return self.claims.no_deadlock() if name == DEADLOCK else self.claims.preserved(name, action)
 
     def _conditions(self, found: Induction, claim: Claim, without: str = "") -> list[Condition]:
-        """The conditions, any of which proves a claim, the most likely one first."""
+        """The conditions, any of which proves a claim, the most likely one first.
+
+        To show that the conjunct `without` follows, no other that follows is assumed: the argument could be circular.
+        """
         if claim.action == INITIAL:
             return [Condition(claim, {})]
+        uses_derived = claim.after is not None and not without
         assumed = {
             name: self.claims.hypothesis(name, claim.after)
             for name in found.invariant
-            if name in self.claims.here
-            and (claim.after is not None or name not in found.follows)
-            and name != without
+            if name in self.claims.here and (uses_derived or name not in found.follows) and name != without
         }
         # No step leaves a state beyond the boundary, but it is judged.
         is_judged_alone = claim.action == EVERY_STATE and claim.conjunct != DEADLOCK
         inside = [] if is_judged_alone else self._boundary
         conditions = []
         guess = self.guesses.get((claim.conjunct, claim.action))
-        if guess is not None and claim.after is None:
+        if guess is not None and claim.after is None and not without:
             some = {name: self.claims.hypothesis(name) for name in guess if name in found.invariant}
             conditions = [Condition(claim, some, inside)]
-        if claim.after is not None:  # what follows says most in the fewest words
+        if uses_derived:  # what follows says most in the fewest words
             some = {name: one for name, one in assumed.items() if name in found.follows}
             conditions = [Condition(claim, some, inside)]
         for most in sorted({0, *(turns(one) for one in assumed.values())}):
@@ -248,11 +268,14 @@ class Inductor:
         return conditions
 
     def bounds_left(self, found: Induction) -> tuple[str, ...]:
-        """The bounds with one value of which it is not proved that actions keep them, in words."""
+        """The bounds that initial states and actions are not proved to stay within, in words."""
         left: dict[str, None] = {}
         asked: deque[str] = deque()
 
         def questions() -> Iterator[list[Condition]]:
+            for claim in self.claims.begins_beyond_boundary():
+                asked.append("an initial state may lie beyond the boundary")
+                yield self._conditions(found, claim)
             for action in self.claims.actions:
                 for what, claim in self.claims.leaves_bounds(action):
                     text = f"`{action}` may leave {what}"

@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, TypeVar
 
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Program
@@ -23,6 +23,16 @@ from checker.proofs.first_order.values import Value
 
 Environment = dict[str, Value]
 Row = Callable[["Machine", Any, Environment], Value]
+
+
+T = TypeVar("T")
+
+
+def expect(cls: type[T], value: Value) -> T:
+    """A value in the representation that a rule needs.  Raises `Outside` for any other, so that no rule guesses."""
+    if not isinstance(value, cls):
+        raise Outside("this use of a value that may be of several types or lengths")
+    return value
 
 
 class Machine:
@@ -48,9 +58,7 @@ class Machine:
 
     def truth(self, node: Expr, env: Environment) -> Formula:
         """The condition under which an expression holds."""
-        found = self.value(node, env)
-        assert isinstance(found, Formula)
-        return found
+        return expect(Formula, self.value(node, env))
 
     def fail(self, condition: Formula) -> None:
         """Note that evaluation is stuck where the condition holds."""
@@ -77,7 +85,7 @@ class Machine:
     ) -> Formula:
         """Whether an expression holds that is evaluated only where the condition holds; false where it has no value."""
         found = self.under(condition, node, env, variables)
-        return found if isinstance(found, Formula) else FALSE
+        return FALSE if found is None else expect(Formula, found)
 
     @contextmanager
     def _gathering(self, condition: Formula, variables: Sequence[Variable]) -> Iterator[None]:

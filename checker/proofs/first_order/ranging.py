@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import combinations
 from typing import cast
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
@@ -28,8 +27,8 @@ from checker.proofs.first_order.logic import (
     neg,
     substitute,
 )
-from checker.proofs.first_order.machine import Environment, Machine, Row
-from checker.proofs.first_order.outside import Outside
+from checker.proofs.first_order.machine import Environment, Machine, Row, expect
+from checker.proofs.first_order.outside import Nowhere, Outside
 from checker.proofs.first_order.scalars import less_equal
 from checker.proofs.first_order.shapes import every, within
 from checker.proofs.first_order.signature import INTEGER
@@ -41,12 +40,14 @@ class Chosen:
     """One way through qualifiers: for all values of the variables for which the condition holds.
 
     `told_apart` are the values that tell choices apart; None where a sequence may hold an item twice.
+    `ordered` says of each `for` whether it ranges over a sequence of known length.  Then the index tells its choices apart.
     """
 
     variables: tuple[Variable, ...]
     condition: Formula
     env: Environment
     told_apart: tuple[Value, ...] | None = ()
+    ordered: tuple[bool, ...] = ()
 
 
 def ranging(m: Machine, qualifiers: Sequence[Qualifier], env: Environment) -> list[Chosen]:
@@ -54,25 +55,28 @@ def ranging(m: Machine, qualifiers: Sequence[Qualifier], env: Environment) -> li
     ways = [Chosen((), TRUE, env)]
     for qualifier in qualifiers:
         ways = [longer for way in ways for longer in _further(m, qualifier, way) if longer.condition != FALSE]
+    if len({way.ordered for way in ways}) > 1:  # an index and an item would be compared as if they were alike
+        return [evolve(way, told_apart=None) for way in ways]
     return ways
 
 
 def _further(m: Machine, qualifier: Qualifier, way: Chosen) -> list[Chosen]:
     if isinstance(qualifier, Where):
         test = m.truth_under(way.condition, qualifier.test, way.env, way.variables)
-        return [Chosen(way.variables, conj((way.condition, test)), way.env, way.told_apart)]
+        return [evolve(way, condition=conj((way.condition, test)))]
     node = qualifier.domain if isinstance(qualifier, For) else qualifier.value
     value = m.under(way.condition, node, way.env, way.variables)
     if value is None:
         return []
     if not isinstance(qualifier, For):
-        return [Chosen(way.variables, way.condition, {**way.env, qualifier.name: value}, way.told_apart)]
+        return [evolve(way, env={**way.env, qualifier.name: value})]
     return [
         Chosen(
             (*way.variables, *item.variables),
             conj((way.condition, item.condition)),
             {**way.env, qualifier.name: item.value},
             _apart(way.told_apart, value, place, item.value),
+            (*way.ordered, isinstance(value, Items)),
         )
         for place, item in enumerate(ways_of(m, value))
     ]
@@ -102,46 +106,37 @@ def _quantifier(m: Machine, node: nodes.Quantifier, env: Environment) -> Value:
 def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> Value:
     if isinstance(node.type, BagType):
         raise Outside("a bag")
-    made = _ways(m, node, env)  # once now, for what may be stuck, and again whenever the set is asked for
+    made = _elements(m, node, env)  # once now, for what may be stuck, and again whenever the set is asked for
 
     def ways() -> list[Way]:
         with m.again():
-            return [way for way, _ in _ways(m, node, env)]
+            return [Way(way.variables, way.condition, element) for way, element in _elements(m, node, env)]
 
     def choices() -> list[Way]:
         with m.again():
-            return [_one_choice(way, apart) for way, apart in _ways(m, node, env)]
+            return [_one_choice(way) for way, _ in _elements(m, node, env)]
 
     if isinstance(node.type, SetType):
         return gathered(m, ways)
-    if all(not way.variables and way.condition == TRUE for way, _ in made) and _apart_for_certain(
-        m, [apart for _, apart in made]
-    ):
-        return Items(tuple(way.value for way, _ in made))
+    # The members of a set come in no known order, and two of its ways may lead to the same member.
+    certain = all(not way.variables and way.condition == TRUE for way, _ in made)
+    if certain and (len(made) < 2 or all(all(way.ordered) for way, _ in made)):
+        return Items(tuple(element for _, element in made))
     return gathered(m, ways, counted=gathered(m, choices))
 
 
-def _apart_for_certain(m: Machine, choices: Sequence[tuple[Value, ...] | None]) -> bool:
-    """Whether no two choices can be the same: `{a, b}` has one item if a is b."""
-    return all(
-        a is not None and b is not None and equal(m, Items(a), Items(b)) == FALSE
-        for a, b in combinations(choices, 2)
-    )
-
-
-def _ways(
-    m: Machine, node: nodes.Comprehension, env: Environment
-) -> list[tuple[Way, tuple[Value, ...] | None]]:
+def _elements(m: Machine, node: nodes.Comprehension, env: Environment) -> list[tuple[Chosen, Value]]:
     found = []
     for way in ranging(m, node.qualifiers, env):
         element = m.under(way.condition, node.element, way.env, way.variables)
         if element is not None:
-            found.append((Way(way.variables, way.condition, element), way.told_apart))
+            found.append((way, element))
     return found
 
 
-def _one_choice(way: Way, apart: tuple[Value, ...] | None) -> Way:
+def _one_choice(way: Chosen) -> Way:
     """A way to a choice in place of its element, so that equal elements count as often as they come."""
+    apart = way.told_apart
     if apart is None:
         raise Outside("counting the items of a sequence that may hold one twice")
     return Way(way.variables, way.condition, apart[0] if len(apart) == 1 else Items(apart))
@@ -170,8 +165,11 @@ def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environmen
         m.under(way.condition, node.value, {**env, name: way.value}, way.variables)
 
     def at(key: Value) -> Value:
-        with m.again():
-            return m.value(node.value, {**env, name: key})
+        try:
+            with m.again():
+                return m.value(node.value, {**env, name: key})
+        except Nowhere:  # the caller may be no expression, and have no way to note it
+            raise Outside("a map with a value that always raises", at=node.at) from None
 
     return Table(kind.key, at)
 
@@ -191,8 +189,7 @@ def _aggregate(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
 
     def choices() -> list[Way]:
         with m.again():
-            ways = ranging(m, node.qualifiers, env)
-        return [_one_choice(Way(way.variables, way.condition, TRUE), way.told_apart) for way in ways]
+            return [_one_choice(way) for way in ranging(m, node.qualifiers, env)]
 
     return Size(((1, gathered(m, choices)),))
 
@@ -251,8 +248,8 @@ def _fold(m: Machine, node: nodes.Fold, env: Environment) -> Value:
         if node.until is not None:
             going = conj((going, neg(m.truth_under(going, node.until, here))))
         after = m.under(going, node.body, here)
-        if isinstance(after, Items):
-            both = zip(after.items, held, strict=True)
+        if after is not None:
+            both = zip(expect(Items, after).items, held, strict=True)
             held = tuple(chosen(m, [(going, new), (neg(going), old)]) for new, old in both)
     return Items(held)
 

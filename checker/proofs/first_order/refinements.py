@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import cached_property
-from typing import cast
 
 from attrs import evolve
 
@@ -18,7 +17,8 @@ from checker.compiler.mapping import compile_mapping
 from checker.lang.declarations import Declaration, Refinement
 from checker.lang.errors import SpecError
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants
-from checker.proofs.first_order.logic import Formula, Variable, conj, disj, exists, fresh, in_order, neg
+from checker.proofs.first_order.logic import TRUE, Formula, Variable, conj, disj, exists, fresh, in_order, neg
+from checker.proofs.first_order.machine import expect
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.rows import machine
 from checker.proofs.first_order.signature import INTEGER
@@ -54,8 +54,8 @@ class Refined:
             if sort in concrete.sizes.values() or any(free in str(value) for free in concrete.names):
                 raise Outside(f"`{name}` of the abstract model, which depends on a free constant")
         highest = {
-            name: least
-            for name, least in abstract.highest.items()
+            name: concrete.highest[name]
+            for name in abstract.highest
             if name in concrete.highest and name not in given
         }
         for one in self._abstract.constants:
@@ -63,7 +63,11 @@ class Refined:
             is_same_size = sort is not None and concrete.sizes.get(one.name) is sort
             if one.name in concrete and one.name not in highest and not is_same_size:
                 raise Outside(f"`{one.name}` of the abstract model, which has any value in the concrete one")
-        return FreeConstants(abstract.sizes, highest)
+            if sort in concrete.sizes.values() and not is_same_size and one.name not in given:
+                raise Outside(
+                    f"`{one.name}` of the abstract model, which keeps its value while the sort grows"
+                )
+        return FreeConstants(abstract.sizes, highest, values=abstract.values)
 
     def _require_uniform(self) -> None:
         """Raise `Outside` where the abstract model does something else for other values of its free constants."""
@@ -81,7 +85,10 @@ class Refined:
         """What a state is mapped to, and where that raises or leaves the abstract types."""
         m = self._machine
         m.stuck = disj(())
-        found = cast(Record, m.value(self._mapping.body, {self._mapping.parameters[0].name: state}))
+        mapped = m.under(TRUE, self._mapping.body, {self._mapping.parameters[0].name: state})
+        if mapped is None:
+            raise Outside("a mapping that always raises")
+        found = expect(Record, mapped)
         return found, disj((m.stuck, neg(self._steps.within(found))))
 
     def begins(self, state: Value) -> Question:

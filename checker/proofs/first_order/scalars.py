@@ -6,6 +6,7 @@ from typing import Any, cast
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
+from checker.compiler.ir.typing import options
 from checker.lang.types import (
     BoolType,
     EnumType,
@@ -23,7 +24,7 @@ from checker.proofs.first_order import counting, numbers
 from checker.proofs.first_order.collections import listed, members_of
 from checker.proofs.first_order.comparing import chosen, equal
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, Sort, conj, disj, neg
-from checker.proofs.first_order.machine import Environment, Machine, Row
+from checker.proofs.first_order.machine import Environment, Machine, Row, expect
 from checker.proofs.first_order.outside import Nowhere, Outside
 from checker.proofs.first_order.shapes import constant
 from checker.proofs.first_order.values import (
@@ -38,9 +39,8 @@ from checker.proofs.first_order.values import (
     Value,
     known,
     number,
-    options,
-    tag,
     tag_of,
+    tagged,
 )
 
 # -- atoms and control ----------------------------------------------------------------------------
@@ -173,7 +173,7 @@ def less_equal(m: Machine, left: Value, right: Value) -> Formula:
         left, right = _alike(m, left, right)
         if isinstance(left, Size) and isinstance(right, Size):
             return counting.less_equal(m, left, right)
-    return numbers.less_equal(m.signature, cast(Number, left), cast(Number, right))
+    return numbers.less_equal(m.signature, expect(Number, left), expect(Number, right))
 
 
 def _ordered(m: Machine, left: tuple[Value, ...], right: tuple[Value, ...]) -> Formula:
@@ -248,25 +248,29 @@ def _make_record(m: Machine, node: nodes.MakeRecord, env: Environment) -> Value:
 
 
 def _field(m: Machine, node: nodes.Field, env: Environment) -> Value:
-    return cast(Record, m.value(node.record, env))[node.name]
+    return expect(Record, m.value(node.record, env))[node.name]
 
 
 def _update(m: Machine, node: nodes.Update, env: Environment) -> Value:
-    record = cast(Record, m.value(node.record, env))
+    record = expect(Record, m.value(node.record, env))
     changes = {name: m.value(value, env) for name, value in node.changes}
     return Record(record.cls, tuple((name, changes.get(name, value)) for name, value in record.fields))
 
 
+def _cases_of(m: Machine, union: Expr, option: FiniteType, env: Environment) -> list[tuple[Formula, Value]]:
+    """The cases in which a value of a union belongs to one of its options."""
+    wanted = tag_of(option)
+    if sum(tag_of(each) == wanted for each in options(union.type)) > 1:
+        raise Outside(f"which option of `{union.type}` a value is")
+    return tagged(m.value(union, env), wanted)
+
+
 def _is(m: Machine, node: nodes.Is, env: Environment) -> Value:
-    wanted = tag_of(node.option)
-    return disj(condition for condition, held in options(m.value(node.value, env)) if tag(held) == wanted)
+    return disj(condition for condition, _ in _cases_of(m, node.value, node.option, env))
 
 
 def _as(m: Machine, node: nodes.As, env: Environment) -> Value:
-    wanted = tag_of(node.type)
-    found = [
-        (condition, held) for condition, held in options(m.value(node.value, env)) if tag(held) == wanted
-    ]
+    found = _cases_of(m, node.value, node.type, env)
     m.fail(neg(disj(condition for condition, _ in found)))
     if not found:
         raise Nowhere
@@ -283,7 +287,7 @@ def _make_tuple(m: Machine, node: nodes.MakeTuple, env: Environment) -> Value:
 
 
 def _item(m: Machine, node: nodes.Item, env: Environment) -> Value:
-    return cast(Items, m.value(node.tuple, env)).items[node.place]
+    return expect(Items, m.value(node.tuple, env)).items[node.place]
 
 
 SCALARS: dict[type[Expr], Row] = {

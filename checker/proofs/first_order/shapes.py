@@ -7,10 +7,10 @@ once its kind is, and terms for the rest.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from functools import partial
 from itertools import product
-from typing import Any, cast
+from typing import Any
 
 from attrs import frozen
 
@@ -28,7 +28,7 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.proofs.first_order import numbers
-from checker.proofs.first_order.free_constants import BoundOf
+from checker.proofs.first_order.free_constants import BoundOf, contains, parts_of
 from checker.proofs.first_order.logic import (
     FALSE,
     TRUE,
@@ -44,7 +44,7 @@ from checker.proofs.first_order.logic import (
     implies,
     neg,
 )
-from checker.proofs.first_order.machine import Machine
+from checker.proofs.first_order.machine import Machine, expect
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.signature import INTEGER, at_most
 from checker.proofs.first_order.values import (
@@ -63,9 +63,8 @@ from checker.proofs.first_order.values import (
     Way,
     member,
     number,
-    options,
-    tag,
     tag_of,
+    tagged,
 )
 
 
@@ -132,48 +131,97 @@ def _bound(m: Machine, bound: BoundOf) -> Number:
     return number(constant(m, name) if name else None, added)
 
 
-def within(m: Machine, kind: FiniteType, value: Value, *, fixed: bool = False) -> Formula:
-    """Whether a value keeps the bounds of its type: false where no formula says so.
+def within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
+    """Whether a value is of a type and within its bounds, except for bounds that name an `ignored` constant.
 
-    With `fixed` those bounds do not count that are free numbers.
+    The formula is exact, so it may be negated.  Raises `Outside` where there is no exact one.
     """
-    inside = partial(within, m, fixed=fixed)
-    if isinstance(kind, UnionType):
-        found = []
-        for condition, held in options(value):
-            option = next((one for one in kind.options if tag_of(one) == tag(held)), None)
-            found.append(conj((condition, FALSE if option is None else inside(option, held))))
-        return disj(found)
+    return disj(
+        conj((condition, _within(m, option, held, ignored)))
+        for option in (kind.options if isinstance(kind, UnionType) else (kind,))
+        for condition, held in tagged(value, tag_of(option))
+    )
+
+
+def _within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str]) -> Formula:
+    """`within` for a type that is no union, and a value that has its tag."""
+    inside = partial(within, m, ignored=ignored)
     match kind, value:
-        case _, Options(cases=cases):
-            return disj(conj((condition, inside(kind, held))) for condition, held in cases)
+        case ((BoolType() | EnumType() | SortType() | NoneType() | IntType(low=None, high=None)), _):
+            return TRUE
         case IntType(), Number():
-            low, high = (
-                None if fixed and one is not None and one[0] in m.free.highest else one
-                for one in m.free.bounds(kind)
-            )
+            low, high = (None if one is None or one[0] in ignored else one for one in m.free.bounds(kind))
             return conj((
                 TRUE if low is None else numbers.less_equal(m.signature, _bound(m, low), value),
                 TRUE if high is None else numbers.less_equal(m.signature, value, _bound(m, high)),
             ))  # fmt: skip
-        case IntType(low=None, high=None), Size():
-            return TRUE
+        case IntType(), Size():
+            raise Outside("whether a count is a key, or within the bounds of a type")
         case RecordType(fields=fields), Record():
             return conj(inside(part, value[name]) for name, part in fields)
         case TupleType(items=parts), Items(items=items):
-            return conj(inside(part, item) for part, item in zip(parts, items, strict=True))
+            return conj(map(inside, parts, items)) if len(parts) == len(items) else FALSE
         case SetType(item=item, capacity=None), Many():
             return conj(
                 forall(way.variables, implies(way.condition, inside(item, way.value))) for way in value.ways()
             )
         case MapType(), Table():
+            require_same_keys(m, kind.key, value.key)
             return conj(
                 forall(way.variables, implies(way.condition, inside(kind.value, value.at(way.value))))
                 for way in every(m, kind.key)
             )
-        case ((BoolType() | EnumType() | SortType() | NoneType()), _):
-            return TRUE if tag(value) == tag_of(kind) else FALSE
-    return FALSE
+    raise Outside(f"whether a value is within the bounds of `{kind}`")
+
+
+def may_exceed(m: Machine, kind: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
+    """Where a value may exceed the bounds of its type: everywhere, if no formula says where.
+
+    This is an over-approximation.  It may be refuted, but never negated or assumed.
+    """
+    try:
+        return neg(within(m, kind, value, ignored))
+    except Outside:
+        return TRUE
+
+
+def require_same_keys(m: Machine, left: FiniteType, right: FiniteType) -> None:
+    """Raise `Outside` unless two types of keys have the same values for all values of the free constants.
+
+    The compiler takes `Between(0, 3)` and `Between(0, "top")` for one type while `top` is 3.
+    """
+    if domain_of(m, left) != domain_of(m, right):
+        raise Outside(
+            f"a map with the keys `{right}` in place of one with the keys `{left}`",
+            "Use one type of keys for both maps.",
+        )
+
+
+def domain_of(m: Machine, kind: FiniteType) -> Any:
+    """A key that two types share only if formulas give them the same values, whatever the free constants are."""
+    if isinstance(kind, IntType):
+        return m.free.bounds(kind)
+    parts = [domain_of(m, part) for part in parts_of(kind)]
+    return frozenset(parts) if isinstance(kind, UnionType) else (tag_of(kind), *parts)
+
+
+def require_keys(m: Machine, kind: FiniteType, value: Value) -> None:
+    """Raise `Outside` unless each map in a value has the keys of its type: a missing key is an error, not a bound."""
+    for option in kind.options if isinstance(kind, UnionType) else (kind,):
+        for _, held in tagged(value, tag_of(option)) if contains(option, MapType) else ():
+            match option, held:
+                case MapType(), Table():
+                    require_same_keys(m, option.key, held.key)
+                    for way in every(m, option.key) if contains(option.value, MapType) else ():
+                        require_keys(m, option.value, held.at(way.value))
+                case RecordType(fields=fields), Record():
+                    for name, part in fields:
+                        require_keys(m, part, held[name])
+                case TupleType(items=parts), Items(items=items):
+                    for part, item in zip(parts, items, strict=True):
+                        require_keys(m, part, item)
+                case _:
+                    raise Outside(f"a map inside `{option}`")
 
 
 # -- values as terms ------------------------------------------------------------------------------
@@ -250,4 +298,4 @@ def as_number(value: Value) -> Number:
     """A value that is known to be a number of the state, and no count."""
     if isinstance(value, Size):
         raise Outside("a count where a number of the state belongs")
-    return cast(Number, value)
+    return expect(Number, value)

@@ -14,15 +14,15 @@ from attrs import frozen
 
 from checker.compiler.ir.program import Choice, Predicate, Program, Transition
 from checker.lang.errors import InternalError
-from checker.lang.types import FiniteType, MapType, SetType
-from checker.proofs.first_order.collections import ways_of
+from checker.lang.types import MapType, SetType
+from checker.proofs.first_order.collections import gathered, ways_of
 from checker.proofs.first_order.comparing import equal, included
-from checker.proofs.first_order.free_constants import FreeConstants, parts_of
+from checker.proofs.first_order.free_constants import FreeConstants, contains
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, exists, in_order, neg
-from checker.proofs.first_order.machine import Environment
+from checker.proofs.first_order.machine import Environment, expect
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.rows import machine
-from checker.proofs.first_order.shapes import every, within
+from checker.proofs.first_order.shapes import every, may_exceed, require_keys, within
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.unknown import unknown
 from checker.proofs.first_order.values import Many, Nothing, Record, Value, Way, options
@@ -106,7 +106,8 @@ class FormulaModel:
             for condition, successor in () if outcome is None else options(outcome):
                 taken = conj((given, condition))
                 if taken != FALSE and not isinstance(successor, Nothing):
-                    found.append(Step(taken, cast(Record, successor)))
+                    require_keys(m, self.program.state, successor)
+                    found.append(Step(taken, expect(Record, successor)))
         return Steps(transition.name, tuple(found), m.stuck)
 
     def _chosen(
@@ -124,20 +125,22 @@ class FormulaModel:
     ) -> Sequence[Way]:
         m, name = self.machine, f"{transition.name}({choice.name})"  # unlike any field of the state
         if choice.domain is None:
-            if _holds_collections(choice.type):
+            if contains(choice.type, SetType, MapType):
                 some = unknown(m, choice.type, name)
                 return [Way((), within(m, choice.type, some) if self._is_abstract else TRUE, some)]
             return every(m, choice.type)
         domain = m.under(given, choice.domain, env)
         if domain is None:
             return []
-        if choice.subsets:
-            some = cast(Many, unknown(m, choice.type, name))
-            return [Way((), included(some, cast(Many, domain)), some)]
         ways = ways_of(m, domain)
+        item = cast(SetType, choice.type).item if choice.subsets else choice.type
         for way in ways:
-            m.fail(conj((given, way.condition, neg(within(m, choice.type, way.value)))))
-        return ways
+            m.fail(conj((given, way.condition, may_exceed(m, item, way.value))))
+        if not choice.subsets:
+            return ways
+        some = unknown(m, choice.type, name)
+        members = domain if isinstance(domain, Many) else gathered(m, lambda: ways_of(m, domain))
+        return [Way((), included(some, members), some)]
 
     def enabled(self, transition: Transition, state: Value) -> Formula:
         """Whether an action can be taken in a state, for some choice; a choice for which anything raises does not count.
@@ -147,7 +150,7 @@ class FormulaModel:
         if transition.fault:
             return FALSE
         if any(
-            choice.subsets or (choice.domain is None and _holds_collections(choice.type))
+            choice.subsets or (choice.domain is None and contains(choice.type, SetType, MapType))
             for choice in transition.choices
         ):
             raise Outside(
@@ -168,22 +171,15 @@ class FormulaModel:
         """Whether two states are equal."""
         return equal(self.machine, left, right)
 
-    def fixed_bounds(self, successor: Record) -> dict[str, Formula]:
-        """For each part of the state that a step changes, whether it keeps those bounds that name no free constant.
-
-        False where no formula says so.
-        """
-        kinds, before = dict(self.program.state.fields), dict(self.state.fields)
+    def overflows(self, successor: Record) -> dict[str, Formula]:
+        """For each field that a step changes, where it may exceed a bound that cuts behaviours off."""
+        m, kinds, before = self.machine, dict(self.program.state.fields), dict(self.state.fields)
         return {
-            name: within(self.machine, kinds[name], value, fixed=True)
+            name: may_exceed(m, kinds[name], value, m.free.unread)
             for name, value in successor.fields
             if value is not before[name]
         }
 
     def within(self, state: Value) -> Formula:
-        """Whether a state keeps the bounds of its types; false where no formula says so."""
+        """Whether a state is within the bounds of its types.  Raises `Outside`."""
         return within(self.machine, self.program.state, state)
-
-
-def _holds_collections(kind: FiniteType) -> bool:
-    return isinstance(kind, SetType | MapType) or any(map(_holds_collections, parts_of(kind)))

@@ -7,6 +7,7 @@ says of a part is an axiom about its symbols.  The most members that a set may h
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import cache
 from itertools import combinations
 from typing import Any
 
@@ -43,7 +44,16 @@ from checker.proofs.first_order.logic import (
 )
 from checker.proofs.first_order.machine import Machine
 from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.shapes import Label, every, shown, sort_of, taken_apart, within
+from checker.proofs.first_order.shapes import (
+    Label,
+    Taken,
+    domain_of,
+    every,
+    shown,
+    sort_of,
+    taken_apart,
+    within,
+)
 from checker.proofs.first_order.signature import INTEGER
 from checker.proofs.first_order.values import (
     NOTHING,
@@ -59,6 +69,9 @@ from checker.proofs.first_order.values import (
     member,
     number,
 )
+
+Shape = tuple[Label, tuple[Sort, ...]]
+"""What the members of one relation have in common: their label, and the sorts of their terms."""
 
 FEW = 4
 """An integer that is one of so few is said by cases: then it can be added to others."""
@@ -168,12 +181,18 @@ class Unknown:
     # -- collections --
 
     def _set(self, item: FiniteType) -> Many:
+        @cache
+        def shapes() -> dict[Shape, Way]:
+            return {_shape(one): way for way in every(self.m, item) for one in taken_apart(self.m, way.value)}
+
         def has(value: Value) -> Formula:
+            """A set may be asked for a value of a wider type, such as None."""
             return disj(
                 conj(
-                    (one.condition, holds(self._relation(item, one.label, one.terms), *self.keys, *one.terms))
+                    (one.condition, holds(self._relation(one, shapes()[_shape(one)]), *self.keys, *one.terms))
                 )
                 for one in taken_apart(self.m, value)
+                if _shape(one) in shapes()
             )
 
         def ways() -> list[Way]:
@@ -186,19 +205,19 @@ class Unknown:
 
         return Many(has, ways)
 
-    def _relation(self, item: FiniteType, label: Label, terms: Sequence[Term]) -> Symbol:
-        """The relation that members of one shape are in; all of them are of their type."""
-        symbol = self._symbol(shown(label), None, [term.sort for term in terms], label)
+    def _relation(self, taken: Taken, members: Way) -> Symbol:
+        """The relation that members of one shape are in; all of them are among `members`, the values of their type."""
+        label, sorts = _shape(taken)
+        symbol = self._symbol(shown(label), None, sorts, label)
         if symbol not in self.m.signature.known:
             self.m.signature.known[symbol] = []
-            for way in every(self.m, item):
-                (apart,) = taken_apart(self.m, way.value)
-                if apart.label == label and way.condition != TRUE:
-                    keys = tuple(fresh(key.sort) for key in self.keys)
-                    inside = holds(symbol, *keys, *apart.terms)
-                    self.m.signature.learn(
-                        symbol, forall((*keys, *way.variables), implies(inside, way.condition))
-                    )
+            if members.condition != TRUE:
+                (apart,) = taken_apart(self.m, members.value)
+                keys = tuple(fresh(key.sort) for key in self.keys)
+                inside = holds(symbol, *keys, *apart.terms)
+                self.m.signature.learn(
+                    symbol, forall((*keys, *members.variables), implies(inside, members.condition))
+                )
         return symbol
 
     def _at(self, key: Value, value: FiniteType) -> Value:
@@ -211,6 +230,13 @@ class Unknown:
         return chosen(self.m, found)
 
 
+def _shape(taken: Taken) -> Shape:
+    return taken.label, tuple(term.sort for term in taken.terms)
+
+
 def unknown(m: Machine, kind: FiniteType, name: str) -> Any:
-    """A value of new symbols, which are named after it."""
-    return Unknown(m, name).of(kind)
+    """A value of new symbols, which are named after it.
+
+    Values of one name share symbols only if they have one type, because axioms about a symbol come from the type.
+    """
+    return Unknown(m, name, (domain_of(m, kind),)).of(kind)

@@ -27,6 +27,7 @@ from checker.lang.types import (
     SortType,
     TupleType,
 )
+from checker.lang.values import Bag
 from checker.proofs.first_order.logic import TRUE, Formula, Sort, Term, Variable
 
 
@@ -93,10 +94,10 @@ class Way:
 
 @frozen(eq=False)
 class Many:
-    """A set.  `ways` gives all members, with variables that are new at each call.
+    """A set, or a sequence of unknown length.  `ways` gives all members, with variables that are new at each call.
 
-    `all_of` is the sort whose members are exactly those of the set.  `counted` is the set that has as many members as
-    a list has items; a set is its own.
+    `all_of` is the sort whose members are exactly those of the set.  `counted` is None for a set.  For a sequence it is
+    a set with one member for each item.
     """
 
     has: Callable[[Value], Formula]
@@ -165,7 +166,7 @@ def tag(value: Value) -> Any:
         case Items():
             return tuple
         case Many():
-            return frozenset
+            return frozenset if value.counted is None else tuple
         case Table():
             return dict
     raise TypeError(value)
@@ -179,13 +180,18 @@ _TAGS: dict[type[Any], Any] = {
     SeqType: tuple,
     SetType: frozenset,
     MapType: dict,
-    BagType: frozenset,
+    BagType: Bag,
 }
 
 
 def tag_of(kind: FiniteType) -> Any:
     """The tag of the values of a type that is no union."""
     return kind.cls if isinstance(kind, EnumType | SortType | RecordType) else _TAGS[type(kind)]
+
+
+def tagged(value: Value, wanted: Any) -> list[tuple[Formula, Value]]:
+    """The cases of a value that have a tag."""
+    return [(condition, held) for condition, held in options(value) if tag(held) == wanted]
 
 
 def options(value: Value) -> tuple[tuple[Formula, Value], ...]:

@@ -263,6 +263,19 @@ class SymbolicModel:
         lit = found.lit if isinstance(found, Truth) else FALSE
         return Question(self.circuit.both(lit, -stuck), stuck)
 
+    def violates(self, predicate: ir.Predicate, before: Value, after: Value) -> Lit:
+        """Whether a step violates a step property, or its successor an invariant.  A step must change something."""
+        if predicate.kind != "step":
+            return -self.ask(predicate, after).holds
+        return self.circuit.both(-self.same(before, after), -self.ask(predicate, before, after).holds)
+
+    def violates_out_of_bounds(self, predicate: ir.Predicate, before: Value, step: Step) -> Lit:
+        """Whether a step is taken to a state that exceeds the bounds of its types, and violates a predicate."""
+        exceeds = self.circuit.both(step.taken, -step.within)
+        if exceeds == FALSE:
+            return FALSE
+        return self.circuit.both(exceeds, self.violates(predicate, before, step.outcome))
+
     def inside(self, state: Value) -> Lit:
         """Whether a state lies within the boundary, so that actions are taken from it."""
         return self.circuit.all(self.ask(part, state).holds for part in self.program.boundary)

@@ -20,6 +20,7 @@ from checker.lang import (
     frozen,
     initial,
     refines,
+    subset_of,
 )
 from tests.proofs.first_order import other_messages
 
@@ -462,6 +463,210 @@ class TooManyKeys(Model[Keyed]):
         return not any(s.held[k] for k in s.held)
 
 
+@frozen
+class OptionalSequence(Looks):
+    """A sequence of unknown length is the tuple in `tuple | None`."""
+
+    nodes: Size[Node] = 1
+
+    def crowd(self, s: Looked) -> tuple[Node, ...] | None:
+        return tuple(n for n in s.up) if len(s.up) >= 2 else None
+
+    @action
+    def looks(self, s: Looked) -> Looked | None:
+        return evolve(s, strange=True) if self.crowd(s) else None
+
+
+@frozen
+class CountsAmongKeys(CountsAsKeys):
+    """A count may be in the set of keys."""
+
+    def looks(self, s: Held) -> Held | None:
+        return evolve(s, strange=True) if len(s.up) in s.held.keys() and len(s.up) >= 2 else None  # noqa: SIM118
+
+
+# -- bounds that name constants --
+
+Slot = Annotated[int, Between(0, 3)]
+Level = Annotated[int, Between(0, "top")]
+
+
+@frozen
+class Levels:
+    """A number, and a flag for each number."""
+
+    x: Level
+    seen: Map[Level, bool]
+
+
+@frozen
+class OtherKeys(Model[Levels]):
+    """Two types of keys are the same only while `top` is 3."""
+
+    top: Annotated[int, Between(1, 9)] = 3
+
+    @initial
+    def begins(self) -> Levels:
+        return Levels(0, Map.fill(self.every(Level), False))
+
+    def slots(self) -> Map[Slot, bool]:
+        return Map.fill(self.every(Slot), True)
+
+    @action
+    def resets(self, s: Levels) -> Levels:
+        return evolve(s, seen=self.slots())
+
+    @always
+    def claim(self, s: Levels) -> bool:
+        return s.x == 0
+
+
+@frozen
+class Picked:
+    """Some numbers."""
+
+    some: frozenset[Level]
+
+
+@frozen
+class CallInBound(Model[Picked]):
+    """A bound names a constant inside a call, and has one value for two and for three nodes."""
+
+    nodes: Size[Node] = 2
+    top: Annotated[int, Between(1, 9)] = 5
+
+    @initial
+    def begins(self) -> Picked:
+        return Picked(frozenset())
+
+    @action
+    def picks(self, s: Picked, x: Annotated[int, Between(0, "max(3, nodes)")]) -> Picked:
+        return Picked(frozenset({x}))
+
+    @always
+    def claim(self, s: Picked) -> bool:
+        return all(x <= 3 for x in s.some)
+
+
+@frozen
+class CallInCondition(Looks):
+    """Whether there is an action depends on a size inside a call."""
+
+    nodes: Size[Node] = 1
+
+    @action(when="max(2, nodes) > 2")
+    def looks(self, s: Looked) -> Looked:
+        return evolve(s, strange=True)
+
+
+@frozen
+class SubsetOfWiderSet(Model[Picked]):
+    """The members of a parameter's domain must be of its type."""
+
+    top: Annotated[int, Between(1, 9)] = 3
+
+    @initial
+    def begins(self) -> Picked:
+        return Picked(self.every(Level))
+
+    @action
+    def keeps(self, s: Picked, some: frozenset[Slot] = subset_of(Picked.some)) -> Picked:
+        return Picked(some)
+
+    @always
+    def claim(self, s: Picked) -> bool:
+        return all(x >= 0 for x in s.some)
+
+
+@frozen
+class Overflows(Model[Counted]):
+    """The invariant follows from the type alone, and a step exceeds the type once `top` is 3."""
+
+    top: Annotated[int, Between(1, 9)] = 2
+
+    @initial
+    def begins(self) -> Counted:
+        return Counted(0, full=False)
+
+    @action
+    def rises(self, s: Counted) -> Counted:
+        return evolve(s, x=s.x + 1) if s.x < self.top or self.top >= 3 else s
+
+    @always
+    def claim(self, s: Counted) -> bool:
+        return s.x <= self.top
+
+
+@frozen
+class PicksSlots(Model[Picked]):
+    """Any set of slots is picked."""
+
+    top: Annotated[int, Between(3, 9)] = 3
+
+    @initial
+    def begins(self) -> Picked:
+        return Picked(frozenset())
+
+    @action
+    def picks(self, s: Picked, some: frozenset[Slot]) -> Picked:
+        return Picked(some)
+
+
+@frozen
+class PicksLevels(PicksSlots):
+    """A parameter has the same name in the abstract model, and a narrower type."""
+
+    def picks(self, s: Picked, some: frozenset[Level]) -> Picked:
+        return Picked(some)
+
+    @refines(PicksSlots)
+    def claim(self, s: Picked) -> Picked:
+        return s
+
+
+@frozen
+class Members(Model[Up]):
+    """Its size has a name of its own."""
+
+    members: Size[Node] = 2
+
+    @initial
+    def begins(self) -> Up:
+        return Up(frozenset())
+
+    @action
+    def starts(self, s: Up, n: Node) -> Up:
+        return Up(s.up | {n})
+
+
+@frozen
+class AbstractSizeStays(Model[Up]):
+    """Nothing ties the size in the abstract model to this one."""
+
+    nodes: Size[Node] = 2
+
+    @initial
+    def begins(self) -> Up:
+        return Up(frozenset())
+
+    @action
+    def starts(self, s: Up, n: Node) -> Up:
+        return Up(s.up | {n})
+
+    @refines(Members)
+    def claim(self, s: Up) -> Up:
+        return s
+
+
+@frozen
+class FirstEndRaises(EndRaises):
+    """A predicate that raises hides those after it."""
+
+    @final
+    def is_stopped(self, s: Up) -> bool:
+        return True
+
+
 FALSE_WITH: tuple[tuple[type[Any], dict[str, int]], ...] = (
     (BeginsBeyond, {"nodes": 3}),
     (StepsBeyond, {"nodes": 3}),
@@ -479,5 +684,15 @@ FALSE_WITH: tuple[tuple[type[Any], dict[str, int]], ...] = (
     (NoneIsNobody, {"nodes": 2}),
     (CountsAsKeys, {"nodes": 2}),
     (TooManyKeys, {"top": 6}),
+    (OptionalSequence, {"nodes": 2}),
+    (CountsAmongKeys, {"nodes": 2}),
+    (OtherKeys, {"top": 4}),
+    (CallInBound, {"nodes": 4}),
+    (CallInCondition, {"nodes": 3}),
+    (SubsetOfWiderSet, {"top": 4}),
+    (Overflows, {"top": 3}),
+    (PicksLevels, {"top": 4}),
+    (AbstractSizeStays, {"nodes": 3}),
+    (FirstEndRaises, {"nodes": 3}),
 )
 """With these constants the claim is false, or something raises."""

@@ -25,8 +25,15 @@ def said(run: Callable[[], Result]) -> set[Evidence] | None:
 
 
 @pytest.mark.parametrize(("model", "constants"), FALSE_WITH, ids=[one.__name__ for one, _ in FALSE_WITH])
-def test_it_is_not_proved(model: type[Any], constants: dict[str, int]) -> None:
-    """Searches are the judge: they find nothing wrong with the constants of the model, and something with the others."""
+def test_it_is_not_proved(
+    model: type[Any], constants: dict[str, int], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Searches are the oracle: they find nothing wrong with the constants of the model, and something with the others.
+
+    The cross-check and the small instances are off, so that only the encoding stands between the model and a proof.
+    """
+    monkeypatch.setattr("checker.proofs.any_size.cross_check", lambda *_, **__: [])
+    monkeypatch.setattr("checker.proofs.any_size.small_instances", lambda *_: [])
     small = said(lambda: check(model(), engine="python"))
     large = said(lambda: check(model(**constants), engine="python"))
     assert small is not None

@@ -1,0 +1,84 @@
+"""Cross-checks a proof for any size by searching larger instances with the reference engine.
+
+The engine runs the spec in CPython, and shares no code with the first-order encoding.  If it finds a violation of what is
+proved, the encoding is wrong, and no result is reported.  The budget counts states, so the outcome is the same on every
+machine.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import islice
+
+from attrs import frozen
+
+from checker.checking.one_check import CheckOptions
+from checker.checking.task import Order
+from checker.explore.budget import Budget
+from checker.explore.search import DEADLOCK
+from checker.lang.declarations import Declaration
+from checker.lang.errors import InternalError, SpecError, counted
+from checker.proofs.first_order.free_constants import FreeConstants
+from checker.proofs.first_order.instances import larger_instances
+from checker.proofs.reachable_states import search_reachable_states
+from checker.proofs.session import Session
+
+MAX_STATES = 300
+"""Maximum number of states in each search."""
+
+ORDERS: tuple[Order, ...] = ("bfs", "dfs")
+"""One search for each: breadth first covers all short traces, and depth first reaches long ones."""
+
+EXCLUDED_BY_PROOF = ("action/raises", "action/outside-parameter", "property/raises", "state/outside-bounds")
+"""Errors that a proof of `well_defined` and of the properties rules out."""
+
+
+@frozen
+class CrossCheck:
+    """A search that found no violation; `complete` if it visited every reachable state."""
+
+    constants: str
+    states: int
+    complete: bool
+
+    def __str__(self) -> str:
+        return f"{self.constants} ({'all' if self.complete else 'the first'} {counted(self.states, 'state')})"
+
+
+def cross_check(
+    declaration: Declaration, free: FreeConstants, proved: Sequence[str], session: Session, *, refined: bool
+) -> list[CrossCheck]:
+    """Search two larger instances for violations of what is proved.  Raises InternalError if there is one."""
+    instances = islice(larger_instances(declaration, free, refined=refined), len(ORDERS))
+    checks = []
+    for instance, order in zip(instances, ORDERS, strict=False):
+        constants = " ".join(f"{name}={getattr(instance.model, name)}" for name in free.names)
+        session.begin(f"cross-checking with {constants}")
+        options = CheckOptions(
+            search=order,
+            budget=Budget(max_states=MAX_STATES),
+            engine="python",
+            symmetry=False,
+            deadlock=DEADLOCK in proved,
+            temporal=False,
+        )
+        try:
+            result = search_reachable_states(
+                instance.model, proved, options, timeout_s=session.left(), stopped=session.stopped
+            )
+        except SpecError as error:
+            if error.problem.code == "run/unfinished":
+                break
+            if error.problem.code in EXCLUDED_BY_PROOF:
+                raise InternalError(
+                    f"it is proved for any size that nothing raises, but with {constants}: {error.problem.what}"
+                ) from error
+            error.add(f"This happens with {constants}, and a proof for any size includes these constants.")
+            raise
+        for violated in result.violated:
+            raise InternalError(
+                f"`{violated.name}` is proved for any size, but a search with {constants} violates it"
+            )
+        if result.states is not None:
+            checks.append(CrossCheck(constants, result.states.distinct, result.stopped is None))
+    return checks

@@ -1,0 +1,173 @@
+"""The formula of a predicate has the value that CPython computes, or there is no formula.
+
+The symbols of the unknown state are pinned to random states of an instance.  Both answers are compared, so an approximation
+is caught whether or not a spec negates it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from checker.compiler.compile_model import compile_model
+from checker.lang.declarations import declare
+from checker.lang.types import FiniteType, MapType, RecordType, SetType, SortType, UnionType
+from checker.lang.values import number_of
+from checker.proofs.first_order.collections import listed
+from checker.proofs.first_order.comparing import chosen, equal
+from checker.proofs.first_order.free_constants import free_constants
+from checker.proofs.first_order.logic import Variable, fresh
+from checker.proofs.first_order.machine import Machine
+from checker.proofs.first_order.outside import Outside
+from checker.proofs.first_order.scalars import lifted
+from checker.proofs.first_order.shapes import sort_of
+from checker.proofs.first_order.transition_formulas import FormulaModel, Question
+from checker.proofs.first_order.values import Record, Table, Value, member, tag_of
+from checker.proofs.first_order.written_out import Instance
+from checker.proofs.solvers.z3_solver import Z3Solver
+from tests.programs.chance import Chance
+from tests.programs.models import load
+from tests.programs.predicates import expression, predicates_source
+from tests.programs.twins import sampled
+
+pytestmark = pytest.mark.slow
+
+STATES = 16
+
+
+def pinned(m: Machine, kind: FiniteType, value: Any, members: dict[Variable, int]) -> Value:
+    """A Python value as a symbolic one; adds a variable to `members` for each identity in it."""
+    match kind:
+        case SortType():
+            variable = fresh(sort_of(kind))
+            members[variable] = number_of(value) - 1
+            return member(variable)
+        case UnionType(options=options):
+            return pinned(m, next(one for one in options if tag_of(one) is type(value)), value, members)
+        case RecordType(cls=cls, fields=fields):
+            return Record(
+                cls, tuple((name, pinned(m, of, getattr(value, name), members)) for name, of in fields)
+            )
+        case SetType(item=item):
+            return listed(m, [pinned(m, item, one, members) for one in value])
+        case MapType(key=key, value=of):
+            pairs = [(pinned(m, key, one, members), pinned(m, of, value[one], members)) for one in value]
+            return Table(key, lambda at: chosen(m, [(equal(m, one, at), held) for one, held in pairs]))
+    return lifted(m, kind, value)
+
+
+class Twins:
+    """Some predicates, encoded with the default constants and evaluated in an instance with other ones."""
+
+    def __init__(self, expressions: Sequence[str], folder: Path) -> None:
+        self.model: Any = load(predicates_source(expressions), folder)
+        declaration = declare(self.model)
+        self.free = free_constants(declaration)
+        self.formulas = FormulaModel(compile_model(declaration), self.free)
+        self.questions: dict[str, tuple[str, Question]] = {}
+        for text, predicate in zip(expressions, self.formulas.program.properties, strict=True):
+            try:
+                self.questions[text] = predicate.name, self.formulas.ask(predicate, self.formulas.state)
+            except Outside:
+                continue
+
+    def differences(self, **constants: int) -> set[str]:
+        """The expressions whose formula contradicts CPython in some state."""
+        return set(self._differences(evolve(self.model, **constants)))
+
+    def _differences(self, model: Any) -> Iterator[str]:
+        formulas, declaration = self.formulas, declare(model)
+        states, members = sampled(declaration, STATES), dict[Variable, int]()
+        pins = [
+            formulas.same(formulas.state, pinned(formulas.machine, formulas.program.state, state, members))
+            for state in states
+        ]
+        instance = Instance(
+            formulas.signature,
+            {sort: getattr(model, name) for name, sort in self.free.sizes.items()},
+            {name: getattr(model, name) for name in self.free.names},
+        )
+        asked = [part for _, question in self.questions.values() for part in (question.holds, question.stuck)]
+        lits = {formula: instance.holds(formula, members) for formula in (*pins, *asked)}
+        axioms = instance.axioms([*pins, *asked])
+        with Z3Solver(instance.circuit) as solver:
+            for fact in (axioms, *instance.facts):
+                solver.require(fact)
+            for state, pin in zip(states, pins, strict=True):
+                assert solver.check([lits[pin]]).status == "sat", f"the axioms exclude {state}"
+                for text, (name, question) in self.questions.items():
+                    try:
+                        wrong = [
+                            -lits[question.holds] if getattr(model, name)(state) else lits[question.holds]
+                        ]
+                    except (AssertionError, KeyError):
+                        wrong = []  # any value is wrong
+                    if solver.check([lits[pin], -lits[question.stuck], *wrong]).status != "unsat":
+                        yield text
+
+
+EXACT = (
+    # A sequence of unknown length is a tuple, not a frozenset.
+    "bool(self.queue(s.up, s.flag))",
+    "isinstance(self.queue(s.up, s.flag), tuple)",
+    "isinstance(self.either(s.up, s.flag), frozenset)",
+    "isinstance(self.counted(s.up), Bag)",
+    # A collection may be asked for a value of a wider type than its members have.
+    "s.last in self.messages(self.every(Ping))",
+    "s.leader in self.candidates(s.up)",
+    "any(s.leader in self.candidates(q) and s.flag for q in majorities(self.every(Node)))",
+    "self.candidates(s.up) | {None} in frozenset(self.candidates(q) for q in majorities(self.every(Node)))",
+    "s.promised in [y for y in range(s.round)]",
+    # Identities and numbers in one set.
+    "s.me in s.mixed",
+    "s.round in s.mixed",
+    # Duplicates count in a sequence, and not in a set.
+    "len([s.votes[n] for n in s.up]) >= 2",
+    "len(frozenset(s.votes[n] for n in s.up)) >= 2",
+    "len([x for x in {s.round, 1}]) == 2",
+    # Partial operations.
+    "s.slots[s.round]",
+    "self.number(s.promised) > 0",
+    "max(m.round for m in s.sent if isinstance(m, Ping) or s.flag) > 0 if s.sent and s.flag else False",
+)
+"""Expressions that have a formula."""
+
+REFUSED = (
+    # No formula says whether a count is within bounds.
+    "len(s.up) in s.slots",
+    "len(s.up) in s.slots.keys()",
+    "len(s.up) in self.every(Small)",
+    "(len(s.up), s.flag) in s.grid",
+    "s.slots[len(s.up)]",
+    # The bounds are more than their text says.
+    "s.round in self.every(Padded)",
+    "s.round in self.every(Positive)",
+    # The same choices as a known sequence and as a range of unknown length.
+    "sum(1 for x in {2, s.round} for y in range(1, x)) >= 2",
+    # The members of a set have no order.
+    "tuple(c for c in self.every(Color)) == (Color.RED, Color.GREEN)",
+    # The keys are the same only while `top` is 2.
+    "s.slots == s.rounds",
+)
+"""Expressions that have none."""
+
+
+def test_what_is_easy_to_get_wrong_is_exact_or_refused(tmp_path: Path) -> None:
+    twins = Twins((*EXACT, *REFUSED), tmp_path)
+    assert twins.differences(nodes=3, top=3) == set()
+    assert tuple(twins.questions) == EXACT
+
+
+@pytest.mark.parametrize(("seed", "nodes", "top"), [(0, 3, 3), (1, 1, 1), (2, 4, 2)])
+def test_generated_predicates_have_the_values_of_cpython(
+    seed: int, nodes: int, top: int, tmp_path: Path
+) -> None:
+    chance = Chance.seeded(seed)
+    expressions = list(dict.fromkeys(expression(chance) for _ in range(80)))
+    twins = Twins(expressions, tmp_path)
+    assert twins.differences(nodes=nodes, top=top) == set()
+    assert len(twins.questions) > 0.7 * len(expressions)
