@@ -8,22 +8,25 @@ from typing import Any, Literal, TypeGuard
 
 import attrs
 
-from checker.changes.methods import PROPERTIES, Method, find_method, hands_model_on, methods_reached, steps_of
+from checker.changes.methods import Method, find_method, hands_model_on, methods_reached, steps_of
 from checker.changes.same_code import SameCode, functions_in
 from checker.lang import source
-from checker.lang.model import ROLE, Universe
+from checker.lang.hints import function_hints
+from checker.lang.marks import marked_methods
+from checker.lang.model import Universe
 from checker.result.difference import ChangedMethod
 
 
 def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:
     """The methods that steps are made of and that say something else, in the order of the new version."""
     here, there = _by_name(old), _by_name(new)
+    marks = _marks(old), _marks(new)
     found = []
     for name, method in there.items():
         before = here.get(name) or find_method(old, name)
         if before is None:
             found.append(ChangedMethod(name, source.at_function(method.function), "added"))
-        elif not same.functions(before.function, method.function):
+        elif not same.values([before.function, marks[0].get(name)], [method.function, marks[1].get(name)]):
             found.append(ChangedMethod(name, source.at_function(method.function)))
     found += [
         ChangedMethod(name, source.at_function(method.function), "removed")
@@ -31,6 +34,16 @@ def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[Cha
         if name not in there and ((now := find_method(new, name)) is None or not now.is_of_language)
     ]
     return tuple(found)
+
+
+def _marks(cls: type[Any]) -> dict[str, Any]:
+    """The role of each marked method, and the types that its parameters range over."""
+    marks = {}
+    for name, (function, role) in marked_methods(cls).items():
+        code, hints = function.__code__, function_hints(function)
+        ranging = code.co_varnames[1 if role.kind == "initial" else 2 : code.co_argcount]
+        marks[name] = [role, *map(hints.get, ranging)]
+    return marks
 
 
 def _by_name(cls: type[Any]) -> dict[str, Method]:
@@ -55,14 +68,8 @@ def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
         for cls in (old, new)
     )
     return here.keys() != there.keys() or not all(
-        (same.predicates if _is_property(function) else same.functions)(function, there[key])
-        for key, function in here.items()
+        same.functions(function, there[key]) for key, function in here.items()
     )
-
-
-def _is_property(function: Any) -> bool:
-    role = getattr(function, ROLE, None)
-    return role is not None and role.kind in PROPERTIES
 
 
 def changed_records(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:

@@ -8,8 +8,10 @@ from typing import Any, Literal
 import attrs
 
 from checker.checking.larger_bounds import bounds_among
+from checker.lang.bounds import SizeOf
 from checker.lang.constants import names_of_constants
 from checker.lang.model import Model, constants_of
+from checker.lang.relaxed import marks_of_constants, relaxed_constants
 from checker.library.constants import instantiate, name_in
 
 
@@ -45,6 +47,23 @@ def with_bounds(
     shared |= {name: value for name, value in raised.items() if name in fields and value != known.get(name)}
     changed: Model[Any] = attrs.evolve(own, **shared)  # type: ignore[misc]
     return changed
+
+
+def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:
+    """The constants by which less is searched in the new version: smaller sorts and bounds, and stronger assumptions."""
+    before, after = constants_of(old), differing(old, new)
+    assumptions = relaxed_constants(type(old))
+    sizes = {name for _, name, _ in marks_of_constants(type(old), SizeOf)} | {*bounds_among(old, after)}
+
+    def is_narrower(name: str) -> bool:
+        if name not in assumptions:
+            return name in sizes and after[name] < before[name]
+        mark = assumptions[name]
+        if isinstance(mark.value, bool):
+            return not mark.is_relaxed(after[name])
+        return bool(after[name] > before[name] if mark.falls else after[name] < before[name])
+
+    return list(filter(is_narrower, after))
 
 
 def differing(model: Model[Any], other: Model[Any]) -> dict[str, Any]:

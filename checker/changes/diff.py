@@ -1,9 +1,10 @@
-"""Compares two versions of a model: what only one of them does, which properties a change loses, and what a mixture does.
+"""Compares two versions of a model: their steps, their properties, and clusters that mix them.
 
-    two versions ──► the same program? ──► steps that only one has ──► properties of each ──► mixtures ──► order of releases
-                                                                                         └──► changed conditions left out
+    the same program? ──► steps that only one has ──► properties of each ──► old properties on new steps ──► mixtures
+                                                                                   └──► does any property test the change?
 
-The rule it keeps: a pass that nothing tested is reported as open, and never as a pass.
+Invariants: every verdict comes from a search of the version that it is reported for, and a change that no property
+tests is inconclusive.
 """
 
 from __future__ import annotations
@@ -14,21 +15,26 @@ from typing import Any
 
 import attrs
 
-from checker.changes.changed import changed_methods, changed_records, differs
+from checker.changes.changed import changed_methods, changed_records
 from checker.changes.compared_constants import (
     concerning,
     given_to_one,
+    narrowed_constants,
     other_constants,
     with_bounds,
 )
+from checker.changes.counterparts import narrowed_fields
 from checker.changes.methods import is_protocol
-from checker.changes.mixtures import unmixed, with_properties_of
+from checker.changes.mixtures import unmixed
 from checker.changes.newly_needed import newly_needed
+from checker.changes.observation import observers
+from checker.changes.old_properties import check_old_properties
 from checker.changes.one_sided_steps import OneSidedSteps
 from checker.changes.precompile import compiling
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_code import SameCode
 from checker.changes.same_program import same_steps
+from checker.changes.same_property import Match, PropertyMatcher, properties_of
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
 from checker.changes.searching import Searching
 from checker.changes.untested import untested_conditions
@@ -36,8 +42,7 @@ from checker.changes.versions import Version
 from checker.checking.choice import names_of
 from checker.checking.larger_bounds import larger_models
 from checker.explore.search import DEADLOCK
-from checker.lang.constants import with_shared_constants
-from checker.lang.declarations import Declaration, declare
+from checker.lang.declarations import Declaration, Property, declare
 from checker.lang.errors import CallError
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of, identify
@@ -49,11 +54,12 @@ from checker.result.difference import (
     Difference,
     Mixture,
     outcome_of,
+    with_old_definition,
 )
-from checker.result.result import Evidence, PropertyResult, Result, Verdict
+from checker.result.result import Evidence, PropertyResult, Result
 
 MOST = 300_000
-"""States of the old version that are searched for all its properties."""
+"""States of the old version that are searched for all its properties, or twice those of the new one if that is more."""
 
 REPEATED = 1
 """After a violation, so many times the states of the old version are searched for further ones."""
@@ -82,6 +88,10 @@ class _Comparison:
         self.old_model = with_bounds(old.cls, self.new_model, asked.constants, {})
         self.free = left_free(self.new_model, asked.constants)
         self.declared = declare(self.old_model), declare(self.new_model)
+        self.original = declare(instantiate(old.cls, concerning(asked.constants, old.cls, new.cls)))
+        """The old version with its own bounds."""
+        self.matcher = PropertyMatcher(*self.declared)
+        self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
         self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, self.searching)
         if asked.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
             raise CallError(
@@ -104,8 +114,12 @@ class _Comparison:
             for one in found(self.old.cls, self.new.cls, self.same)
         )
         only_new, only_old, why = (None, None, None) if same else self.one_sided.compared()
-        alike = same or (why is None and only_new is None and only_old is None)
-        properties, constants = self._properties(alike)
+        new = self.searching.check(
+            self.new_model,
+            properties=self._known(1),
+            larger_bounds=False if self._is_unchanged(same) else self.free,
+        )
+        constants = dict(new.constants)
         found = Difference(
             old=_title(self.old, self.new),
             new=_title(self.new, self.old),
@@ -116,7 +130,8 @@ class _Comparison:
             only_new=only_new,
             only_old=only_old,
             behaviours=why,
-            properties=properties,
+            properties=self._properties(new),
+            narrowed=() if same else self._narrowed(new),
             rolling=self.asked.rolling,
             given_to_one=given_to_one(self.asked.constants, self.old.cls, self.new.cls),
         )
@@ -124,13 +139,8 @@ class _Comparison:
             found = self._rolled(found)
         if self.asked.assumptions and not same:
             found = self._needs(found)
-        if found.exit_code != 1 and not same and found.differs:
-            conditions = untested_conditions(
-                self.old.cls, self.new_model, self.asked.properties, self.searching.check
-            )
-            found = attrs.evolve(
-                found, unnoticed=conditions.unnoticed, tested=conditions.tested, untested=conditions.open
-            )
+        if found.exit_code != 1 and not same and not found.gained:
+            found = self._with_evidence(found)
         return attrs.evolve(found, seconds=time.monotonic() - self.searching.began)
 
     def _coming(self) -> Iterator[Model[Any]]:
@@ -146,28 +156,49 @@ class _Comparison:
 
     # -- properties --
 
-    def _properties(self, alike: bool) -> tuple[tuple[ComparedProperty, ...], dict[str, Any]]:
-        """Each property in both versions, and the constants with which they were looked at.
+    def _matches(self) -> dict[str, Match]:
+        """How each old property compares with the new one of its name."""
+        with_own_bounds = PropertyMatcher(self.original, self.declared[1])
+        has_own_bounds = self.original.model != self.old_model
+        same_boundary, same_fairness = self.matcher.same_boundary(), self.matcher.same_fairness()
+        known = properties_of(self.declared[0])
+        matches = {}
+        for name in (*known, DEADLOCK):
+            prop = known.get(name)
+            doubts = (
+                not same_boundary,
+                not same_fairness and prop is not None and not isinstance(prop, Property),
+                has_own_bounds and prop is not None and with_own_bounds.match(name) is not Match.SAME,
+            )
+            matches[name] = max(self.matcher.match(name), Match.UNKNOWN if any(doubts) else Match.SAME)
+        return matches
 
-        `alike` says that both versions take the same steps, so that what both ask is answered once.
-        """
-        new = self.searching.check(
-            self.new_model, properties=self._known(1), larger_bounds=False if alike else self.free
+    def _is_unchanged(self, same_program: bool) -> bool:
+        """True if neither steps nor properties have changed, so that larger bounds cannot tell the versions apart."""
+        return same_program and all(
+            self.matches.get(name) is Match.SAME for name in names_of(self.declared[1])
         )
+
+    def _properties(self, new: Result) -> tuple[ComparedProperty, ...]:
+        """Each property in both versions, given the first search of the new one."""
         constants = dict(new.constants)
-        results: dict[str, PropertyResult] = {one.name: one for one in new.properties}
-        if alike and self._same_questions():
-            before, untested = results, set()
+        results = {one.name: one for one in new.properties}
+        budget = (
+            MOST if new.states is None else max(MOST, 2 * (new.states.represented or new.states.distinct))
+        )
+        if self.old_model == self.new_model and not new.violated:
+            old = new
         else:
             old = self.searching.check(
-                self.old_model, properties=self._known(0), keep_going=True, max_states=MOST
+                self.old_model,
+                properties=self._known(0),
+                keep_going=True,
+                max_states=MOST if new.violated else budget,
             )
-            if new.violated and old.states is not None:
-                results |= self._further(new, max(LEAST, REPEATED * old.states.distinct), constants)
-            before = {one.name: one for one in old.properties} | self._as_deep(results, old, constants)
-            untested = {
-                name for name in results if _says_untested(new, name) and not _says_untested(old, name)
-            }
+        if new.violated and old.states is not None:
+            results |= self._further(new, max(LEAST, REPEATED * old.states.distinct), constants)
+        before = {one.name: one for one in old.properties} | self._as_deep(results, old, constants)
+        untested = {name for name in results if _says_untested(new, name) and not _says_untested(old, name)}
         compared = [
             ComparedProperty(
                 name,
@@ -177,50 +208,32 @@ class _Comparison:
             )
             for name in dict.fromkeys((*results, *before))
         ]
-        return tuple(self._as_before(compared, constants)), constants
+        return tuple(self._with_old_definitions(compared, budget))
 
-    def _as_before(
-        self, compared: list[ComparedProperty], constants: dict[str, Any]
+    def _with_old_definitions(
+        self, compared: list[ComparedProperty], budget: int
     ) -> Iterator[ComparedProperty]:
-        """Properties that the new version lacks, or words in another way, asked of it as the old version does."""
-        restated = [
+        """Check the old definition on the new steps, for each property that is not known to be the same."""
+        names = [
             one.name
             for one in compared
             if one.outcome in ("kept", "gained", "vacuous", "removed")
-            and one.name != DEADLOCK
-            and (one.new is None or differs(self.old.cls, self.new.cls, one.name, self.same))
+            and self.matches[one.name] is not Match.SAME
         ]
-        asked = [one.name for one in self.declared[0].properties if one.name in restated]
-        found: dict[str, PropertyResult] = {}
-        if asked and self.declared[0].state == self.declared[1].state:
-            made, names = with_properties_of(self.old.cls, self.new.cls, asked, self.same)
-            result = self.searching.check(
-                with_shared_constants(made, constants),
-                properties=[*names],
-                keep_going=True,
-                deadlock=False,
-                max_states=MOST,
-            )
-            found = {names[one.name]: one for one in result.properties}
-        for one in compared:
-            as_before = found.get(one.name)
-            if one.name not in restated:
-                yield one
-            elif as_before is not None and as_before.verdict.evidence is Evidence.VIOLATED:
-                yield attrs.evolve(one, outcome="lost", new=attrs.evolve(as_before, name=one.name))
-            else:
-                yield attrs.evolve(one, outcome="removed" if one.new is None else "restated")
-
-    def _same_questions(self) -> bool:
-        """Whether the properties of both versions say the same, and so does all that decides about them."""
-        old, new = (_asked(declared) for declared in self.declared)
-        names = [*new[0], *new[1]]
-        refined = zip(*(each.refinements for each in self.declared), strict=False)
-        if not all(a.given == b.given and self.same.classes(a.abstract, b.abstract) for a, b in refined):
-            return False
-        return old == new and not any(
-            differs(self.old.cls, self.new.cls, name, self.same) for name in names if name != DEADLOCK
+        verdicts = (
+            check_old_properties(names, self.original, self.matcher, self.searching, budget) if names else {}
         )
+        for one in compared:
+            if one.name not in verdicts:
+                yield one
+                continue
+            is_weaker = self.matches[one.name] is Match.REWORDED and not self.matcher.implies_old(one.name)
+            yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
+
+    def _narrowed(self, new: Result) -> tuple[str, ...]:
+        """The constants and fields whose new values keep the search from states that the old ones allow."""
+        fields = narrowed_fields(self.declared[0].state, self.declared[1].state) if new.bounds_reached else []
+        return *narrowed_constants(self.original.model, self.new_model), *fields
 
     def _as_deep(
         self, new: Mapping[str, PropertyResult], old: Result, constants: dict[str, Any]
@@ -238,17 +251,19 @@ class _Comparison:
         if not known or (constants == constants_of(self.new_model) and not old.stopped):
             return {}
         model = with_bounds(self.old.cls, self.new_model, self.asked.constants, constants)
-        depth = max(failing[name] for name in known)
-        found = self.searching.check(
-            model, properties=known, max_depth=depth + 1
-        )  # a deadlock needs the next level
-        if found.states is None or (found.stopped and found.states.depth < depth):
-            return {}  # the time ran out before
-        as_deep = Verdict(Evidence.BOUNDED, depth)
-        return {
-            one.name: one if one.verdict.evidence is Evidence.VIOLATED else attrs.evolve(one, verdict=as_deep)
-            for one in found.properties
-        }
+        # A loop may close at any depth, so temporal properties and refinements get a whole search.
+        bounded = [name for name in known if new[name].kind not in ("temporal", "refinement")]
+        results: dict[str, PropertyResult] = {}
+        if whole := [name for name in known if name not in bounded]:
+            results = {
+                one.name: one
+                for one in self.searching.check(model, properties=whole, keep_going=True).properties
+            }
+        if bounded:
+            depth = max(failing[name] for name in bounded) + 1  # a deadlock needs the next level
+            found = self.searching.check(model, properties=bounded, keep_going=True, max_depth=depth)
+            results |= {one.name: one for one in found.properties}
+        return results
 
     def _known(self, version: int) -> list[str] | None:
         """Those of the properties that are asked for which a version has; None for all."""
@@ -266,6 +281,37 @@ class _Comparison:
         model = attrs.evolve(self.new_model, **constants)  # type: ignore[misc]
         found = self.searching.check(model, properties=open_, keep_going=True, max_states=states)
         return {one.name: one for one in found.properties}
+
+    def _with_evidence(self, found: Difference) -> Difference:
+        """Look for a property that tests the change: one that observes it, or else one that needs each changed condition."""
+        holding = [one for one in found.properties if one.new is not None and one.new.holds]
+        if (
+            not found.undecided
+            and not found.still_failing
+            and (found.differs or found.behaviours is not None)
+        ):
+            only_removes_steps = found.only_new is None and found.behaviours is None
+            names = [
+                one.name
+                for one in holding
+                if one.name != DEADLOCK
+                and one.outcome != "vacuous"
+                and (one.new.kind != "sometimes" or only_removes_steps)  # type: ignore[union-attr]
+            ]
+            same_classes = self.declared[0].state == self.declared[1].state
+            sides = [one for one in (found.only_new, found.only_old) if same_classes and one and one.steps]
+            if all(one.old is None or one.old.holds for one in holding):
+                shared = [one.trace.steps[-2].state for one in sides]
+                observing = observers(*self.declared, names, shared, self.searching.is_over)
+                found = attrs.evolve(found, observed_by=observing)
+        if found.observed_by or not found.differs:
+            return found
+        conditions = untested_conditions(
+            self.old.cls, self.new_model, [one.name for one in holding], self.searching.check
+        )
+        return attrs.evolve(
+            found, unnoticed=conditions.unnoticed, tested=conditions.tested, untested=conditions.open
+        )
 
     def _needs(self, found: Difference) -> Difference:
         """A difference with the assumptions that only the new version needs."""
@@ -338,14 +384,7 @@ def _says_untested(result: Result, name: str) -> bool:
     return any(f"nothing tests `{name}`" in text for text in result.warnings)
 
 
-def _asked(declared: Declaration) -> tuple[list[str], list[str], list[Any], list[Any]]:
-    """What decides about properties, beside the steps: their names, those of other predicates, fairness and constants."""
-    others = [one.name for one in (*declared.final, *declared.boundary)]
-    others += [one.name for one in declared.fairness]
-    actions = [(one.name, one.fair, one.per, one.fault) for one in declared.actions]
-    return names_of(declared), others, actions, [(one.name, one.value) for one in declared.constants]
-
-
 def _by_default(declaration: Declaration) -> list[str]:
-    """The properties that a check looks at if none is named, without temporal ones."""
-    return [*(one.name for one in declaration.properties), DEADLOCK]
+    """The properties that a check looks at if none is named."""
+    groups = declaration.properties, declaration.temporal, declaration.refinements
+    return [*(one.name for group in groups for one in group), DEADLOCK]

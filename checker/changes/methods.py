@@ -93,10 +93,13 @@ def hands_model_on(method: Method) -> bool:
         return False
     inner = list(ast.walk(node))
     plain = {id(one.value) for one in inner if isinstance(one, ast.Attribute)}
+    of_bases = {
+        id(at) for at, _ in calls_in(method.owner, method) if not ast.unparse(at).startswith(f"{me}.")
+    }
     plain |= {
         id(one.args[0])
         for one in inner
-        if isinstance(one, ast.Call) and one.args and isinstance(one.func, ast.Attribute)
+        if isinstance(one, ast.Call) and one.args and id(one.func) in of_bases
     }
     return any(isinstance(one, ast.Name) and one.id == me and id(one) not in plain for one in inner)
 

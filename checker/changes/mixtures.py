@@ -62,20 +62,6 @@ def more_constants(cls: type[Any], than: type[Any]) -> dict[str, tuple[Any, Any]
     return {name: (kind, defaults[name]) for name, kind in here.items() if name not in there}
 
 
-def with_properties_of(
-    old: type[Any], new: type[Any], names: Iterable[str], same: SameCode
-) -> tuple[type[Any], dict[str, str]]:
-    """The new version with some properties as the old one says them, and what these are called there."""
-    versions = Versions(old, new, same)
-    found = {}
-    for name in names:
-        method = find_method(old, name)
-        assert method is not None
-        found[versions.name_of(old, method)] = name
-    drafts = versions.written(marked=frozenset(found))
-    return derived(new, new.__name__, drafts, more_constants(old, new)), found
-
-
 def unmixed(old: type[Any], new: type[Any], same: SameCode) -> str | None:
     """Why a mixture would not have nodes of both versions, though these differ; None where it has."""
     here, there = _attributes(old), _attributes(new)
@@ -133,17 +119,13 @@ class Versions:
         """A version's method under a name, which calls the methods of its own version."""
         return renamed(cls, method, partial(self._called, cls), name)
 
-    def written(self, marked: frozenset[str] = frozenset()) -> list[Draft]:
-        """The methods that got names of their own, and those that they lead to; these keep their marks as properties."""
+    def written(self) -> list[Draft]:
+        """The methods that got names of their own, and those that they lead to."""
         done: set[tuple[type[Any], Method]] = set()
         drafts: list[Draft] = []
         while missing := [key for key in self._named if key not in done]:
             done |= set(missing)
-            drafts += [
-                evolve(self.draft(cls, one, name), marked=name in marked)
-                for cls, one in missing
-                for name in [self._named[cls, one]]
-            ]
+            drafts += [evolve(self.draft(*key, self._named[key]), marked=False) for key in missing]
         return drafts
 
     def _called(self, cls: type[Any], target: Method) -> str | None:

@@ -11,6 +11,7 @@ from checker.changes.behaviours import MAPPING, same_shape, within
 from checker.changes.compared_constants import differing
 from checker.changes.rewriting import derived
 from checker.changes.searching import Searching
+from checker.changes.step_explanation import explain_one_sided
 from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
@@ -64,8 +65,10 @@ class OneSidedSteps:
         found = result[MAPPING]
         if found.verdict.evidence is Evidence.VIOLATED:
             assert found.trace is not None
-            why = tuple(text.replace(" to the abstract state:", ":") for text in found.why)
-            return OneSided(found.trace, why)
+            if len(found.trace.steps) == 1:
+                return OneSided(found.trace, found.why)
+            title = "the old version" if other is self.old else "the new version"
+            return OneSided(found.trace, explain_one_sided(found.trace, declare(other), title))
         return None if found.holds else f"not all behaviours were compared: {found.evidence}"
 
     def asked_for_steps(self, model: Model[Any], other: Model[Any]) -> Model[Any]:

@@ -10,7 +10,6 @@ property looks at, if the property holds of everything else as well.
 from __future__ import annotations
 
 import ast
-import re
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -142,24 +141,28 @@ def _needed(
     named = {f"{one.method.name}_{number}": one for number, one in enumerate(parts)}
     made = derived(cls, cls.__name__, [_draft(one, name) for name, one in named.items()])
     found: dict[Mutant, str] = {}
-    while rest := [name for name, one in named.items() if one not in found]:
+    batches = [list(named)]
+    for batch in batches:
         try:
             result = check(
                 made(**size.constants),
-                properties=rest,
+                properties=batch,
                 keep_going=True,
                 timeout_s=asked.budget.left_s,
                 engine=asked.budget.engine,
                 stopped=stopped,
             )
         except SpecError as error:
-            raising = re.search(r"`(\w+)`", error.problem.what)
-            if error.problem.code != "property/raises" or raising is None or raising[1] not in rest:
+            if error.problem.code != "property/raises":
                 raise
-            found[named[raising[1]]] = "the rest makes no sense without it"
+            if len(batch) > 1:  # find the one that raises by bisection
+                batches += [batch[: len(batch) // 2], batch[len(batch) // 2 :]]
+            else:
+                found[named[batch[0]]] = "the rest makes no sense without it"
             continue
         found |= {named[one.name]: "" for one in result.violated}
-        return found, result.stopped
+        if result.stopped:
+            return found, result.stopped
     return found, None
 
 

@@ -1,234 +1,274 @@
-"""Decides whether two functions or classes are the same code, regardless of where they are defined.
+"""Decides whether two functions, classes or values mean the same, regardless of where they are defined.
 
-Two functions do if their syntax is the same, docstrings aside, and every name that they read stands for the same
-thing.  So a method that a new version leaves as it was counts as unchanged, although Python made another object of
-it; and one whose text is unchanged counts as changed if a function that it calls is another one.
+Two functions are the same if their syntax is, apart from docstrings and signatures' annotations, and every global,
+closure variable and default that they use has the same value.  Values are compared as they are at run time, so it does
+not matter whether they were written in the source, computed, or loaded from a file.
+
+Invariant: "same" is never a guess.  Whatever cannot be inspected counts as different.
 """
 
 from __future__ import annotations
 
 import ast
-import builtins
+import copyreg
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import suppress
-from copy import deepcopy
+from collections.abc import Iterator, Mapping
 from enum import Enum
-from functools import _lru_cache_wrapper
-from types import CellType, CodeType, FunctionType, ModuleType
-from typing import Any, get_args, get_origin
+from functools import _lru_cache_wrapper, cached_property
+from types import (
+    CodeType,
+    FunctionType,
+    GetSetDescriptorType,
+    MappingProxyType,
+    MemberDescriptorType,
+    MethodType,
+    ModuleType,
+)
+from typing import Any, NewType, TypeVar, get_args, get_origin
 
 import attrs
 from attrs import define, field
 
+from checker.changes.references import (
+    ABSENT,
+    content,
+    definition,
+    free_paths,
+    has_hidden_inputs,
+    is_mangled,
+    lookup,
+    member,
+)
 from checker.lang import source
+from checker.lang.closures import SEEN
+from checker.lang.hints import field_hints, function_hints, is_alias
+from checker.lang.introspection import own_attributes
+from checker.lang.model import ROLE, Universe
+from checker.lang.reading import names_in
+from checker.lang.records import FieldOfClass
 from checker.lang.values import Sort
 from checker.lang.wrappers import inside
 
-ABSENT = object()
-"""Stands for a name that nothing defines."""
+_SCALARS = (bool, int, float, complex, str, bytes)
+
+_FIELD_OPTIONS = (
+    "name",
+    "alias",
+    "default",
+    "converter",
+    "validator",
+    "eq",
+    "eq_key",
+    "order",
+    "init",
+    "kw_only",
+)
 
 
 @define
 class SameCode:
-    """Compares functions and classes; `known` holds what was found out, and what is being looked at."""
+    """Compares values, and remembers the answers.
 
-    known: dict[tuple[int, int], bool] = field(factory=dict)
-    kept: list[Any] = field(factory=list)
-    """What was compared: the identities in `known` stay theirs."""
+    `counterparts` maps state classes of the second version to those of the first.  Such a pair stands for one class that
+    has been extended: the caller compares the methods and attributes that it uses.
+    """
+
+    counterparts: Mapping[type[Any], type[Any]] = field(factory=dict)
+    _answers: dict[tuple[int, int], bool] = field(factory=dict, init=False)
+    _alive: list[Any] = field(factory=list, init=False)
+    """Keeps the ids in `_answers` from being reused."""
 
     def functions(self, one: FunctionType, other: FunctionType) -> bool:
-        """Whether two functions say the same."""
-        if one is other:
-            return True
-        key = (id(one), id(other))
-        if key not in self.known:
-            self.kept += [one, other]
-            self.known[key] = True  # a function that calls itself
-            self.known[key] = self._functions(one, other)
-        return self.known[key]
-
-    def predicates(self, one: FunctionType, other: FunctionType) -> bool:
-        """Whether two properties ask the same: the types of what they are given are those of the model."""
-        return one is other or self._functions(one, other, _unannotated)
-
-    def _functions(
-        self,
-        one: FunctionType,
-        other: FunctionType,
-        read: Callable[[ast.FunctionDef], ast.FunctionDef] = lambda node: node,
-    ) -> bool:
-        inner = [getattr(each, "__wrapped__", None) for each in (one, other)]
-        if inner != [None, None]:  # a decorator runs something else around it
-            around = [tuple(map(_content, each.__closure__ or ())) for each in (one, other)]
-            return _instructions(one.__code__) == _instructions(other.__code__) and self.values(*around)
-        first, second = source.function_node(one), source.function_node(other)
-        if (first is None) != (second is None):
-            return False
-        if first is None or second is None:  # a lambda, for one
-            if _instructions(one.__code__) != _instructions(other.__code__):
-                return False
-        elif written(read(first[1])) != written(read(second[1])):
-            return False
-        if not self.values(one.__defaults__, other.__defaults__):
-            return False
-        if not self.values(one.__kwdefaults__, other.__kwdefaults__):
-            return False
-        return all(self.values(_seen(one, name), _seen(other, name)) for name in names_of(one.__code__))
+        """True if two functions compute the same."""
+        return self.values(one, other)
 
     def classes(self, one: type[Any], other: type[Any]) -> bool:
-        """Whether two classes say the same, and stand on the same bases."""
+        """True if two classes have the same definition, bases and attributes."""
+        return self.values(one, other)
+
+    def values(self, one: Any, other: Any) -> bool:
+        """True if one value can replace the other."""
         if one is other:
             return True
         key = (id(one), id(other))
-        if key not in self.known:
-            self.kept += [one, other]
-            self.known[key] = True
-            self.known[key] = self._classes(one, other)
-        return self.known[key]
+        if key in self._answers:
+            return self._answers[key]
+        self._alive += [one, other]
+        earlier = len(self._answers)
+        self._answers[key] = True  # assumed while the parts are compared, which may refer back to the whole
+        try:
+            same = self._compare(one, other)
+        except Exception:  # user-defined attributes and `__reduce__` may raise anything
+            same = False
+        if not same:
+            while len(self._answers) > earlier:  # these answers may depend on the wrong assumption
+                self._answers.popitem()
+            self._answers[key] = False
+        return same
 
-    def _classes(self, one: type[Any], other: type[Any]) -> bool:
-        first, second = source.class_node(one), source.class_node(other)
-        if first is None or second is None or written(first[1]) != written(second[1]):
+    def _compare(self, one: Any, other: Any) -> bool:
+        if get_args(one) or get_args(other):
+            return self.values((get_origin(one), *get_args(one)), (get_origin(other), *get_args(other)))
+        if isinstance(one, type):
+            return isinstance(other, type) and self._classes(one, other)
+        if isinstance(one, Enum):
+            paired = self.counterparts.get(type(other)) is type(one)
+            return (paired or self.values(type(one), type(other))) and one.name == other.name
+        if not self.values(type(one), type(other)):
             return False
-        if len(one.__bases__) != len(other.__bases__):
+        if isinstance(one, FunctionType):
+            return self._functions(one, other)
+        if type(one) in _SCALARS:
+            return repr(one) == repr(other)
+        if type(one) in (tuple, list):
+            return len(one) == len(other) and all(map(self.values, one, other))
+        return self.values(_parts(one), _parts(other))
+
+    def _functions(self, one: FunctionType, other: FunctionType) -> bool:
+        if has_hidden_inputs(one) or _body(one) != _body(other):
             return False
-        if not all(map(self.classes, one.__bases__, other.__bases__)):
+        if not self.values(_settings(one), _settings(other)):
             return False
-        around = vars(sys.modules[one.__module__]), vars(sys.modules[other.__module__])
-        if not all(self.values(*(names.get(name, ABSENT) for names in around)) for name in _read(first[1])):
-            return False
-        mine, theirs = dict(functions_in(one)), dict(functions_in(other))
-        if mine.keys() != theirs.keys() or not all(self.functions(mine[name], theirs[name]) for name in mine):
-            return False
-        inner = [
-            {
-                name: value
-                for name, value in vars(cls).items()
-                if isinstance(value, type) and name != "__class__"
-            }
-            for cls in (one, other)
-        ]
-        return inner[0].keys() == inner[1].keys() and all(
-            self.classes(value, inner[1][name]) for name, value in inner[0].items()
+        return all(
+            self._same_at(lookup(one, name), lookup(other, name), path) for name, *path in free_paths(one)
         )
 
-    def values(self, one: Any, other: Any) -> bool:
-        """Whether what a name stands for is the same in two places."""
-        if one is other:
-            return True
-        if isinstance(one, FunctionType) and isinstance(other, FunctionType):
-            return self.functions(one, other)
-        if isinstance(one, _lru_cache_wrapper) and isinstance(other, _lru_cache_wrapper):
-            return self.values(one.__wrapped__, other.__wrapped__)
-        if isinstance(one, type) and isinstance(other, type):
-            return self.classes(one, other)
-        if type(one) is not type(other):
-            alike = attrs.has(type(one)) or isinstance(one, Enum | Sort)
-            if not (alike and self.classes(type(one), type(other))):
-                return False
-        if isinstance(one, ModuleType):
-            return bool(one.__name__ == other.__name__ and not _is_of_spec(one))
-        if isinstance(one, tuple | list):
-            return len(one) == len(other) and all(map(self.values, one, other))
-        if isinstance(one, dict):
-            return one.keys() == other.keys() and all(self.values(one[key], other[key]) for key in one)
-        if get_args(one):
-            here, there = get_args(one), get_args(other)
-            return self.values(get_origin(one), get_origin(other)) and self.values(here, there)
-        if isinstance(one, Enum):
-            return bool(one.name == other.name)
-        if attrs.has(type(one)):
-            return all(
-                self.values(*(getattr(each, field.name) for each in (one, other)))
-                for field in attrs.fields(type(one))
-            )
-        try:
-            return bool(one == other)
-        except Exception:
+    def _same_at(self, one: Any, other: Any, path: list[str]) -> bool:
+        """Compare `limits.MOST` or `Lock.MOST` by that attribute alone, if possible."""
+        for name in path:
+            inner = member(one, name), member(other, name)
+            if inner[0] is ABSENT or inner[1] is ABSENT:
+                break
+            one, other = inner
+        return self.values(one, other)
+
+    def _classes(self, one: type[Any], other: type[Any]) -> bool:
+        if self.counterparts.get(other) is one and attrs.has(one):
+            old, new = _fields(one), _fields(other)
+            bases = [[base.__name__ for base in cls.__mro__] for cls in (one, other)]
+            return bases[0] == bases[1] and self.values(old, new[: len(old)])
+        first, second = source.class_node(one), source.class_node(other)
+        if first is None or second is None or _syntax(first[1]) != _syntax(second[1]):
             return False
+        return self.values(_class_parts(one, first[1]), _class_parts(other, second[1]))
 
 
-def _content(cell: CellType) -> Any:
-    try:
-        return cell.cell_contents
-    except ValueError:
-        return ABSENT
+def _parts(value: Any) -> Any:
+    """Everything that determines a value, as a list.  Raises if that is not known."""
+    kind = type(value)
+    if kind in (dict, MappingProxyType):
+        return list(value.items())
+    if kind in (set, frozenset):
+        return sorted(value, key=repr)
+    if kind is MethodType:
+        return [value.__func__, value.__self__]
+    if kind is property:
+        return [value.fget, value.fset]
+    if kind in (staticmethod, classmethod, cached_property, _lru_cache_wrapper):
+        return [inside(value)]
+    if kind is TypeVar:
+        return [value.__name__, value.__bound__, getattr(value, "__default__", None)]
+    if kind is NewType:
+        return [value.__name__, value.__supertype__]
+    if is_alias(value):
+        return [value.__value__]
+    reduce = copyreg.dispatch_table.get(kind)
+    recipe = value.__reduce_ex__(4) if reduce is None else reduce(value)
+    if isinstance(value, ModuleType) or isinstance(recipe, str):
+        raise TypeError("known by name only")
+    return [*recipe[:3], *(list(items or ()) for items in recipe[3:5])]
+
+
+def _settings(function: FunctionType) -> list[Any]:
+    """The defaults and attributes of a function.  Its role belongs to the class, where overrides inherit it."""
+    attributes = {name: value for name, value in vars(function).items() if name not in (ROLE, SEEN)}
+    return [function.__defaults__, function.__kwdefaults__, attributes]
+
+
+def _body(function: FunctionType) -> Any:
+    """What a function does, regardless of its position.  Its decorators have run, and are compared by their results."""
+    node = definition(function)
+    if not isinstance(node, ast.FunctionDef):
+        return _instructions(function.__code__)
+    bare = ast.parse(ast.unparse(node)).body[0]
+    assert isinstance(bare, ast.FunctionDef)
+    bare.returns, bare.decorator_list = None, []
+    for argument in ast.walk(bare.args):
+        if isinstance(argument, ast.arg):
+            argument.annotation = None
+    return _syntax(bare), sorted(filter(is_mangled, names_in(function.__code__)))
 
 
 def _instructions(code: CodeType) -> tuple[Any, ...]:
-    """What a function does, wherever it stands in its file."""
     constants = tuple(
-        _instructions(one) if isinstance(one, CodeType) else (type(one), one) for one in code.co_consts
+        _instructions(one) if isinstance(one, CodeType) else repr(one) for one in code.co_consts
     )
-    return code.co_code, constants, code.co_names, code.co_varnames, code.co_freevars
+    signature = code.co_argcount, code.co_kwonlyargcount, code.co_flags, code.co_varnames
+    return code.co_code, code.co_exceptiontable, constants, code.co_names, code.co_freevars, signature
 
 
-def _is_of_spec(module: ModuleType) -> bool:
-    """Whether a module may be another one in another version."""
-    return module.__name__.partition(".")[0] not in (*sys.stdlib_module_names, "checker", "attrs")
-
-
-def _read(node: ast.ClassDef) -> Iterator[str]:
-    """The names that the body of a class reads outside its functions, those in annotations that are texts too."""
-    waiting: list[ast.AST] = [*node.bases, *node.keywords, *node.decorator_list, *node.body]
-    while waiting:
-        inner = waiting.pop()
-        if isinstance(inner, ast.FunctionDef):
-            continue  # compared by itself
-        if isinstance(inner, ast.Name) and isinstance(inner.ctx, ast.Load):
-            yield inner.id
-        if isinstance(inner, ast.Constant) and isinstance(inner.value, str):
-            with suppress(SyntaxError):
-                waiting.append(ast.parse(inner.value, mode="eval").body)
-        waiting += ast.iter_child_nodes(inner)
-
-
-def written(node: ast.FunctionDef | ast.ClassDef) -> str:
-    """A definition as its syntax, without the docstrings in it."""
-    found = ast.parse(ast.unparse(node))
-    for inner in ast.walk(found):
-        if (
-            isinstance(inner, ast.FunctionDef | ast.ClassDef)
-            and ast.get_docstring(inner, clean=False) is not None
-        ):
+def _syntax(node: ast.FunctionDef | ast.ClassDef) -> str:
+    """A definition without its docstrings."""
+    tree = ast.parse(ast.unparse(node))
+    for inner in ast.walk(tree):
+        if isinstance(inner, ast.FunctionDef | ast.ClassDef) and ast.get_docstring(inner) is not None:
             inner.body = inner.body[1:] or [ast.Pass()]
-    return ast.dump(found)
+    return ast.dump(tree)
 
 
-def _unannotated(node: ast.FunctionDef) -> ast.FunctionDef:
-    """A definition without the types of its parameters and of its result."""
-    found = deepcopy(node)
-    found.returns = None
-    for one in (*found.args.posonlyargs, *found.args.args, *found.args.kwonlyargs):
-        one.annotation = None
-    return found
+def _fields(cls: type[Any]) -> list[list[Any]]:
+    return [[getattr(one, option) for option in _FIELD_OPTIONS] for one in attrs.fields(cls)]
+
+
+def _class_parts(cls: type[Any], node: ast.ClassDef) -> list[Any]:
+    """Everything that determines a class, beside its syntax."""
+    attributes = dict(declared_attributes(cls))
+    parts: list[Any] = [type(cls), cls.__bases__, vars(cls).get("__orig_bases__"), attributes]
+    if attrs.has(cls):
+        parts += [_fields(cls), field_hints(cls)]
+    if issubclass(cls, Enum):
+        parts.append([[name, one.value, _own_vars(one)] for name, one in cls.__members__.items()])
+    if issubclass(cls, Universe):  # parameters of actions range over their types
+        parts += [[getattr(one, ROLE, None), function_hints(one)] for _, one in functions_in(cls)]
+    parts.append(_cached_properties(cls))
+    module = getattr(sys.modules.get(cls.__module__), "__dict__", {})
+    header = (inner for part in (*node.decorator_list, *node.keywords) for inner in ast.walk(part))
+    return [*parts, [module.get(inner.id) for inner in header if isinstance(inner, ast.Name)]]
+
+
+def _own_vars(enum_member: Enum) -> dict[str, Any]:
+    return {name: value for name, value in vars(enum_member).items() if not name.endswith("_")}
+
+
+def _cached_properties(cls: type[Any]) -> Any:
+    """attrs moves the cached properties of a class with slots into a generated `__getattr__`."""
+    generated = vars(cls).get("__getattr__")
+    if not isinstance(generated, FunctionType):
+        return None
+    cells = map(content, generated.__closure__ or ())
+    return [one for one in (*(generated.__defaults__ or ()), *cells) if one is not cls]
+
+
+def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
+    """The methods and values that a class itself has, without fields and what Python, attrs and `Sort` add."""
+    for name, value in own_attributes(cls).items():
+        function = inside(value)
+        if isinstance(function, FunctionType):
+            generated = function.__code__.co_filename.startswith("<attrs")
+            if not generated and not (function.__module__ or "").startswith("attr."):
+                yield name, value
+        elif not (
+            isinstance(value, MemberDescriptorType | GetSetDescriptorType | FieldOfClass)
+            or (name.startswith("__") and name.endswith("__") and name != "__match_args__")
+            or (issubclass(cls, Enum) and (name in cls.__members__ or name[0] == name[-1] == "_"))
+            or (issubclass(cls, Sort) and name == "_members")
+            or name == "_abc_impl"
+        ):
+            yield name, value
 
 
 def functions_in(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
-    """The functions that a class defines itself, those in wrappers too, without what attrs has written."""
-    for name, value in vars(cls).items():
-        function = inside(value)
-        if isinstance(function, FunctionType) and not function.__code__.co_filename.startswith("<attrs"):
-            yield name, function
-
-
-def names_of(code: CodeType) -> Iterator[str]:
-    """The names that a function reads outside itself, with those of the functions in it."""
-    yield from (*code.co_names, *code.co_freevars)
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from names_of(constant)
-
-
-def _seen(function: FunctionType, name: str) -> Any:
-    """What a name stands for around a function; attributes, which are names too, mostly stand for nothing."""
-    free = function.__code__.co_freevars
-    if name in free and function.__closure__ is not None:
-        if name == "__class__":  # `super()` finds the class by it
-            return None
-        try:
-            return function.__closure__[free.index(name)].cell_contents
-        except ValueError:
-            return ABSENT
-    return function.__globals__.get(name, getattr(builtins, name, ABSENT))
+    """The functions that a class defines itself, also those in wrappers."""
+    for name, value in declared_attributes(cls):
+        if isinstance(inside(value), FunctionType):
+            yield name, inside(value)

@@ -50,6 +50,13 @@ class Searching:
         limit = self.asked.timeout_s
         return None if limit is None else max(0.01, limit - (time.monotonic() - self.began))
 
+    def is_over(self) -> bool:
+        """True once the time is up, or the user has interrupted."""
+        limit, stopped = self.asked.timeout_s, self.asked.stopped
+        return (limit is not None and time.monotonic() - self.began >= limit) or (
+            stopped is not None and stopped()
+        )
+
     def check(self, model: Model[Any] | Declaration, *, alike: bool = False, **options: Any) -> Result:
         """Check a model within what is left.
 

@@ -31,6 +31,8 @@ _STYLES = {
 def render(found: Difference, *, width: int = WIDTH, colour: bool = False) -> str:
     """The verdict first, then what was looked at, properties side by side, and the runs that tell the versions apart."""
     style = {0: "bold green", 1: "bold red"}.get(found.exit_code, "bold yellow")
+    if found.exit_code == 0 and found.still_failing:
+        style = "bold yellow"
     parts: list[RenderableType] = [
         lines_of(wrapped(f"{found.old} -> {found.new}: {verdict(found)}", width, 0, style))
     ]
@@ -48,13 +50,26 @@ def render(found: Difference, *, width: int = WIDTH, colour: bool = False) -> st
 
 
 def verdict(found: Difference) -> str:
-    """What a reviewer wants to know, in one line."""
+    """One line that says what is lost, what is gained and what still fails."""
+    parts = [_losses(found)]
+    for props, one, several in (
+        (found.gained, "is gained", "are gained"),
+        (found.still_failing, "still fails", "still fail"),
+    ):
+        if props:
+            parts.append(f"{', '.join(prop.name for prop in props)} {one if len(props) == 1 else several}")
+    return "; ".join(parts)
+
+
+def _losses(found: Difference) -> str:
     if found.lost:
         names = ", ".join(one.name for one in found.lost)
         said = "violated" if any(one.outcome != "lost" for one in found.lost) else "lost"
         return f"NOT safe: {names} {'is' if len(found.lost) == 1 else 'are'} {said}"
     if found.unsafe_together:
         return "NOT safe to roll out node by node"
+    if not found.is_decided:
+        return f"inconclusive: {found.open[0]}"
     if found.open:
         return f"nothing is lost, but {found.open[0]}"
     if found.same_steps:
@@ -75,6 +90,7 @@ def _looked_at(found: Difference, width: int) -> list[Line]:
     return [
         *wrapped(f"changed: {names or 'nothing that takes part in a step'}", width),
         *wrapped(f"looked at: {constants or 'no constants'}", width),
+        *(wrapped(f"observed by: {', '.join(found.observed_by)}", width) if found.observed_by else ()),
         *(
             one
             for name, version in found.given_to_one
@@ -226,7 +242,8 @@ def _run(prop: ComparedProperty, found: Difference, width: int) -> Iterator[Line
     if nodes and found.mixture is not None and found.mixture.upgraded:
         where = "a cluster whose nodes are upgraded while it runs"
     yield line()
-    yield from wrapped(f"{prop.name} fails in {where}:", width, 0, "bold red")
+    name = prop.name if result is not prop.old_on_new else f"{prop.name}, as the old version defines it,"
+    yield from wrapped(f"{name} fails in {where}:", width, 0, "bold red")
     if result.doc:
         yield from wrapped(result.doc, width, 2, hang=0)
     for text in outline(result.why):

@@ -30,6 +30,8 @@ def difference_data(found: Difference) -> dict[str, Any]:
             ],
             "same_steps": found.same_steps,
             "open": list(found.open),
+            "observed_by": list(found.observed_by),
+            "narrowed": list(found.narrowed),
             "only_new": _side(found.only_new),
             "only_old": _side(found.only_old),
             "properties": [_property(one) for one in found.properties],
@@ -63,7 +65,7 @@ def _side(one: OneSided | None) -> dict[str, Any] | None:
 
 
 def _property(one: ComparedProperty) -> dict[str, Any]:
-    sides = {"old": one.old, "new": one.new, "mixed": one.mixed}
+    sides = {"old": one.old, "new": one.new, "mixed": one.mixed, "old_on_new": one.old_on_new}
     return {
         "name": one.name,
         "outcome": one.outcome,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.lang.errors import Location
 from checker.lang.notebook import InNotebook
@@ -17,8 +17,8 @@ Outcome = Literal[
 ]  # fmt: skip
 """What a change does to a property.
 
-One that is "vacuous" holds, and nothing tests it any more.  One that is "restated" or "removed" is asked of the new
-version as the old one said it: if that fails, it is "lost".
+A "vacuous" property holds, but nothing tests it any more.  A "restated" or "removed" one is also checked on the new
+steps as the old version defines it; if that fails, it is "lost".
 """
 
 LOSSES: tuple[Outcome, ...] = ("lost", "added and violated")
@@ -48,13 +48,23 @@ class OneSided:
 
 @frozen
 class ComparedProperty:
-    """A property in the old version, in the new one, and in a cluster of both; None where it was not looked at."""
+    """A property in the old version, in the new one, and in a cluster of both; None where it was not checked.
+
+    `old_on_new` is the old definition on the new steps, unless the two definitions are known to be the same.
+    """
 
     name: str
     outcome: Outcome
     old: PropertyResult | None
     new: PropertyResult | None
     mixed: PropertyResult | None = None
+    old_on_new: PropertyResult | None = None
+
+    @property
+    def is_decided(self) -> bool:
+        """False if the property might be lost without the comparison knowing."""
+        again = self.old_on_new
+        return self.outcome != "undecided" and (again is None or again.holds or _is_violated(again))
 
 
 @frozen
@@ -135,11 +145,44 @@ class Difference(InNotebook):
     """Assumptions that only the new version needs; None where nobody has asked."""
     needs_decided: bool = True
     seconds: float = 0.0
+    observed_by: tuple[str, ...] = ()
+    """Properties that hold in both versions, and read a field that the change affects."""
+    narrowed: tuple[str, ...] = ()
+    """Constants and fields whose bounds or assumptions are tighter in the new version."""
 
     def __str__(self) -> str:
         lost = [one.name for one in self.lost] + ["safety while both run"] * self.unsafe_together
-        said = f"lost: {', '.join(lost)}" if lost else "; ".join(("nothing is lost", *self.open[:1]))
+        head = "nothing is lost" if self.is_decided else "inconclusive"
+        said = f"lost: {', '.join(lost)}" if lost else "; ".join((head, *self.open[:1]))
         return f"{self.old} → {self.new}: {said}"
+
+    @property
+    def gained(self) -> tuple[ComparedProperty, ...]:
+        """The properties that the old version violates and the new one satisfies."""
+        return tuple(
+            one
+            for one in self.properties
+            if one.outcome == "gained" or (_is_violated(one.old) and one.old_on_new and one.old_on_new.holds)
+        )
+
+    @property
+    def still_failing(self) -> tuple[ComparedProperty, ...]:
+        """The properties that both versions violate, as the old version defines them."""
+        return tuple(
+            one
+            for one in self.properties
+            if one.outcome == "violated in both" or (_is_violated(one.old) and _is_violated(one.old_on_new))
+        )
+
+    @property
+    def undecided(self) -> tuple[ComparedProperty, ...]:
+        """The properties of which it is not known whether they are lost."""
+        return tuple(one for one in self.properties if not one.is_decided)
+
+    @property
+    def is_decided(self) -> bool:
+        """True if a loss would have been found."""
+        return not self.undecided and not self.narrowed
 
     @property
     def lost(self) -> tuple[ComparedProperty, ...]:
@@ -160,8 +203,15 @@ class Difference(InNotebook):
     def open(self) -> tuple[str, ...]:
         """Why the comparison proves less than a reader may think; empty where nothing was left open."""
         found = []
-        if any(one.outcome == "undecided" for one in self.properties):
+        if any(one.old_on_new is None for one in self.undecided):
             found.append("not every property was decided")
+        found += [
+            f"the old definition of {one.name} could not be checked on the new steps: {one.old_on_new.evidence}"
+            for one in self.undecided
+            if one.old_on_new is not None
+        ]
+        if self.narrowed:
+            found.append(f"the new version is searched within tighter limits ({', '.join(self.narrowed)})")
         for outcome, said in (("removed", "is no longer asked"), ("restated", "says something else")):
             names = [one.name for one in self.properties if one.outcome == outcome]
             found += [f"the property {name} {said}" for name in names]
@@ -172,15 +222,13 @@ class Difference(InNotebook):
             found.append(f"not every mixture was searched{why}")
         if not self.needs_decided:
             found.append("not every assumption was tested")
-        if not self.same_steps:
+        if not (self.same_steps or self.gained or self.observed_by):
             if self.behaviours is not None:
                 found.append(self.behaviours)
             elif not self.differs:
                 found.append("the versions do the same within these bounds, so nothing here tests the change")
             elif not self.tested and not self.untested:
-                found.append(
-                    "no condition has changed that could be left out, so nothing shows that a property looks at the change"
-                )
+                found.append("nothing shows that a property depends on the change")
             if self.untested:
                 found.append("not every changed condition was tested")
             if self.unnoticed:
@@ -203,11 +251,9 @@ def outcome_of(old: PropertyResult | None, new: PropertyResult | None, untested:
     if old is None or new is None:
         if new is None:
             return "removed"
-        return "added and violated" if new.verdict.evidence is Evidence.VIOLATED else "added"
+        return "added" if new.holds else "added and violated" if _is_violated(new) else "undecided"
     if new.holds:
-        if old.verdict.evidence is Evidence.VIOLATED:
-            return "gained"
-        return "vacuous" if untested else "kept"
+        return "vacuous" if untested else "gained" if _is_violated(old) else "kept"
     if new.verdict.evidence is not Evidence.VIOLATED:
         return "undecided"
     if old.verdict.evidence is Evidence.VIOLATED:
@@ -215,7 +261,30 @@ def outcome_of(old: PropertyResult | None, new: PropertyResult | None, untested:
     return "lost" if old.holds or _as_deep(old, new) else "undecided"
 
 
+def with_old_definition(
+    prop: ComparedProperty, verdict: PropertyResult, *, restated: bool
+) -> ComparedProperty:
+    """Revise the outcome of a property by the verdict on its old definition under the new steps.
+
+    `restated` says that the new definition differs, and may be weaker.
+    """
+    prop = evolve(prop, old_on_new=verdict)
+    if _is_violated(verdict) and not _is_violated(prop.old):
+        return evolve(prop, outcome="lost", new=verdict)
+    if prop.new is None:
+        return prop
+    if restated or _is_violated(verdict):
+        return evolve(prop, outcome="restated")
+    return prop if verdict.holds else evolve(prop, outcome="undecided")
+
+
+def _is_violated(prop: PropertyResult | None) -> bool:
+    return prop is not None and prop.verdict.evidence is Evidence.VIOLATED
+
+
 def _as_deep(old: PropertyResult, new: PropertyResult) -> bool:
     """Whether the old version was searched at least to the depth at which the new one fails."""
+    if new.trace is not None and new.trace.loop is not None:
+        return False  # a search to some depth says nothing about loops
     depth = old.verdict.depth if old.verdict.evidence is Evidence.BOUNDED else None
     return depth is not None and new.trace is not None and depth >= len(new.trace.steps)

@@ -66,13 +66,15 @@ class Tickets(Model[State]):
 SERVES = "if s.served >= s.given:"
 
 
-def difference(tmp_path: Path, change: tuple[str, str], *constants: str) -> Difference:
+def difference(
+    tmp_path: Path, change: tuple[str, str], *constants: str, properties: list[str] | None = None
+) -> Difference:
     """The spec against itself with one text replaced."""
     assert TICKETS.count(change[0]) == 1
     (tmp_path / "old.py").write_text(TICKETS)
     (tmp_path / "new.py").write_text(TICKETS.replace(*change))
     old, new = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
-    return compare_versions(old, new, ComparisonRequest(constants))
+    return compare_versions(old, new, ComparisonRequest(constants, properties))
 
 
 def outcomes(found: Difference) -> dict[str, str]:
@@ -111,21 +113,25 @@ def test_a_change_that_does_nothing_here_is_no_pass(tmp_path: Path) -> None:
 
 
 def test_a_condition_that_no_property_misses_is_no_pass(tmp_path: Path) -> None:
-    """The new version does less, and what it adds could as well be left out."""
-    found = difference(tmp_path, (SERVES, "if s.served >= s.given or (s.served == 0 and s.given == 1):"))
+    """Only deadlock freedom is checked, and it holds with and without the added condition."""
+    change = (SERVES, "if s.served >= s.given or (s.served == 0 and s.given == 1):")
+    found = difference(tmp_path, change, properties=["deadlock_freedom"])
     assert (found.exit_code, found.differs, outcomes(found)) == (3, True, {})
     assert [one.condition for one in found.unnoticed] == ["s.served == 0 and s.given == 1", "s.served == 0"]
 
 
-def test_a_condition_that_a_property_misses_is_a_pass(tmp_path: Path) -> None:
-    """Serving two at once is right only where two wait, and the check would have noticed otherwise."""
+def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
+    """Serving two at once is right only where two wait; and the invariant reads what that changes."""
     more = """if s.served + 2 <= s.given:
             return evolve(s, served=s.served + 2)
         if s.served >= s.given:"""
     found = difference(tmp_path, (SERVES, more))
     assert found.only_new is not None
-    assert outcomes(found) == {}
-    assert (found.tested, found.unnoticed, found.exit_code) == (1, (), 0)
+    assert (outcomes(found), found.observed_by, found.exit_code) == (
+        {},
+        ("nobody_is_served_without_a_ticket",),
+        0,
+    )
 
 
 def test_another_value_of_a_constant_is_a_change(tmp_path: Path) -> None:
@@ -136,6 +142,7 @@ def test_another_value_of_a_constant_is_a_change(tmp_path: Path) -> None:
     assert found.only_new.steps == 1
     bound = difference(tmp_path, ("Between(1, 9)] = 3", "Between(1, 9)] = 4"))
     assert (bound.same_steps, bound.other_constants, dict(bound.constants)["most"]) == (True, (), 4)
+    assert bound.exit_code == 0
     assert difference(tmp_path, ("Between(1, 9)] = 1", "Between(1, 9)] = 2"), "batch=1").same_steps
 
 

@@ -25,6 +25,12 @@ BESIDE = {
     "an Enum": "from enum import Enum\nclass Mark(Enum):\n    X = {v}\ndef asked():\n    return Mark.X.value",
     "a nested class": "VALUE = {v}\nclass Out:\n    class In:\n        @staticmethod\n        def mark():\n            return VALUE\n"
     "def asked():\n    return Out.In.mark()",
+    "a truth value for a number": "VALUE = (1, True)[{v}]\ndef asked():\n    return repr(VALUE)",
+    "the order of a dictionary": "TABLE = dict.fromkeys(('ab', 'ba')[{v}])\ndef asked():\n    return next(iter(TABLE))",
+    "a class attribute set later": "class Limits:\n    pass\nLimits.most = {v}\ndef asked():\n    return Limits().most",
+    "a dataclass": "import dataclasses\n@dataclasses.dataclass\nclass Limits:\n    most: int\nL = Limits({v})\ndef asked():\n    return L.most",
+    "a set of members": "from enum import Enum\nclass Mark(Enum):\n    X = 0\n    Y = 1\nSOME = frozenset([Mark({v})])\n"
+    "def asked():\n    return Mark.X in SOME",
     "a partial": "from functools import partial\ndef two(a):\n    return a\nmark = partial(two, {v})\ndef asked():\n    return mark()",
 }  # fmt: skip
 """Files whose function `asked` gives another value for each `v`, though its own text stays as it is."""
@@ -47,7 +53,7 @@ def test_what_a_function_reads_is_a_part_of_it(tmp_path: Path, what: str) -> Non
     assert not SameCode().functions(one, other)
 
 
-@pytest.mark.parametrize("what", [name for name in BESIDE if name != "a partial"])
+@pytest.mark.parametrize("what", BESIDE)
 def test_an_unchanged_file_says_the_same(tmp_path: Path, what: str) -> None:
     """Though Python makes other objects of it, and a docstring or a comment has come in."""
     text = BESIDE[what].format(v=1)
@@ -59,6 +65,15 @@ def test_functions_that_call_each_other_are_compared() -> None:
     """Without an end to it only if nothing differs."""
     assert SameCode().functions(_even, _even)
     assert not SameCode().functions(_even, _odd)
+
+
+def test_a_cycle_does_not_leave_a_wrong_answer_behind(tmp_path: Path) -> None:
+    """`helper` is compared while `asked` is still assumed to be the same."""
+    text = "def helper():\n    return asked(0)\ndef asked(n=1):\n    return (n and helper()) or abs(VALUE)\nVALUE = {v}"
+    one, other = (asked(tmp_path, text.format(v=value)) for value in (0, 1))
+    same = SameCode()
+    assert not same.functions(one, other)
+    assert not same.functions(one.__globals__["helper"], other.__globals__["helper"])
 
 
 def _even(number: int) -> bool:

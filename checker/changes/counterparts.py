@@ -1,0 +1,85 @@
+"""Relates the state types of two versions: which classes correspond, how values translate, and which bounds shrank."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from enum import Enum
+from math import inf
+from typing import Any
+
+import attrs
+
+from checker.lang.type_parts import all_parts, direct_parts
+from checker.lang.types import EnumType, FiniteType, IntType, RecordType, SortType, UnionType
+from checker.lang.values import Bag, Map, Sort, number_of
+
+Counterparts = Mapping[type[Any], type[Any]]
+"""The old class for each class in the new state that differs from it."""
+
+
+def classes_in(state: RecordType) -> list[type[Any]]:
+    """The records, enumerations and sorts that a state consists of."""
+    parts = all_parts(state)
+    return list(dict.fromkeys(one.cls for one in parts if isinstance(one, RecordType | EnumType | SortType)))
+
+
+def pair_classes(old: RecordType, new: RecordType) -> Counterparts:
+    """Pair classes that have the same name, or of which the new one extends the old one; and the states themselves."""
+    before = classes_in(old)
+    by_name = {cls.__name__: cls for cls in before}
+    pairs = {}
+    for cls in classes_in(new):
+        namesakes = (by_name[base.__name__] for base in cls.__mro__ if base.__name__ in by_name)
+        counterpart = old.cls if cls is new.cls else next(namesakes, None)
+        if counterpart is not None and cls not in before:
+            pairs[cls] = counterpart
+    return pairs
+
+
+def translate(value: Any, counterparts: Counterparts) -> Any:
+    """A value of the new version in the classes of the old one, without fields that these lack.
+
+    Raises if the old version has no such value.
+    """
+    kind = type(value)
+    old = counterparts.get(kind, kind)
+    if not counterparts:
+        return value
+    if isinstance(value, Enum):
+        return value if old is kind else old[value.name]
+    if isinstance(value, Sort):
+        return old(number_of(value))
+    if attrs.has(kind):
+        return old(
+            **{one.alias: translate(getattr(value, one.name), counterparts) for one in attrs.fields(old)}
+        )
+    if kind is Bag:
+        return Bag(translate(item, counterparts) for item in value.elements())
+    if kind not in (tuple, frozenset, Map):
+        return value
+    result = kind(translate(item, counterparts) for item in (value.pairs() if kind is Map else value))
+    if len(result) != len(value):
+        raise ValueError("values that differ only in a new field would be merged")
+    return result
+
+
+def narrowed_fields(old: RecordType, new: RecordType) -> list[str]:
+    """The fields of the state in which some bound is tighter in the new version."""
+    before = dict(_bounds(old, ()))
+    return list(dict.fromkeys(path[0] for path, bound in _bounds(new, ()) if bound < before.get(path, -inf)))
+
+
+def _bounds(kind: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], float]]:
+    """Each bound in a type with its position; a larger number allows more values."""
+    if isinstance(kind, IntType):
+        yield (*path, "low"), inf if kind.low is None else -kind.low
+    for name in ("high", "limit", "capacity", "max_count"):
+        if hasattr(kind, name):
+            yield (*path, name), inf if getattr(kind, name) is None else getattr(kind, name)
+    for index, part in enumerate(direct_parts(kind)):
+        if isinstance(kind, RecordType):
+            yield from _bounds(part, (*path, kind.fields[index][0]))
+        elif isinstance(kind, UnionType):
+            yield from _bounds(part, (*path, str(part)) if isinstance(part, RecordType) else path)
+        else:
+            yield from _bounds(part, (*path, str(index)))

@@ -1,0 +1,272 @@
+"""Collects what a property can read of its model and of the classes of the state, through every function that it calls.
+
+`SameCode` follows globals and closures.  It cannot follow `self.MOST` or `s.is_safe()`, whose meaning depends on the
+model and the state that the function is called with.  A footprint lists those attributes with their values.
+
+Invariant: a footprint contains every such attribute that the property can read, or is marked `incomplete`.
+"""
+
+from __future__ import annotations
+
+import ast
+import gc
+from enum import Enum, Flag
+from types import FunctionType, MemberDescriptorType, ModuleType
+from typing import Any
+
+import attrs
+from attrs import define, field
+
+from checker.changes.counterparts import classes_in
+from checker.changes.methods import Method, calls_in, find_method, mangled, name_of_model
+from checker.changes.references import (
+    ABSENT,
+    body_nodes,
+    definition,
+    free_paths,
+    has_hidden_inputs,
+    is_mangled,
+    is_shared,
+    lookup,
+    member,
+)
+from checker.changes.same_code import declared_attributes
+from checker.lang.declarations import Declaration
+from checker.lang.hints import sort_sizes
+from checker.lang.marks import marked_methods
+from checker.lang.model import Universe, constants_of
+from checker.lang.reading import names_in
+from checker.lang.temporal import enabled, strongly_fair, taken, weakly_fair
+from checker.lang.wrappers import inside
+
+_REFLECTION = frozenset(
+    {"getattr", "hasattr", "vars", "dir", "locals", "attrgetter", "methodcaller", "getattr_static", "asdict", "astuple",
+     "__getattribute__", "__dict__", "__class__", "format", "format_map", "repr", "str"}
+)  # fmt: skip
+"""Ways to read an attribute without naming it in the code."""
+
+_NAME_ACTIONS = (taken, enabled, weakly_fair, strongly_fair)
+"""Operators that use only the name of the action that they are given."""
+
+
+@define
+class Footprint:
+    """What one marked method can read."""
+
+    methods: list[Method] = field(factory=list)
+    """The method itself and the methods of the model that it reaches, callers first."""
+    values: dict[str, Any] = field(factory=dict)
+    """Constants and class attributes of the model."""
+    sizes: dict[str, int] = field(factory=dict)
+    """The sorts that it enumerates with `every`."""
+    of_state: dict[tuple[type[Any], str], Any] = field(factory=dict)
+    """Methods and class attributes of the classes of the state."""
+    attributes: set[str] = field(factory=set)
+    """The names of all attributes that it reads of anything but the model; among them are fields of the state."""
+    enumerates: bool = False
+    """True if it uses `every` on a type that is no sort, whose bounds may depend on any constant."""
+    incomplete: bool = False
+    """True if it passes the model on, or reads attributes by computed names."""
+    hidden_inputs: bool = False
+    """True if it imports or looks up globals when it runs: then it may even get those of the other version."""
+
+
+def footprint(declaration: Declaration, name: str) -> Footprint:
+    """The footprint of a marked method."""
+    return _Collector(declaration).collect(name)
+
+
+class _Collector:
+    def __init__(self, declaration: Declaration) -> None:
+        self.cls = type(declaration.model)
+        self.constants = constants_of(declaration.model)
+        self.state_classes = classes_in(declaration.state)
+        self.actions = {name for name, (_, role) in marked_methods(self.cls).items() if role.kind == "action"}
+        self.result = Footprint()
+        self.visited: dict[int, Any] = {}
+        self.strings: set[str] = set()
+
+    def collect(self, name: str) -> Footprint:
+        self.read(name)
+        done: set[str] = set()
+        for cls in self.state_classes:
+            self.implicit_members(cls)
+        while True:
+            if self.result.incomplete:  # the best guess: any name or string may be used on the model
+                self.result.attributes |= self.strings
+                for attribute in sorted(self.result.attributes):
+                    self.read(attribute, maybe=True)
+            if self.result.attributes <= done:
+                return self.result
+            for attribute in sorted(self.result.attributes - done):
+                done.add(attribute)
+                for cls in self.state_classes:
+                    self.read_of_state(cls, attribute)
+
+    # -- the model --
+
+    def read(self, name: str, *, maybe: bool = False) -> None:
+        """Record an attribute of the model."""
+        method = find_method(self.cls, name)
+        if name in self.constants:
+            self.result.values[name] = self.constants[name]
+        elif method is not None:
+            self.call(method)
+        elif not maybe or member(self.cls, name) is not ABSENT:
+            value = self.result.values[name] = member(self.cls, name)
+            self.result.incomplete |= value is ABSENT  # a descriptor, or `__getattr__`
+            self.visit(value)
+
+    def call(self, method: Method) -> None:
+        if method in self.result.methods:
+            return
+        if method.owner is Universe:
+            self.result.enumerates = True
+            return
+        self.result.methods.append(method)
+        node, me = definition(method.function), name_of_model(method)
+        is_static = isinstance(vars(method.owner)[method.name], staticmethod)
+        if not isinstance(node, ast.FunctionDef) or me is None:
+            self.result.incomplete |= not is_static
+            self.scan(method.function)
+            return
+        self.scan(method.function, me)
+        targets = dict(calls_in(self.cls, method))
+        parents = {child: parent for parent, child in body_nodes(node)}
+        for child, parent in parents.items():
+            if isinstance(child, ast.Attribute) and child in targets:
+                self.refer(method, child, targets[child], parent)
+            elif isinstance(child, ast.Name) and child.id == me and parent not in targets:
+                if isinstance(parent, ast.Attribute):
+                    self.read(mangled(parent.attr, method.owner.__name__))
+                elif not (isinstance(parent, ast.Call) and _calls_base(parent, child, me, targets)):
+                    self.result.incomplete = True
+            elif isinstance(child, ast.Name) and child.id == "super":
+                self.result.incomplete |= parents.get(parent) not in targets
+
+    def refer(self, caller: Method, node: ast.Attribute, target: Method, parent: ast.AST) -> None:
+        """Record the mention of a method."""
+        call = parent if isinstance(parent, ast.Call) else None
+        if target.owner is Universe and call is not None and call.func is node and len(call.args) == 1:
+            sizes = sort_sizes(self.cls, self.constants)
+            kind = _value_of(caller.function, call.args[0])
+            if isinstance(kind, type) and kind in sizes:
+                self.result.sizes[kind.__name__] = sizes[kind]
+                return
+        if target.name in self.actions and (call is None or call.func is not node):
+            operator = None if call is None else _value_of(caller.function, call.func)
+            self.result.incomplete |= not any(operator is one for one in _NAME_ACTIONS)
+            return
+        self.call(target)
+
+    # -- everything else --
+
+    def scan(self, function: FunctionType, me: str | None = None) -> None:
+        """Record the attribute names in a function, and visit what it refers to."""
+        code, node = function.__code__, definition(function)
+        self.result.hidden_inputs |= has_hidden_inputs(function)
+        self.result.incomplete |= self.result.hidden_inputs or not _REFLECTION.isdisjoint(names_in(code))
+        self.result.attributes.update(one for one in names_in(code) if node is None or is_mangled(one))
+        for _, child in () if node is None else body_nodes(node):
+            match child:
+                case ast.Attribute(value=ast.Name(id=name)) if name == me:
+                    pass
+                case ast.Attribute(attr=name):
+                    self.result.attributes.add(name)
+                case ast.MatchClass(kwd_attrs=names):
+                    self.result.attributes.update(names)
+                case ast.Constant(value=str(text)):
+                    self.strings.add(text)
+        self.visit([function.__defaults__, function.__kwdefaults__])
+        for name, *path in free_paths(function):
+            value = lookup(function, name)
+            for attribute in path:
+                if member(value, attribute) is ABSENT:
+                    break
+                value = member(value, attribute)
+            if me is None or len(path) != 1 or not self.is_method(value):
+                self.visit(value)
+
+    def is_method(self, value: Any) -> bool:
+        """True for `Base.helper`, which `call` analyses with its `self`."""
+        return isinstance(value, FunctionType) and any(
+            value is one for owner in self.cls.__mro__ for one in vars(owner).values()
+        )
+
+    def visit(self, value: Any) -> None:
+        """Scan the functions that a value is or contains."""
+        if id(value) in self.visited:
+            return
+        self.visited[id(value)] = value
+        if isinstance(value, FunctionType):
+            if not is_shared(value.__globals__.get("__name__")):
+                self.scan(value)
+            else:  # a wrapper from the standard library
+                self.visit(value.__closure__)
+        elif isinstance(value, type):
+            if value not in self.state_classes:
+                owners = [one for one in value.__mro__ if not is_shared(one.__module__)]
+                self.visit([attribute for one in owners for _, attribute in declared_attributes(one)])
+        elif isinstance(value, ModuleType):
+            self.result.incomplete |= not is_shared(value.__name__)
+        elif isinstance(value, str):
+            self.strings.add(value)
+        else:
+            self.result.incomplete |= type(value).__module__ in ("operator", "_operator")  # attrgetter
+            for part in gc.get_referents(value):
+                self.visit(part)
+
+    # -- classes of the state --
+
+    def read_of_state(self, cls: type[Any], name: str) -> None:
+        if issubclass(cls, Enum) and any(name in ("value", *vars(one)) for one in cls):
+            self.enum_values(cls)
+        owner = next((one for one in cls.__mro__ if name in vars(one)), None)
+        if owner is None or is_shared(owner.__module__):
+            return
+        declared = dict(declared_attributes(owner))
+        if name in declared:
+            self.result.of_state[cls, name] = declared[name]
+            self.visit(declared[name])
+            self.result.incomplete |= self.calls_super(declared[name])
+        elif isinstance(vars(owner)[name], MemberDescriptorType) and attrs.has(cls):
+            self.result.incomplete |= name not in attrs.fields_dict(cls)  # a cached property
+
+    @staticmethod
+    def calls_super(value: Any) -> bool:
+        function = inside(value)
+        return isinstance(function, FunctionType) and "super" in function.__code__.co_names
+
+    def implicit_members(self, cls: type[Any]) -> None:
+        """Record what operators use without naming it: special methods, and how values compare."""
+        for owner in cls.__mro__:
+            for name, _ in () if is_shared(owner.__module__) else declared_attributes(owner):
+                if name.startswith("__") and name not in ("__repr__", "__str__", "__match_args__"):
+                    self.read_of_state(cls, name)
+        if attrs.has(cls):
+            fields = attrs.fields(cls)
+            is_ordered = cls.__lt__ is not object.__lt__
+            special = [(one.name, one.eq_key) for one in fields if is_ordered or one.eq_key or not one.eq]
+            if special:
+                self.result.of_state[cls, "=="] = special
+        elif issubclass(cls, Enum) and issubclass(cls, int | str | float | tuple | Flag):
+            self.enum_values(cls)
+
+    def enum_values(self, cls: type[Enum]) -> None:
+        self.result.of_state[cls, "value"] = [(name, one.value) for name, one in cls.__members__.items()]
+
+
+def _calls_base(call: ast.Call, argument: ast.Name, me: str, targets: dict[ast.AST, Method]) -> bool:
+    """True for the `self` in `Base.helper(self, ...)`."""
+    match call:
+        case ast.Call(func=ast.Attribute(value=ast.Name(id=owner)), args=[first, *_]):
+            return first is argument and owner != me and call.func in targets
+    return False
+
+
+def _value_of(function: FunctionType, node: ast.expr) -> Any:
+    """The value of a global name, or of an attribute of one."""
+    if isinstance(node, ast.Attribute):
+        return member(_value_of(function, node.value), node.attr)
+    is_local = isinstance(node, ast.Name) and (node.id,) not in {path[:1] for path in free_paths(function)}
+    return lookup(function, node.id) if isinstance(node, ast.Name) and not is_local else ABSENT

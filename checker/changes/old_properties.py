@@ -1,0 +1,270 @@
+"""Checks properties as the old version defines them on the steps of the new version.
+
+An old property keeps its own helpers, class attributes, constants and classes, and the old fairness and boundary.
+It is called on the old model, with each state translated into the old classes.  Where its source can be copied into
+the new model without changing its meaning, it is copied instead, so that the native engine can run it.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Collection, Sequence
+from functools import wraps
+from typing import Any
+
+import attrs
+from attrs import evolve
+
+from checker.changes.counterparts import pair_classes, translate
+from checker.changes.footprint import footprint
+from checker.changes.methods import Method, mangled, name_of_model
+from checker.changes.references import ABSENT
+from checker.changes.rewriting import Draft, derived, renamed
+from checker.changes.same_code import SameCode
+from checker.changes.same_property import PropertyMatcher, method_name, properties_of
+from checker.changes.searching import Searching
+from checker.explore.exploration import Move
+from checker.explore.search import DEADLOCK
+from checker.lang.declarations import Action, Declaration, Fairness, Property, Refinement, Temporal, declare
+from checker.lang.errors import QuorateError, SpecError
+from checker.lang.hints import sort_sizes
+from checker.lang.marks import marked_methods
+from checker.lang.model import constants_of
+from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
+from checker.result.result import Evidence, PropertyResult, Verdict
+from checker.result.why.explain import explain_false, explain_step
+from checker.temporal.refinement.abstract import abstract_of
+
+
+def check_old_properties(
+    names: Sequence[str], old: Declaration, shared: PropertyMatcher, searching: Searching, max_states: int
+) -> dict[str, PropertyResult]:
+    """The verdict on each old property under the new steps; `unknown` where it cannot be evaluated on them.
+
+    `old` has its own constants.  In `shared` it has the search bounds of the new version, which is what its `@final`
+    and `@boundary` predicates mean.
+    """
+    try:
+        hybrid = _Hybrid(old, shared)
+        declaration = hybrid.declaration(names)
+        result = searching.check(
+            declaration,
+            properties=names,
+            keep_going=True,
+            max_states=max_states,
+            symmetry=hybrid.is_symmetric,
+            engine="auto" if hybrid.is_compilable else "python",
+        )
+    except QuorateError as error:
+        if len(names) > 1:  # one property that cannot be evaluated must not hide the others
+            each = (check_old_properties([name], old, shared, searching, max_states) for name in names)
+            return {name: verdict for verdicts in each for name, verdict in verdicts.items()}
+        return {
+            names[0]: PropertyResult(names[0], "always", "", Verdict(Evidence.UNKNOWN), error.problem.what)
+        }
+    return {one.name: hybrid.explain(one) for one in result.properties}
+
+
+class _Hybrid:
+    """Builds a declaration with the new steps and old properties."""
+
+    def __init__(self, old: Declaration, shared: PropertyMatcher) -> None:
+        self.old, self.new, self.shared = old, shared.new, shared
+        self.counterparts = pair_classes(old.state, self.new.state)
+        self.drafts: list[Draft] = []
+        self.values: dict[str, Any] = {}
+        self.is_compilable = not self.counterparts
+        self.is_symmetric = True
+
+    def declaration(self, names: Sequence[str]) -> Declaration:
+        known = properties_of(self.old)
+        chosen = list(
+            {
+                method_name(known[name]): known[method_name(known[name])]
+                for name in names
+                if name != DEADLOCK
+            }.values()
+        )
+        predicates = [one for one in chosen if not isinstance(one, Temporal)]
+        final = self.shared.old.final if DEADLOCK in names else ()
+        boundary = None if self.shared.same_boundary() else self.shared.old.boundary
+        copies = {one.name: self._copy(self.old, one.name) for one in predicates}
+        copies |= {one.name: self._copy(self.shared.old, one.name) for one in (*final, *(boundary or ()))}
+        base = type(self.new.model)
+        holder = type("OldValues", (), {"__slots__": (), "__module__": base.__module__, **self.values})
+        cls = derived(base, base.__name__, self.drafts, more_bases=(holder,))
+
+        def move(prop: Any, home: Declaration) -> Any:
+            copy = copies[prop.name]
+            return evolve(
+                prop, function=self._delegate(prop.function, home) if copy is None else vars(cls)[copy]
+            )
+
+        moved = [move(one, self.old) for one in predicates]
+        new = declare(cls(**constants_of(self.new.model)))
+        new = evolve(
+            new,
+            properties=tuple(one for one in moved if isinstance(one, Property) and one.kind != "lemma"),
+            lemmas=tuple(one for one in moved if isinstance(one, Property) and one.kind == "lemma"),
+            refinements=tuple(self._refinement(one) for one in moved if isinstance(one, Refinement)),
+            temporal=tuple(self._temporal(one) for one in chosen if isinstance(one, Temporal)),
+            final=tuple(move(one, self.shared.old) for one in final),
+            boundary=new.boundary
+            if boundary is None
+            else tuple(move(one, self.shared.old) for one in boundary),
+        )
+        if (new.temporal or new.refinements) and not self.shared.same_fairness():
+            self.is_symmetric = False
+            fairness = Fairness("fairness", self._old_fairness, "")
+            new = evolve(new, actions=tuple(map(self._with_old_fairness, new.actions)), fairness=(fairness,))
+        return new
+
+    def explain(self, result: PropertyResult) -> PropertyResult:
+        """Explain a violation by the source and the values of the old property."""
+        prop, trace = properties_of(self.old).get(result.name), result.trace
+        if not isinstance(prop, Property) or trace is None or result.holds:
+            return result
+        indices = {action.name: index for index, action in enumerate(self.new.actions)}
+        moves = [
+            Move(step.state, indices.get(step.action or ""), tuple(value for _, value in step.arguments))
+            for step in trace.steps
+        ]
+        moves[-2:] = [evolve(one, state=translate(one.state, self.counterparts)) for one in moves[-2:]]
+        explain = explain_step if prop.kind == "step" else explain_false
+        return evolve(result, why=tuple(explain(evolve(self.old, actions=self.new.actions), prop, moves)))
+
+    # -- calling the old model --
+
+    def _delegate(self, function: Callable[..., Any], home: Declaration) -> Callable[..., Any]:
+        self.is_compilable = self.is_symmetric = False
+
+        @wraps(function)
+        def call(_: Any, *states: Any) -> Any:
+            return function(home.model, *translate(states, self.counterparts))
+
+        return call
+
+    def _temporal(self, prop: Temporal) -> Temporal:
+        self.is_symmetric = False
+
+        @wraps(prop.function)
+        def formula(_: Any, *arguments: Any) -> Formula[Any]:
+            return self._translating(prop.function(self.old.model, *arguments))  # type: ignore[no-any-return]
+
+        return evolve(prop, function=formula)
+
+    def _translating(self, part: Any) -> Any:
+        """A formula, or a part of one, whose predicates accept new states."""
+        if not self.counterparts:
+            return part
+        match part:
+            case Now(predicate):
+                return Now(self._accepting_new(predicate))
+            case Pattern(where=where):
+                return part if where is None else evolve(part, where=self._accepting_new(where))
+            case tuple():
+                return tuple(map(self._translating, part))
+            case Formula():
+                fields = attrs.fields(type(part))
+                return evolve(
+                    part, **{one.name: self._translating(getattr(part, one.name)) for one in fields}
+                )
+        return part
+
+    def _accepting_new(self, predicate: Callable[..., bool]) -> Callable[..., bool]:
+        @wraps(predicate)
+        def call(*values: Any, **named: Any) -> bool:
+            named = {name: translate(value, self.counterparts) for name, value in named.items()}
+            return predicate(*translate(values, self.counterparts), **named)
+
+        return call
+
+    def _refinement(self, refinement: Refinement) -> Refinement:
+        """Pin the constants of the abstract model, which would otherwise be derived from those of the new version."""
+        original = next(one for one in self.old.refinements if one.name == refinement.name)
+        wanted = constants_of(abstract_of(self.old, original).model)
+        current = constants_of(self.new.model)
+        defaults = {one.name: one.default for one in attrs.fields(refinement.abstract)}  # type: ignore[arg-type]
+        given = {
+            name: repr(value) for name, value in wanted.items() if current.get(name, defaults[name]) != value
+        }
+        return evolve(refinement, given=tuple(given.items()))
+
+    # -- fairness: the old one for the old actions, while an added action brings its own --
+
+    def _with_old_fairness(self, action: Action) -> Action:
+        old = next((one for one in self.old.actions if one.name == action.name), None)
+        if old is None:
+            return action
+        before, after = ([one.name for one in each.parameters] for each in (old, action))
+        names = (
+            {name: name for name in after}
+            if {*old.per} <= {*after}
+            else dict(zip(before, after, strict=False))
+        )
+        if not {*old.per} <= names.keys():
+            raise SpecError(
+                "fairness/action", f"`{action.name}` lacks a parameter that its old fairness ranges over"
+            )
+        return evolve(action, fair=old.fair, per=tuple(names[name] for name in old.per))
+
+    def _old_fairness(self, _: Any) -> Formula[Any]:
+        before, after = (_action_names(one) for one in (self.shared.old, self.new))
+        parts: list[Formula[Any]] = []
+        for fair in _assumptions(self.shared.old):
+            patterns = tuple(one for one in fair.steps.patterns if one.action in (None, *after))
+            parts += [self._translating(evolve(fair, steps=Taken(patterns)))] if patterns else []
+        added = after - before
+        parts += [
+            fair for fair in _assumptions(self.new) if any(one.action in added for one in fair.steps.patterns)
+        ]
+        return all_of(*parts)
+
+    # -- copying the old source --
+
+    def _copy(self, home: Declaration, name: str) -> str | None:
+        """Draft copies of a method and its helpers.  Returns the name of the copy; None if it might mean something else."""
+        reads, cls = footprint(home, name), type(home.model)
+        constants = constants_of(home.model), constants_of(self.new.model)
+        if self.counterparts or reads.incomplete or (reads.enumerates and constants[0] != constants[1]):
+            return None
+        if sort_sizes(cls, constants[0]) != sort_sizes(type(self.new.model), constants[1]):
+            return None
+        prefix = f"old{len(self.drafts)}"
+        copies = {method: f"{prefix}_{index}_{method.name}" for index, method in enumerate(reads.methods)}
+        changed = {
+            key: value
+            for key, value in reads.values.items()
+            if not SameCode().values(value, constants[1].get(key, ABSENT))
+        }
+        try:
+            drafts = [renamed(cls, method, copies.get, copy) for method, copy in copies.items()]
+        except SpecError:
+            return None
+        for method, draft in zip(copies, drafts, strict=True):
+            _rename_values(draft.node, method, changed, prefix)
+            self.drafts.append(evolve(draft, marked=False))
+        self.values |= {f"{prefix}_{key}": value for key, value in changed.items()}
+        return copies[reads.methods[0]]
+
+
+def _rename_values(node: ast.FunctionDef, method: Method, names: Collection[str], prefix: str) -> None:
+    """Turn `self.MOST` into `self.old0_MOST`."""
+    node.decorator_list = []
+    me = name_of_model(method)
+    for inner in ast.walk(node):
+        if isinstance(inner, ast.Attribute) and isinstance(inner.value, ast.Name) and inner.value.id == me:
+            name = mangled(inner.attr, method.owner.__name__)
+            if name in names:
+                inner.attr = f"{prefix}_{name}"
+
+
+def _action_names(declaration: Declaration) -> set[str]:
+    return {
+        name for name, (_, role) in marked_methods(type(declaration.model)).items() if role.kind == "action"
+    }
+
+
+def _assumptions(declaration: Declaration) -> list[Fair[Any]]:
+    formulas = (one.function(declaration.model) for one in declaration.fairness)
+    return [part for formula in formulas for part in conjuncts(formula) if isinstance(part, Fair)]

@@ -1,0 +1,196 @@
+"""Decides whether a property of the old version is the same in the new one.
+
+Invariant: SAME means that checking the new version's property also checks the old one.  For any other answer the old
+property has to be checked on the new steps.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from enum import IntEnum
+from itertools import product
+from math import prod
+from typing import Any
+
+import attrs
+
+from checker.changes.counterparts import pair_classes, translate
+from checker.changes.footprint import Footprint, footprint
+from checker.changes.same_code import SameCode
+from checker.explore.search import DEADLOCK
+from checker.lang.declarations import Action, Declaration, Property, Refinement, Temporal
+from checker.lang.errors import SpecError
+from checker.lang.hints import given_parameters
+from checker.lang.model import constants_of
+from checker.lang.types import RecordType
+from checker.temporal.refinement.abstract import abstract_of
+
+MAX_ENUMERATED = 20_000
+"""Maximum number of states, or pairs of states, on which two predicates are compared."""
+
+
+class Match(IntEnum):
+    """How two versions of a property compare.  The match of a whole is the maximum of those of its parts."""
+
+    SAME = 0
+    UNKNOWN = 1
+    """No difference is visible, but the analysis cannot rule one out."""
+    REWORDED = 2
+
+
+def properties_of(declaration: Declaration) -> dict[str, Property | Temporal | Refinement]:
+    """Everything that can be checked by name, except deadlock freedom."""
+    steps = [one.steps for one in declaration.refinements]
+    groups = declaration.properties, declaration.lemmas, declaration.temporal, declaration.refinements, steps
+    return {one.name: one for group in groups for one in group}
+
+
+def method_name(prop: Property | Temporal | Refinement) -> str:
+    """The name of the method that defines a property."""
+    return prop.whole if isinstance(prop, Refinement) else prop.name
+
+
+class PropertyMatcher:
+    """Compares the properties of two declared versions."""
+
+    def __init__(self, old: Declaration, new: Declaration) -> None:
+        self.old, self.new = old, new
+        self.counterparts = pair_classes(old.state, new.state)
+        self.same = SameCode(self.counterparts)
+        self.strict = SameCode()
+        self.same_constants = self.same.values(constants_of(old.model), constants_of(new.model))
+
+    def match(self, name: str) -> Match:
+        """Compare the property with this name.  Deadlock freedom is defined by the `@final` predicates."""
+        if name == DEADLOCK:
+            return self._group(self.old.final, self.new.final)
+        old, new = properties_of(self.old).get(name), properties_of(self.new).get(name)
+        if old is None or new is None or not self._same_signature(old, new):
+            return Match.REWORDED
+        return self._method(method_name(old))
+
+    def same_boundary(self) -> bool:
+        """True if the new version's `@boundary` predicates cut off nothing that the old ones allow."""
+        names = {one.name for one in self.new.boundary}
+        shared = [one for one in self.old.boundary if one.name in names]
+        return self._group(shared, self.new.boundary) is Match.SAME
+
+    def same_fairness(self) -> bool:
+        """True if both versions assume the same fairness, apart from that of actions that only one has."""
+        before = {one.name: _fairness(one) for one in self.old.actions}
+        if any(before.get(one.name, _fairness(one)) != _fairness(one) for one in self.new.actions):
+            return False
+        return self._group(self.old.fairness, self.new.fairness) is Match.SAME
+
+    def _group(self, old: Iterable[Any], new: Iterable[Any]) -> Match:
+        names = {one.name for one in old}
+        if names != {one.name for one in new}:
+            return Match.REWORDED
+        return max(map(self._method, names), default=Match.SAME)
+
+    def _same_signature(self, old: Any, new: Any) -> bool:
+        """Compare the kind of a property, the ranges of its parameters, and its abstract model."""
+        match old, new:
+            case Property(), Property():
+                return bool(old.kind == new.kind)
+            case Temporal(), Temporal():
+                return self.same.values(
+                    *([_values(one.type) for one in each.parameters] for each in (old, new))
+                )
+            case Refinement(), Refinement():
+                try:
+                    return self.strict.values(
+                        abstract_of(self.old, old).model, abstract_of(self.new, new).model
+                    )
+                except SpecError:
+                    return False  # the search of that version reports it
+        return False
+
+    def _method(self, name: str) -> Match:
+        old, new = footprint(self.old, name), footprint(self.new, name)
+        if not self.same.values(self._reads(old), self._reads(new)):
+            return Match.REWORDED
+        models = type(self.old.model), type(self.new.model)
+        if old.enumerates:
+            types = (list(given_parameters(cls).values()) for cls in models)
+            if not (self.same_constants and self.strict.values(*types)):
+                return Match.UNKNOWN
+        if (old.incomplete or new.incomplete) and not self.strict.values(self.old.model, self.new.model):
+            return Match.UNKNOWN
+        return Match.SAME
+
+    def _reads(self, reads: Footprint) -> list[Any]:
+        of_state = {
+            (self.counterparts.get(cls, cls).__name__, name): value
+            for (cls, name), value in reads.of_state.items()
+        }
+        return [
+            [(one.name, vars(one.owner)[one.name]) for one in reads.methods],
+            *({key: table[key] for key in sorted(table)} for table in (reads.values, reads.sizes, of_state)),
+        ]
+
+    def implies_old(self, name: str) -> bool:
+        """True if a reworded predicate is at least as strong as the old one, on every value of the state's type."""
+        if name == DEADLOCK:
+            old, new = self.old.final, self.new.final
+        else:
+            pair = properties_of(self.old).get(name), properties_of(self.new).get(name)
+            if (
+                not (isinstance(pair[0], Property) and isinstance(pair[1], Property))
+                or pair[0].kind != pair[1].kind
+            ):
+                return False
+            old, new = (pair[0],), (pair[1],)
+        reads = [footprint(self.old, one.name) for one in old] + [
+            footprint(self.new, one.name) for one in new
+        ]
+        fields = {name for one in reads for name in one.attributes}
+        inputs = all_inputs(self.new.state, fields, old[0].kind if old else "always")
+        if inputs is None or any(one.hidden_inputs for one in reads):
+            return False
+        try:
+            return all(
+                any(one.function(self.old.model, *translate(states, self.counterparts)) for one in old)
+                for states in inputs
+                if any(one.function(self.new.model, *states) for one in new)
+            )
+        except Exception:  # a predicate need not be defined on unreachable states
+            return False
+
+
+def all_inputs(state: RecordType, fields: Collection[str], kind: str) -> Iterator[tuple[Any, ...]] | None:
+    """Every argument list of a predicate of this kind that reads only these fields; None if there are too many."""
+    arity = 2 if kind == "step" else 1
+    types = {name: part for name, part in state.fields if name in fields}
+    try:
+        if prod(part.count() for part in types.values()) ** arity > MAX_ENUMERATED:
+            return None
+    except OverflowError:
+        return None
+
+    def states() -> Iterator[Any]:
+        for values in product(*(part.members() for part in types.values())):
+            given = dict(zip(types, values, strict=True))
+            yield state.cls(**{one.alias: given.get(one.name, _Unread()) for one in attrs.fields(state.cls)})
+
+    return (
+        ((one,) for one in states()) if arity == 1 else ((one, two) for one in states() for two in states())
+    )
+
+
+class _Unread:
+    """Fills a field that should not matter, and raises if it does, as in a comparison of whole states."""
+
+    def __eq__(self, other: object) -> bool:
+        raise TypeError("the field matters")
+
+    __hash__ = None  # type: ignore[assignment]
+
+
+def _values(kind: Any) -> list[Any]:
+    return list(kind.members())
+
+
+def _fairness(action: Action) -> tuple[str | None, list[int]]:
+    names = [one.name for one in action.parameters]
+    return action.fair, sorted(map(names.index, action.per))
