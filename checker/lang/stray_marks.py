@@ -79,7 +79,7 @@ def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_val
 def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> None:
     for name, value in list(vars(module).items()):
         role = role_of(value) if isinstance(inside(value), FunctionType) else None
-        if role is not None and id(inside(value)) not in attached:
+        if role is not None and id(inside(value)) not in attached and _is_marked_at_top(name, inside(value)):
             kind, function = role.kind, inside(value)
         elif (function := _unused_invariant(module, name, value)) is not None:
             kind = "always"
@@ -92,6 +92,18 @@ def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> Non
             instead=f"Move `{name}` into `{cls.__name__}`: {_header(kind, name)}.",
             at=source.at_function(function) or source.at_class(cls),
         )
+
+
+def _is_marked_at_top(name: str, function: FunctionType) -> bool:
+    """Whether a decorator or `name = action(...)` marked a function, and not code that builds a class from it."""
+    definition = source.function_node(function)
+    if definition is None or definition[1].decorator_list:
+        return True
+    tree = source.module_tree(definition[0])
+    targets = [
+        one for node in (tree.body if tree else ()) if isinstance(node, ast.Assign) for one in node.targets
+    ]
+    return any(isinstance(target, ast.Name) and target.id == name for target in targets)
 
 
 def _unused_invariant(module: ModuleType, name: str, value: Any) -> FunctionType | None:

@@ -62,9 +62,19 @@ def test_a_mark_in_a_type_of_a_node_protocol(tmp_path: Path, line: str) -> None:
             + MADE,
             "low",
         ),
+        (COUNTER + "def low(self, s: State) -> bool:\n    return True\nlow = lemma(low)\n" + MADE, "low"),
         (COUNTER.replace(FIELD, FIELD + "    low = always(lambda s: False)\n") + MADE, "State"),
     ],
-    ids=["unused mixin", "nested class", "function", "named like a field", "action", "called", "formula"],
+    ids=[
+        "unused mixin",
+        "nested class",
+        "function",
+        "named like a field",
+        "action",
+        "called",
+        "assigned",
+        "formula",
+    ],
 )
 def test_a_mark_beside_the_model(tmp_path: Path, text: str, at: str) -> None:
     assert mistake(tmp_path, text) == (STRAY, at)
@@ -106,8 +116,10 @@ LOW = "def low(self, s: State) -> bool:\n{0}    return s.x <= 2\n"
         "@frozen\nclass Made(Up):\n    @temporal\n    def low(self) -> Formula[State]:\n        return stays",
         f"class Mixin:\n    @always\n    {LOW.format('    ')}@frozen\nclass Other(Mixin, Up):\n    pass\n"
         f"@frozen\nclass Made(Up):\n    @always\n    {LOW.format('    ')}",
+        f"{LOW.format('')}def variant():\n    return type('Other', (Up,), dict(low=lemma(low)))\nvariant()\n"
+        f"@frozen\nclass Made(Up):\n    @always\n    {LOW.format('    ')}",
     ],
-    ids=["mixin", "attached function", "formula", "mixin of another model"],
+    ids=["mixin", "attached function", "formula", "mixin of another model", "generated model"],
 )
 def test_a_mark_that_a_model_picks_up_is_checked(tmp_path: Path, rest: str) -> None:
     result = check(declared(tmp_path, COUNTER + rest).model, engine="python", lemmas=True)
