@@ -85,13 +85,13 @@ def test_each_bound_is_raised_in_turn_and_then_all_together() -> None:
 
 def test_nothing_larger_is_tried_unless_asked() -> None:
     """As in every released version."""
-    found = check(Counters(bad=3))
+    found = check(Counters(bad=4))
     assert (found.holds, found.larger_bounds) == (True, ())
 
 
 def test_a_violation_beyond_the_bounds_is_the_result() -> None:
     """With the constants that show it, so that its trace can be replayed."""
-    found = check(Counters(bad=3), larger_bounds=["most"])
+    found = check(Counters(bad=4), larger_bounds=["most"])
     assert [prop.name for prop in found.violated] == ["small"]
     assert dict(found.constants)["most"] == 3
     assert found.exit_code == 1
@@ -100,7 +100,7 @@ def test_a_violation_beyond_the_bounds_is_the_result() -> None:
 
 def test_a_violation_may_need_two_larger_bounds() -> None:
     """Neither alone shows it."""
-    found = check(Counters(worse=6), larger_bounds=["most", "other"])
+    found = check(Counters(worse=7), larger_bounds=["most", "other"])
     constants = dict(found.constants)
     assert (constants["most"], constants["other"]) == (3, 3)
     assert found["small_sum"].trace is not None
@@ -108,7 +108,7 @@ def test_a_violation_may_need_two_larger_bounds() -> None:
 
 def test_a_constant_that_was_chosen_is_never_changed() -> None:
     """One whose value is not its default was."""
-    found = check(Counters(most=1, bad=2), larger_bounds=True)
+    found = check(Counters(most=1, bad=3), larger_bounds=True)
     assert found.holds
     assert {name for one in found.larger_bounds for name, _ in one.constants} == {"other"}
 

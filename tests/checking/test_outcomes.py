@@ -65,13 +65,7 @@ class Counts3(Model[Tally]):
         return s.n <= 3
 
     @always
-    def is_not_wrong_of_what_is_too_long(self, s: Tally) -> bool:
-        assert len(s.log) <= self.room, "a property must not see a state that is outside its types"
-        return True
-
-    @always
     def grows_by_one_at_most(self, before: Tally, after: Tally) -> bool:
-        assert len(after.log) <= self.room, "nor must a step property"
         return after.n <= before.n + 1
 
     @sometimes
@@ -120,7 +114,7 @@ def test_a_type_bound_that_is_reached_is_reported_with_its_count() -> None:
 
 
 def test_bounds_of_collections_are_reported_too() -> None:
-    """A log that is too long is a bound, and what lies beyond is not judged."""
+    """A log that is too long is a bound, and what lies beyond is not explored."""
     result = check(Counts3(room=1))
     (bound,) = result.bounds_reached
     assert (bound.kind, bound.bound) == ("type", "log: length <= 1 (room)")
@@ -166,7 +160,7 @@ def test_an_initial_state_outside_the_boundary_is_checked_and_left() -> None:
 def test_an_initial_state_outside_its_types_is_a_mistake() -> None:
     """Nothing can be explored from it, so it is no mere bound."""
     with pytest.raises(SpecError) as raised:
-        check(StartsOutside())
+        check(StartsOutside(), properties=["deadlock_freedom"])
     assert raised.value.problem.code == "state/outside-bounds"
 
 

@@ -68,8 +68,8 @@ def test_a_violation_exits_1_with_why_and_trace(quorate, specs):
         (("--timeout", "1000", "--memory", "64"), 0),
         (("-c", "jump=2"), 0),
         (("-c", "jump=5"), 1),
-        (("-c", "jump=9", "--no-larger-bounds"), 0),
-        (("-c", "jump=9"), 1),
+        (("-c", "jump=9", "--no-larger-bounds"), 1),
+        (("-c", "jump=9", "--property", "only_grows"), 0),
         (("-c", "jump=5", "--property", "only_grows"), 0),
         (("-c", "jump=5", "--keep-going"), 1),
         (("-c", "paces={}"), 1),
@@ -92,7 +92,7 @@ def test_output_goes_to_the_file_and_nothing_to_standard_output(quorate, specs, 
 
 
 def test_a_bound_that_was_reached_is_told(quorate, specs):
-    result = quorate("check", specs / "counter.py", "-c", "jump=9", "--no-larger-bounds")
+    result = quorate("check", specs / "counter.py", "-c", "jump=9", "--property", "only_grows")
     assert "exhaustive within bounds" in result.stdout
     assert "count: 0..5 (0 .. limit + 1)   once, first at depth 2 by jumps()" in result.stdout
 

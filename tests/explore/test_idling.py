@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from checker.explore.idling import idle_actions
 from checker.explore.reference.system import ReferenceSystem
-from checker.lang import Model, action, evolve, frozen, initial
+from checker.lang import Formula, Model, action, eventually, evolve, final, frozen, initial, temporal
 from checker.lang.declarations import declare
 from tests.explore.models import Hand
 
@@ -61,6 +61,22 @@ class Ways(Model[Hand]):
             return s
 
         return evolve(inner(), hour=0)
+
+    @temporal
+    def moves(self) -> Formula[Hand]:
+        return eventually(lambda s: s.hour == 1)
+
+
+@frozen
+class WaysToEnd(Ways):
+    @final
+    def late(self, s: Hand) -> bool:
+        return s.hour == 1
+
+
+def test_every_self_loop_counts_in_a_model_with_final_states() -> None:
+    system = ReferenceSystem(declare(WaysToEnd()))
+    assert len(idle_actions(system)) == len(system.action_names)
 
 
 def test_only_what_is_returned_as_it_is_says_that_nothing_happens() -> None:

@@ -90,8 +90,7 @@ def test_random_behaviours_and_bounds_have_words_of_their_own() -> None:
     model = find(f"{SPECS / 'rounds.py'}:Broken")()
     (warning,) = simulate(model, behaviours=2, depth=5).warnings
     assert warning.startswith("not taken in any of these behaviours: `breaks`.")
-    bound, never = checked("Clipped").warnings
-    assert "that step is not taken, since it leaves rounds: 0..3" in bound
+    (never,) = checked("Clipped").warnings
     assert never.startswith("never taken: `breaks`, within the bounds that were reached.")
 
 

@@ -64,3 +64,6 @@ class Clipped(Broken):
     @action
     def restarts(self, s: State) -> State | None:
         return evolve(s, rounds=0)
+
+    def stays_below(self, s: State) -> bool:
+        return s.rounds <= self.top + 1

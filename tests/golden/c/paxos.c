@@ -1,4 +1,4 @@
-/* initial start() (paxos.py:124) */
+/* initial start() (paxos.py:125) */
 static void start_2(Worker *worker)
 {
     State next;
@@ -22,7 +22,7 @@ static void start_2(Worker *worker)
     found_initial(worker, &next);
 }
 
-/* action phase1a(s: State, b: 0..1 (0 .. max_ballot)) (paxos.py:133):
+/* action phase1a(s: State, b: 0..1 (0 .. max_ballot)) (paxos.py:134):
  * The leader of ballot b asks everybody to join it. */
 static void phase1a(Worker *worker, const State *s)
 {
@@ -34,7 +34,7 @@ static void phase1a(Worker *worker, const State *s)
     }
 }
 
-/* action phase1b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot)) (paxos.py:138):
+/* action phase1b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot)) (paxos.py:139):
  * An acceptor that is asked to join a higher ballot promises to, and reports its last vote. */
 static void phase1b(Worker *worker, const State *s)
 {
@@ -56,7 +56,7 @@ static void phase1b(Worker *worker, const State *s)
     }
 }
 
-/* Paxos.last_votes (paxos.py:145):
+/* Paxos.last_votes (paxos.py:146):
  * The highest votes that a quorum reports to ballot b; {None} where it reports none. */
 static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Set_Acceptor quorum)
 {
@@ -102,7 +102,7 @@ static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Se
     return members;
 }
 
-/* Paxos.may_propose (paxos.py:172):
+/* Paxos.may_propose (paxos.py:173):
  * Whether v may be proposed when this is the highest vote reported. */
 static bool may_propose(Value v, const OneB_or_None *last)
 {
@@ -111,7 +111,7 @@ static bool may_propose(Value v, const OneB_or_None *last)
 }
 
 /* action phase2a(s: State, b: 0..1 (0 .. max_ballot), quorum: set of Acceptor, last: OneB |
- * None, v: Value) (paxos.py:159):
+ * None, v: Value) (paxos.py:160):
  * The leader of b proposes a value: the last one that a quorum reports, or any. */
 static void phase2a(Worker *worker, const State *s)
 {
@@ -136,13 +136,13 @@ static void phase2a(Worker *worker, const State *s)
     }
 }
 
-/* Paxos.may_accept (paxos.py:189): Whether an acceptor's promises let it vote in ballot b. */
+/* Paxos.may_accept (paxos.py:190): Whether an acceptor's promises let it vote in ballot b. */
 static bool may_accept(const State *s, Acceptor a, int64_t b)
 {
     return s->max_bal.at[a] <= b;
 }
 
-/* action phase2b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot), v: Value) (paxos.py:177):
+/* action phase2b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot), v: Value) (paxos.py:178):
  * An acceptor votes for a proposal, unless it has promised not to. */
 static void phase2b(Worker *worker, const State *s)
 {
@@ -168,7 +168,7 @@ static void phase2b(Worker *worker, const State *s)
     }
 }
 
-/* Paxos.chosen (paxos.py:193): The values for which some quorum voted in one ballot. */
+/* Paxos.chosen (paxos.py:194): The values for which some quorum voted in one ballot. */
 static Set_Value chosen_2(const State *s)
 {
     Set_Value members = empty_Set_Value();
@@ -199,13 +199,13 @@ static Set_Value chosen_2(const State *s)
     return members;
 }
 
-/* always agreement (paxos.py:206): At most one value is chosen. */
+/* always agreement (paxos.py:212): At most one value is chosen. */
 static bool agreement(const State *s)
 {
     return size_Set_Value(chosen_2(s)) <= 1;
 }
 
-/* always one_proposal_per_ballot (paxos.py:211): At most one value is proposed in a ballot. */
+/* always one_proposal_per_ballot (paxos.py:217): At most one value is proposed in a ballot. */
 static bool one_proposal_per_ballot(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -222,7 +222,7 @@ static bool one_proposal_per_ballot(const State *s)
     return true;
 }
 
-/* always only_proposals_get_votes (paxos.py:221):
+/* always only_proposals_get_votes (paxos.py:227):
  * Every vote is for what was proposed in its ballot. */
 static bool only_proposals_get_votes(const State *s)
 {
@@ -239,7 +239,7 @@ static bool only_proposals_get_votes(const State *s)
     return true;
 }
 
-/* always last_vote_is_remembered (paxos.py:226):
+/* always last_vote_is_remembered (paxos.py:232):
  * What an acceptor remembers as its last vote is the highest that it has cast. */
 static bool last_vote_is_remembered(const State *s)
 {
@@ -254,7 +254,7 @@ static bool last_vote_is_remembered(const State *s)
     return true;
 }
 
-/* lemma last_votes_lie_behind (paxos.py:236):
+/* lemma last_votes_lie_behind (paxos.py:242):
  * Nobody has voted above the highest ballot it has taken part in. */
 static bool last_votes_lie_behind(const State *s)
 {
@@ -264,7 +264,7 @@ static bool last_votes_lie_behind(const State *s)
     return true;
 }
 
-/* lemma last_votes_were_cast (paxos.py:242):
+/* lemma last_votes_were_cast (paxos.py:248):
  * Where an acceptor remembers a last vote, it has cast that vote. */
 static bool last_votes_were_cast(const State *s)
 {
@@ -290,7 +290,7 @@ static bool last_votes_were_cast(const State *s)
     return true;
 }
 
-/* lemma promises_are_kept (paxos.py:253):
+/* lemma promises_are_kept (paxos.py:259):
  * Nobody is in a ballot below one that it has promised to take part in. */
 static bool promises_are_kept(const State *s)
 {
@@ -303,7 +303,7 @@ static bool promises_are_kept(const State *s)
     return true;
 }
 
-/* lemma reported_votes_were_cast (paxos.py:259): Every vote that is reported has been cast. */
+/* lemma reported_votes_were_cast (paxos.py:265): Every vote that is reported has been cast. */
 static bool reported_votes_were_cast(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -331,14 +331,14 @@ static bool reported_votes_were_cast(const State *s)
     return true;
 }
 
-/* lemma reported_votes_are_earlier (paxos.py:269):
+/* lemma reported_votes_are_earlier (paxos.py:275):
  * Every vote that is reported was cast in a ballot before the one that is joined. */
 static bool reported_votes_are_earlier(const State *s)
 {
     return !meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_BAL);
 }
 
-/* Paxos.voted_in (paxos.py:303) */
+/* Paxos.voted_in (paxos.py:309) */
 static bool voted_in(Worker *worker, const State *s, Acceptor a, int64_t b)
 {
     for (int v = 0; v < 2; v++) {
@@ -352,7 +352,7 @@ static bool voted_in(Worker *worker, const State *s, Acceptor a, int64_t b)
     return false;
 }
 
-/* lemma reports_leave_no_vote_out (paxos.py:276):
+/* lemma reports_leave_no_vote_out (paxos.py:282):
  * Between the vote that it reports and the ballot that it joins, an acceptor has cast none. */
 static bool reports_leave_no_vote_out(const State *s)
 {
@@ -370,7 +370,7 @@ static bool reports_leave_no_vote_out(const State *s)
     return true;
 }
 
-/* Paxos.shown_safe (paxos.py:293):
+/* Paxos.shown_safe (paxos.py:299):
  * Whether a quorum has left the ballots below b behind, and its last vote there, if any, was for
  * v. */
 static bool shown_safe(Worker *worker, const State *s, int64_t b, Value v)
@@ -428,7 +428,7 @@ static bool shown_safe(Worker *worker, const State *s, int64_t b, Value v)
     return false;
 }
 
-/* lemma proposals_are_safe (paxos.py:287):
+/* lemma proposals_are_safe (paxos.py:293):
  * Where a value is proposed, the votes of a quorum show that no earlier ballot chooses another. */
 static bool proposals_are_safe(const State *s)
 {
@@ -442,7 +442,7 @@ static bool proposals_are_safe(const State *s)
     return true;
 }
 
-/* lemma no_quorum_chooses_another (paxos.py:307):
+/* lemma no_quorum_chooses_another (paxos.py:313):
  * Where a value is proposed, each quorum has a member that keeps it from choosing another one
  * earlier. */
 static bool no_quorum_chooses_another(const State *s)
@@ -477,17 +477,27 @@ static bool no_quorum_chooses_another(const State *s)
     return true;
 }
 
-/* sometimes something_is_chosen (paxos.py:321) */
+/* sometimes something_is_chosen (paxos.py:327) */
 static bool something_is_chosen(const State *s)
 {
     return 0 < size_Set_Value(chosen_2(s));
 }
 
-/* sometimes a_vote_is_reported (paxos.py:325):
+/* sometimes a_vote_is_reported (paxos.py:331):
  * A later ballot learns of an earlier vote: the case that makes Paxos more than voting. */
 static bool a_vote_is_reported(const State *s)
 {
     return meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_2);
+}
+
+/* final no_ballot_is_left (paxos.py:207):
+ * The ballots of this model are used up, and messages can only be repeated. */
+static bool no_ballot_is_left(const State *s)
+{
+    for (int a = 0; a < 3; a++) {
+        if (s->max_bal.at[a] != 1) return false;
+    }
+    return true;
 }
 
 static inline int state_pack(const State *s, uint64_t *words)
@@ -571,5 +581,10 @@ static bool model_sometimes(int property, const State *s)
     case 1: return a_vote_is_reported(s);
     default: return true;
     }
+}
+
+static bool model_final(const State *s)
+{
+    return no_ballot_is_left(s);
 }
 
