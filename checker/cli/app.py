@@ -111,6 +111,7 @@ def _tell(error: Exception) -> int:
     from checker.cli.extras import missing
     from checker.cli.output import wants_colour, width_of
     from checker.lang.errors import InternalError, QuorateError
+    from checker.lang.escaping import escape_lines
     from checker.report.errors import render_error
 
     error = missing(error) or error
@@ -123,8 +124,9 @@ def _tell(error: Exception) -> int:
     import traceback
 
     ours = error if isinstance(error, InternalError) else InternalError(f"{type(error).__name__}: {error}")
-    click.echo("".join(traceback.format_exception(error)), err=True, nl=False)
-    click.echo(f"\nerror[internal]: {ours}\nPlease report it, with the spec and this command.", err=True)
+    stack = "".join(traceback.format_exception(error))
+    text = f"{stack}\nerror[internal]: {ours}\nPlease report it, with the spec and this command."
+    click.echo(escape_lines(text), err=True)
     return EXIT_INTERNAL
 
 

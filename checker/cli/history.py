@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -126,7 +125,7 @@ def run(
 ) -> int:
     """Judge as the options say; the exit code."""
     from checker.cli.output import Destination, wants_colour, width_of
-    from checker.cli.watch import listening
+    from checker.cli.watch import listening, read_in_time
     from checker.history import Budget, judge, read_history
     from checker.report.history import render, render_json
 
@@ -134,8 +133,8 @@ def run(
         raise click.UsageError(f"--picture {picture}: the name has to end in .svg or .html")
     began = time.monotonic()
     Destination(picture=picture).prepare()
-    history = read_history(file)
     with listening() as watch:
+        history = read_in_time(lambda: read_history(file), timeout, watch)
         found = judge(
             history.operations,
             model=model,
@@ -158,17 +157,21 @@ def run(
 
 
 def _json(text: str | None) -> Any:
+    from checker.files.limits import OverLimit
+    from checker.files.strict_json import LimitedDecoder
     from checker.lang.errors import CallError
     from checker.library.finding import on_command_line
 
     if text is None:
         return None
     try:
-        return json.loads(text)
-    except (ValueError, RecursionError) as error:
+        return LimitedDecoder().decode(text)
+    except ValueError as error:
         raise CallError(
             "history/initial",
-            f"`{text}` is not JSON",
+            f"the initial value exceeds a limit: {error}"
+            if isinstance(error, OverLimit)
+            else f"`{text}` is not JSON",
             instead="Write a text in quotes of its own: --initial '\"a\"'",
             at=on_command_line(f"--initial {text}", len("--initial ")),
         ) from error

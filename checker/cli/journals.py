@@ -10,6 +10,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.lang.errors import CallError
+from checker.lang.escaping import escape
 from checker.lang.journal import Noted, Started, Stepped
 
 _HEADING = re.compile(rb'\s*\{[^\n]*?"format"\s*:\s*"quorate-journal"')
@@ -22,10 +23,12 @@ def is_journal(file: str) -> bool:
     from checker.files.text import read_text
 
     try:
+        if not Path(file).is_file():
+            return False  # what is read from a pipe here would be missing from the log
         with Path(file).open("rb") as opened:
             start = opened.read(_HEAD)
         if start.startswith((b"\x1f\x8b", b"BZh", b"\xfd7zXZ", b"PK")):
-            start = read_text(file, "journal/unreadable", "").encode()[:_HEAD]
+            start = read_text(file, "journal/unreadable", "")[:_HEAD].encode()
     except (OSError, CallError):
         return False  # the reader of the log reports the error
     # UTF-16 puts a zero beside each of these characters.
@@ -63,7 +66,7 @@ def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]
     logs, sources = read.logs, read.sources
     found = validate(read.parts.node.protocol, logs, read.digest)
     gaps = "".join(
-        f"\n{_gap(sources[me][1], noted.missing)}"
+        f"\n{escape(_gap(sources[me][1], noted.missing))}"
         for me, log in logs.items()
         for noted in log
         if isinstance(noted, Started) and noted.missing
@@ -80,6 +83,8 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
     from impl.cluster.assembly import Place, assemble
     from impl.cluster.settings import Timing
 
+    for path in journals:
+        _check_file(path)
     headings = [journal_reader.heading(path) for path in journals]
     if not journal_reader.same_cluster(headings):
         raise CallError(
@@ -110,6 +115,19 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
         logs[parts.node.me] = journal_reader.read(path, script)
         sources[parts.node.me] = (path, heading.node)
     return _Journals(parts, script.digest, logs, sources)
+
+
+def _check_file(path: Path) -> None:
+    """A journal is read more than once and as a whole, so it must be a regular file within the size limit."""
+    from checker.files.text import LIMIT
+
+    if path.exists() and (not path.is_file() or path.stat().st_size > LIMIT):
+        raise CallError(
+            "journal/unreadable",
+            f"`{path}` cannot be read",
+            why=f"A journal must be a regular file of at most {LIMIT >> 20:,} MiB.",
+            instead="Name the journal.jsonl of a node.",
+        )
 
 
 def _gap(node: str, missing: range) -> str:
@@ -146,7 +164,7 @@ def _told(found: Any, path: Path, node: str) -> str:
         )
     elif found.logged is not None:
         lines += [f"  the protocol: {_short(found.expected)}", f"  the journal:  {_short(found.logged)}"]
-    return "\n".join([*lines, f"Everything before this line of {node} is explained."])
+    return "\n".join(map(escape, [*lines, f"Everything before this line of {node} is explained."]))
 
 
 def _short(value: Any) -> str:

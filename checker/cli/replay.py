@@ -118,6 +118,7 @@ def _drawn(declaration: Declaration, found: Replay, name: str | None, form: str)
 
 def read_file(file: str, name: str | None) -> Recorded:
     """The trace in a file; of a whole result, the one of a property."""
+    from checker.files.limits import OverLimit
     from checker.files.text import read_text
     from checker.lang.errors import CallError, Location
     from checker.library.finding import on_command_line
@@ -131,7 +132,11 @@ def read_file(file: str, name: str | None) -> Recorded:
         raise located(error, on_command_line(file)) from error
     try:
         data = parse(text)
-    except (ValueError, RecursionError) as error:
+    except OverLimit as error:
+        raise CallError(
+            "replay/not-json", f"the file `{file}` exceeds a limit: {error}", instead=instead
+        ) from error
+    except ValueError as error:
         raise CallError(
             "replay/not-json",
             f"the file `{file}` is not JSON: {getattr(error, 'msg', error)}",

@@ -66,13 +66,13 @@ class ReportFiles:
             if self.form == "text"
             else RUN_FORMATS[self.form](report)
         )
-        write_report(text, colour=colour)
+        write_report(text, colour=colour, commands=self.form == "github")
 
     def write_others(self, report: Report) -> None:
         """Write the reports of --report."""
         for form, file in self.reports:
             if file in STANDARD_OUTPUT:
-                write_report(RUN_FORMATS[form](report), colour=False)
+                write_report(RUN_FORMATS[form](report), colour=False, commands=form == "github")
             else:
                 write_file(file, RUN_FORMATS[form](report))
 

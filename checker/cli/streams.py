@@ -43,8 +43,14 @@ def reports_alone() -> Iterator[None]:
         _kept.pop()
 
 
-def write_report(text: str, *, colour: bool) -> None:
-    """Write to the stream for reports; CallError where that cannot be done."""
+def write_report(text: str, *, colour: bool, commands: bool = False) -> None:
+    """Write to the stream for reports; CallError where that cannot be done.
+
+    Unless the report consists of workflow `commands`, a CI runner finds none in it.
+    """
+    from checker.lang.escaping import escape_lines
+
+    text = text if commands else escape_lines(text, colour=colour)
     stream = reports()
     if stream is None:
         raise _cannot_write("it is closed")

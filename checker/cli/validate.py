@@ -79,7 +79,7 @@ def run(
     from checker.cli.journals import is_journal
     from checker.cli.output import Destination, wants_colour, width_of
     from checker.cli.streams import reports
-    from checker.cli.watch import watching
+    from checker.cli.watch import listening, read_in_time, watching
     from checker.explore.budget import Budget, Meter
     from checker.library.finding import find
     from checker.report.validation import render, render_json
@@ -98,14 +98,17 @@ def run(
             raise click.UsageError(
                 "journals of nodes say all there is: leave out --format, --trace, --skip and -c"
             )
-        text, code = _explain_journals(cls, logs, shiviz)
+        with listening() as watch:
+            text, code = read_in_time(lambda: _explain_journals(cls, logs, shiviz), timeout, watch)
         destination.echo(text + "\n")
         return code
     if shiviz is not None:
         raise click.UsageError("--shiviz goes with the journals of nodes, which tell who sent what")
-    read = tuple(each for log in logs for each in by_container(read_log(log)))
     with watching() as watch:
         meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)
+        read = read_in_time(
+            lambda: tuple(each for log in logs for each in by_container(read_log(log))), timeout, watch
+        )
         if mapping is None:
             found = validate(ValidationRequest(cls, read, constants, skip, meter))
         else:

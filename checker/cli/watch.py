@@ -27,6 +27,10 @@ if TYPE_CHECKING:
     from checker.result.proof import ProofProgress, ProofSink
 
 P = TypeVar("P")
+R = TypeVar("R")
+
+READING_GRACE_S = 1.0
+"""How long reading may continue once the time is up, so that a small file always gets a report."""
 
 WITHOUT_PYTHON_S = 20.0
 """So long a call of C code may last when the time is over, in seconds of a processor."""
@@ -79,6 +83,27 @@ def listening() -> Iterator[Watch[Any]]:
     watch: Watch[Any] = Watch()
     with _interruptible(watch):
         yield watch
+
+
+def read_in_time(read: Callable[[], R], timeout: float | None, watch: Watch[Any]) -> R:
+    """Read the input files of a command, but end with `run/unfinished` after --timeout or Ctrl-C."""
+    from checker.explore.reference.watchdog import Watchdog
+    from checker.explore.system import OutOfBudget
+    from checker.lang.errors import CallError
+
+    def attempt() -> R:
+        try:
+            return read()
+        except OutOfBudget as spent:
+            raise CallError(
+                "run/unfinished",
+                f"the input was not read to its end: {spent.reason}",
+                instead="Allow more time with --timeout, or give a smaller file. If it is a pipe, its writer must close it.",
+            ) from None
+
+    watchdog = Watchdog(timeout, watch.stopped)
+    watchdog.rest_s = READING_GRACE_S
+    return watchdog.run(attempt)
 
 
 @contextmanager

@@ -19,7 +19,6 @@ The rule it keeps: a file that is not understood whole is refused, with the key.
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any, Literal, cast, get_args
@@ -27,6 +26,7 @@ from typing import Any, Literal, cast, get_args
 from attrs import field, fields, frozen
 
 from checker.files.text import read_text
+from checker.files.toml import MAX_BYTES, parse_toml
 from checker.lang.errors import CallError, Location, suggestion
 from checker.library.finding import SPECS
 
@@ -101,10 +101,12 @@ LECTURES = ("consensus", "commitment")
 
 def read_exercise(file: Path) -> Exercise:
     """The exercise in a file; CallError where the file holds none."""
-    text = read_text(str(file), "exercise/no-file", "`quorate exercise` lists those of the course.")
+    text = read_text(
+        str(file), "exercise/no-file", "`quorate exercise` lists those of the course.", limit=MAX_BYTES
+    )
     try:
-        data = tomllib.loads(text)
-    except tomllib.TOMLDecodeError as error:
+        data = parse_toml(text)
+    except ValueError as error:
         raise malformed(file, f"it is not TOML: {error}") from error
     kind = data.get("kind")
     if kind not in get_args(Kind):

@@ -21,7 +21,7 @@ from checker.library.finding import find
 from checker.result.trace import Trace
 from checker.traces.recorded import Recorded, parse, read_trace
 
-STEP = re.compile(r"\s*(?:\d+\s+)?([a-z_]\w*\(.*\)|\w+: .+)\s*", re.IGNORECASE)
+STEP = re.compile(r"\s*+(?:\d++\s++)?([a-z_]\w*+\(.*\)|\w++: .+)\s*+", re.IGNORECASE)
 """A line that names a step, as a counterexample does, "3  rm_prepares(rm1)", or as the page does: "n1: election timeout"."""
 
 MOST_NAMED = 6
@@ -115,7 +115,15 @@ def answered_run(game: Game, answer: str) -> tuple[Moment, ...]:
         return whole(game.follow(read(answer.rpartition("#")[2]).steps)).moments
     text = read_text(answer, "exercise/no-run", "Give a saved trace, or a file with a step on each line.")
     if text.lstrip().startswith("{"):
-        return whole(game.follow(steps_of_file(game, read_trace(parse(text))))).moments
+        try:
+            data = parse(text)
+        except ValueError as error:
+            raise CallError(
+                "exercise/no-run",
+                f"the file `{answer}` is not a saved trace: {error}",
+                instead="Save the trace again.",
+            ) from error
+        return whole(game.follow(steps_of_file(game, read_trace(data)))).moments
     found = [step[1] for step in map(STEP.fullmatch, text.splitlines()) if step]
     if not found:
         raise CallError(

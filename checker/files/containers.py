@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import re
 
-_NAME = re.compile(r"(?:\x1b\[[\d;]*m)*\s*(\[pod/[^\]\s]+\]|[\w.-]+(?=\s+\|))")
+_NAME = re.compile(r"(?:\x1b\[[\d;]*+m)*+\s*+(\[pod/[^\]\s]++\]|[\w.-]++(?=\s++\|))")
 
 
 def container_of(prefix: str) -> str | None:

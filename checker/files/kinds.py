@@ -37,7 +37,7 @@ _TEXTS: Sequence[tuple[str, str]] = (
     (r'\s*("""|from \S+ import |import \S+$|(?:def|class) \w+.*:$)', "a program in Python"),
     (r"\s*(#[^\n]*\n\s*)*\[[\w. \"-]+\]\s*$", "settings in TOML or INI"),
     (r"\s*(#[^\n]*\n\s*)*(---\s+\S|- [\w\"]+: |\w+:\s*\n\s*- )", YAML),
-    (r"[^\n]*?\w+=\S+[^\n=]* \w+=", PAIRS),
+    (r"[^\n]*?\w=\S++[^\n=]* \w++=", PAIRS),
     (r"(sep=.\n)?[^\n,;\t|]{0,40}([,;\t|])[^\n.!?(){}]*\n[^\n]*\2", TABLE),
 )
 _SHOWN = 40

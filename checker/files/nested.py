@@ -15,7 +15,7 @@ def unwrapped(name: str, data: Any, file: str) -> tuple[Any, str]:
     """What stands under a name of each object of a file, read once more if it is the text of an object; and how `jq` takes it out.
 
     Raises:
-        ValueError, RecursionError: for a text that begins like an object, and is no JSON.
+        ValueError: for a text that begins like an object, and is no JSON.
     """
     option = "-c"
     if isinstance(data, str) and data.lstrip().startswith("{"):

@@ -11,7 +11,8 @@ import lzma
 import tarfile
 import zipfile
 from collections.abc import Callable
-from io import BytesIO
+from io import BufferedIOBase, BytesIO
+from typing import IO
 
 _COMPRESSED: tuple[tuple[bytes, Callable[[BytesIO], gzip.GzipFile | bz2.BZ2File | lzma.LZMAFile]], ...] = (
     (b"\x1f\x8b", lambda content: gzip.GzipFile(fileobj=content)),
@@ -55,16 +56,18 @@ def kind_of(content: bytes) -> str | None:
 def unpacked(content: bytes, limit: int) -> bytes:
     """What is in a compressed file or in an archive of one file; anything else as it is.
 
-    At most `limit` bytes and one more come out, so the caller can tell that there were too many.
+    Unpacking stops soon after `limit` bytes; the caller has to refuse a result that is longer.
 
     Raises:
         ValueError, OSError, EOFError, lzma.LZMAError, zlib.error: if it cannot be taken out.
     """
-    for _ in range(_DEEPEST):
+    for _ in range(_DEEPEST + 1):
+        if len(content) > limit:
+            return content
         opener = next((each for mark, each in _COMPRESSED if content.startswith(mark)), None)
         if opener is not None:
             with opener(BytesIO(content)) as inner:
-                content = inner.read(limit + 1)
+                content = _read(inner, limit)
         elif content.startswith(b"PK\x03\x04"):
             content = _zipped(content, limit)
         elif content[257:262] == b"ustar":
@@ -74,24 +77,37 @@ def unpacked(content: bytes, limit: int) -> bytes:
     raise ValueError(f"it is packed more than {_DEEPEST} times")
 
 
+def _read(stream: IO[bytes] | BufferedIOBase, limit: int) -> bytes:
+    """Read in small chunks: for LZMA, zipfile expands as many compressed bytes as it is asked for."""
+    content = BytesIO()
+    while content.tell() <= limit and (chunk := stream.read(1 << 13)):
+        content.write(chunk)
+    return content.getvalue()
+
+
 def _zipped(content: bytes, limit: int) -> bytes:
     try:
         with zipfile.ZipFile(BytesIO(content)) as archive:
             names = archive.namelist()
             if (office := next((_OFFICE[name] for name in names if name in _OFFICE), None)) is not None:
                 raise ValueError(f"it is {office}")
-            with archive.open(_only(names)) as inner:
-                return inner.read(limit + 1)
+            member = archive.getinfo(_only(names))
+            if member.compress_type == zipfile.ZIP_BZIP2:
+                # zipfile would expand it without a limit.  Take out the bzip2 stream, which has its own checksum.
+                member.compress_type, member.file_size = zipfile.ZIP_STORED, member.compress_size
+                del member.CRC
+            with archive.open(member) as inner:
+                return _read(inner, limit)
     except (zipfile.BadZipFile, RuntimeError, NotImplementedError) as error:  # with a password: RuntimeError
         raise ValueError(f"it is a ZIP archive that cannot be unpacked here: {error}") from error
 
 
 def _tarred(content: bytes, limit: int) -> bytes:
     try:
-        with tarfile.open(fileobj=BytesIO(content)) as archive:
+        with tarfile.open(fileobj=BytesIO(content), mode="r:") as archive:
             inner = archive.extractfile(_only([each.name for each in archive if each.isfile()]))
-            return b"" if inner is None else inner.read(limit + 1)
-    except tarfile.TarError as error:
+            return b"" if inner is None else _read(inner, limit)
+    except (tarfile.TarError, RecursionError, OverflowError) as error:
         raise ValueError(f"it is a tar archive that cannot be unpacked: {error}") from error
 
 

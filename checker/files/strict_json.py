@@ -6,19 +6,39 @@ The rule it keeps: what could be read in two ways is refused, unless nobody need
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Callable
 from typing import Any
+
+from checker.files.limits import MAX_DEPTH, MAX_DIGITS, TOO_DEEP, TOO_MANY_DIGITS, OverLimit, check_value
 
 
 class Unclear(ValueError):
     """JSON that can be read in two ways, or that only some programs read."""
 
 
+class LimitedDecoder(json.JSONDecoder):
+    """A decoder that raises OverLimit for deep nesting and huge integers."""
+
+    def raw_decode(self, s: str, idx: int = 0) -> tuple[Any, int]:
+        """The value that starts at an index, and where it ends."""
+        try:
+            value, end = super().raw_decode(s, idx)
+        except (json.JSONDecodeError, Unclear):
+            raise
+        except ValueError:  # from `int`
+            raise OverLimit(TOO_MANY_DIGITS) from None
+        except RecursionError:
+            raise OverLimit(TOO_DEEP) from None
+        if end - idx > MAX_DIGITS or s.count("[", idx, end) + s.count("{", idx, end) > MAX_DEPTH:
+            check_value(value)
+        return value, end
+
+
 def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found = dict(pairs)
     if len(found) != len(pairs):
-        names = [name for name, _ in pairs]
-        twice = next(name for name in names if names.count(name) > 1)
+        twice = next(name for name, count in Counter(name for name, _ in pairs).items() if count > 1)
         raise Unclear(f"it gives {json.dumps(twice)} twice")
     return found
 
@@ -27,8 +47,8 @@ def _no_number(text: str) -> Any:
     raise Unclear(f"{text} is no number of JSON")
 
 
-DECODER = json.JSONDecoder(object_pairs_hook=_once, parse_constant=_no_number)
-"""Raises ValueError for what is no JSON, and RecursionError for what is too deep."""
+DECODER = LimitedDecoder(object_pairs_hook=_once, parse_constant=_no_number)
+"""Raises ValueError for text that is not JSON or exceeds a limit."""
 
 
 def decode_shape(text: str, place: int) -> tuple[Any, int]:
@@ -42,8 +62,7 @@ def decode_needed(text: str, place: int, needed: Callable[[str], bool]) -> tuple
     Loggers write NaN, and some write a name twice, into fields that are for people.
 
     Raises:
-        ValueError: for what is no JSON, or for a needed field that is unclear.
-        RecursionError: for what is too deep.
+        ValueError: for text that is not JSON or exceeds a limit, or for a needed field that is unclear.
     """
     try:
         return DECODER.raw_decode(text, place)
@@ -81,6 +100,6 @@ def _mark(value: Any) -> _Mark | None:
     return next((found for part in parts if (found := _mark(part)) is not None), None)
 
 
-_TOLERANT = json.JSONDecoder(
+_TOLERANT = LimitedDecoder(
     object_pairs_hook=_marked_once, parse_constant=lambda text: _Mark(f"{text} is no number of JSON")
 )

@@ -9,13 +9,17 @@ import codecs
 import lzma
 import os
 import re
+import select
 import sys
 import zlib
+from array import array
 from bisect import bisect_right
 from collections.abc import Callable
+from contextlib import suppress
 from os import PathLike
-from pathlib import Path
+from typing import Any
 
+from checker.files.limits import MAX_LINE
 from checker.files.packed import kind_of, unpacked
 from checker.lang.errors import CallError, Location
 
@@ -36,11 +40,11 @@ def read_text(path: str | PathLike[str], code: str, instead: str, *, limit: int 
 
     Raises:
         CallError: with `code`, and `instead` as what to give in its place, if the file cannot be read as text, or
-            has more than `limit` bytes.
+            has more than `limit` bytes, or a line that is too long.
     """
     name = str(path)
     try:
-        return decode(unpacked(_content(name, limit), limit), limit=limit)
+        return decode(unpacked(read_bytes(name, limit), limit), limit=limit)
     except Undecodable as error:
         at = None if error.line is None else Location(name, error.line, error.column)
         raise CallError(code, f"the file `{name}` cannot be read: {error}", instead=instead, at=at) from error
@@ -49,14 +53,40 @@ def read_text(path: str | PathLike[str], code: str, instead: str, *, limit: int 
         raise CallError(code, f"the file `{name}` cannot be read: {why}", instead=instead) from error
 
 
-def _content(name: str, limit: int) -> bytes:
-    """The bytes of a file, none of which are read if there are too many."""
+def read_bytes(name: str, limit: int = LIMIT) -> bytes:
+    """The bytes of a file, a pipe, or standard input for `-`.
+
+    Raises:
+        OSError: if they cannot be read.
+        Undecodable: if there are more than `limit`.
+    """
     if name == "-":
-        return sys.stdin.buffer.read(limit + 1)
-    with Path(name).open("rb") as file:
+        if sys.stdin is None:
+            raise OSError("standard input is closed")
+        return _read_stream(sys.stdin.buffer, limit)
+    # Opening a FIFO would block until it has a writer.
+    no_wait = getattr(os, "O_NONBLOCK", 0)
+    with open(name, "rb", opener=lambda path, flags: os.open(path, flags | no_wait)) as file:
         if os.fstat(file.fileno()).st_size > limit:
             raise _too_long(limit)
-        return file.read(limit + 1)
+        if no_wait:
+            os.set_blocking(file.fileno(), True)
+        return _read_stream(file, limit)
+
+
+def _read_stream(stream: Any, limit: int) -> bytes:
+    """Read to the end without blocking for long, so that a timeout can interrupt the wait for a silent pipe."""
+    chunks: list[bytes] = []
+    size = 0
+    while size <= limit:
+        with suppress(OSError, ValueError):  # a stream in memory, or a system that can only wait for sockets
+            if not select.select([stream], [], [], 0.1)[0]:
+                continue
+        if not (chunk := stream.read1(1 << 20)):
+            return b"".join(chunks)
+        chunks.append(chunk)
+        size += len(chunk)
+    raise _too_long(limit)
 
 
 class Undecodable(ValueError):
@@ -69,14 +99,14 @@ class Undecodable(ValueError):
 
 
 def _too_long(limit: int) -> Undecodable:
-    return Undecodable(f"it has more than {limit >> 20:,} MiB")
+    return Undecodable(f"it has more than {limit >> 20:,} MiB, which is the limit")
 
 
 def decode(content: bytes, *, limit: int = LIMIT) -> str:
     """The text of some bytes.
 
     Raises:
-        Undecodable: if it is longer than `limit`, or no Unicode text.
+        Undecodable: if it is longer than `limit`, has a line that is too long, or is not Unicode text.
     """
     if len(content) > limit:
         raise _too_long(limit)
@@ -94,12 +124,28 @@ def decode(content: bytes, *, limit: int = LIMIT) -> str:
         told = f"byte 0x{content[start + error.start]:02x} is no {encoding.upper()}, so it was saved in another encoding"
         raise Undecodable(f"{told}. Save it as UTF-8", line, column) from error
     # Files that were put together have a mark where each of them begins.
-    return text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
+    text = text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
+    _check_lines(text)
+    return text
+
+
+def _check_lines(text: str) -> None:
+    start = 0
+    while len(text) - start > MAX_LINE:
+        end = text.rfind("\n", start, start + MAX_LINE + 1)
+        if end < 0:
+            line = text.count("\n", 0, start) + 1
+            raise Undecodable(
+                f"line {line:,} is longer than the limit of {MAX_LINE >> 20} MiB. "
+                "Put each event of a large document on a line of its own"
+            )
+        start = end + 1
 
 
 def places(text: str, name: str) -> Callable[[int], Location]:
     """From places in a text to lines and columns."""
-    begins = [0, *(found.end() for found in re.finditer("\n", text))]
+    begins = array("I", [0])
+    begins.extend(found.end() for found in re.finditer("\n", text))
 
     def where(place: int) -> Location:
         line = bisect_right(begins, place)

@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from checker.files.limits import MAX_DEPTH, TOO_DEEP
 from checker.history.edn_values import NAMED, BadEdn, Verbatim, character, collection, string, tagged, word
 
 TOKEN = re.compile(
@@ -29,8 +30,6 @@ WORD, OPEN, CLOSE, STRING, MARK, CHARACTER, SPECIAL, TAG, END, WRONG = range(1, 
 """The groups of `TOKEN`."""
 
 CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
-DEEPEST = 100
-"""Levels of brackets; more are no history."""
 
 
 def forms(text: str, within: str | None = None) -> Iterator[tuple[Any, int]]:
@@ -129,8 +128,8 @@ class _Reader:
 
     def _deeper(self, at: int) -> None:
         self._depth += 1
-        if self._depth > DEEPEST:
-            raise BadEdn(f"more than {DEEPEST} levels of brackets", at)
+        if self._depth > MAX_DEPTH:
+            raise BadEdn(TOO_DEEP, at)
 
 
 def _closed(token: re.Match[str], closing: str) -> None:

@@ -13,12 +13,13 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable
-from contextlib import suppress
 from math import isfinite
 from typing import Any
 
-LONGEST = 4000
-"""Digits of a whole number; of longer ones Python reads none."""
+from checker.files.limits import MAX_DIGITS, TOO_MANY_DIGITS, is_too_large
+
+MAX_NAMESPACE = 200
+"""Characters in the namespace of a map, which is copied into each key."""
 
 INTEGER = re.compile(r"[+-]?(0|[1-9]\d*)N?", re.ASCII)
 REAL = re.compile(r"[+-]?(0|[1-9]\d*)(\.\d*)?([eE][+-]?\d+)?M?", re.ASCII)
@@ -29,7 +30,7 @@ ESCAPE = re.compile(r"\\(u[0-9a-fA-F]{4}|[0-3]?[0-7]{1,2}|.)", re.DOTALL)
 ESCAPES = {"t": "\t", "r": "\r", "n": "\n", "\\": "\\", '"': '"', "b": "\b", "f": "\f"}
 NAMED = {"nil": None, "true": True, "false": False}
 LETTERS = {"newline": "\n", "return": "\r", "space": " ", "tab": "\t", "backspace": "\b", "formfeed": "\f"}
-RECORD = re.compile(r"#[^\W\d][\w-]*(\.[\w-]+)+")
+RECORD = re.compile(r"#[^\W\d][\w-]*+(?:\.[\w-]++)++")
 QUOTES = ("'", "`", "~", "@")
 
 
@@ -80,17 +81,22 @@ def word(text: str, at: int) -> Any:
 
 def _number(text: str, at: int) -> Any:
     """A whole number, one with a point, or a text for what is neither: a ratio, or more than a computer's numbers hold."""
-    if INTEGER.fullmatch(text) and len(text) < LONGEST:
+    if INTEGER.fullmatch(text):
+        if len(text.strip("+-N")) > MAX_DIGITS:
+            raise BadEdn(TOO_MANY_DIGITS, at)
         return int(text.rstrip("N"))
     if REAL.fullmatch(text):
         value = float(text.rstrip("M"))
         return value if isfinite(value) else Verbatim(text)
     if RATIO.fullmatch(text):
         return Verbatim(text)
-    if (other := OTHER_BASE.fullmatch(text)) and len(text) < LONGEST:
-        sign, sixteen, base, digits = other.groups()
-        with suppress(ValueError):  # a digit that the base has not
-            return int(sign + (sixteen or digits), 16 if sixteen else int(base))
+    if other := OTHER_BASE.fullmatch(text):
+        sign, sixteen, radix, digits = other.groups()
+        base, digits = (16, sixteen) if sixteen else (int(radix), digits)
+        if all(int(digit, 36) < base for digit in set(digits)):
+            if len(digits) > MAX_DIGITS or is_too_large(number := int(sign + digits, base)):
+                raise BadEdn(TOO_MANY_DIGITS, at)
+            return number
     raise BadEdn(f"`{text}` is no number", at)
 
 
@@ -134,6 +140,8 @@ def tagged(tag: str, value: Any, at: int) -> Any:
     if tag.startswith("#:"):
         if not isinstance(value, dict):
             raise BadEdn(f"`{tag}` is for the names in a map", at)
+        if len(tag) > MAX_NAMESPACE:
+            raise BadEdn(f"a namespace has more than {MAX_NAMESPACE} characters", at)
         return {_qualified(name, tag.lstrip("#:")): item for name, item in value.items()}
     if isinstance(value, dict) and RECORD.fullmatch(tag):
         return value

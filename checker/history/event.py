@@ -108,7 +108,7 @@ def event(given: Any, at: Location, *, strict: bool) -> Event:
 def _way_out(given: dict[Any, Any]) -> str | None:
     """How to get at an event that a logger has wrapped in an object, or in a text."""
     for name, data in given.items():
-        with suppress(ValueError, RecursionError):
+        with suppress(ValueError):
             inner, command = unwrapped(str(name), data, "FILE")
             if isinstance(inner, dict) and {"process", "type"} <= {str(each).lower() for each in inner}:
                 return f"The event is in `{name}`. Take it out: {command}"

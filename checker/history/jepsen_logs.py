@@ -20,7 +20,7 @@ from checker.history.event import Event, event
 from checker.lang.errors import CallError, Location
 
 PRINTED = re.compile(
-    r"(?<!\S)(?!:(?:type|invoke|ok|fail|info)\b)[^\s{(\[\"]\S*\s+:(?:invoke|ok|fail|info)\s+(?:[:\"]|nil\s)"
+    r"(?<!\S)(?!:(?:type|invoke|ok|fail|info)\b)[^\s{(\[\"]\S*+\s++:(?:invoke|ok|fail|info)\s++(?:[:\"]|nil\s)"
 )
 """Where an event begins: process, type, operation; then come the value, and perhaps an error."""
 

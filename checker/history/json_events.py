@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Generator, Iterator
 from typing import Any
 
+from checker.files.limits import OverLimit
 from checker.files.strict_json import decode_needed, decode_shape
 from checker.files.text import places
 from checker.history.event import Event, event
@@ -27,9 +28,6 @@ PYTHON = re.compile(r"[{,]?\s*'")
 
 TYPOGRAPHIC = re.compile(r"[^\n\"]*[“”„]")
 """Quotes that an editor has made nicer, where JSON needs plain ones."""
-
-DEEPEST = 100
-"""Levels of brackets; more are no history."""
 
 
 def json_events(text: str, name: str) -> Iterator[Event]:
@@ -103,14 +101,18 @@ class _Reader:
     ) -> tuple[Any, int]:
         """The value that begins at a place, and where it ends."""
         try:
-            value, end = decode(self._text, place)
-            if self._text.count("[", place, end) + self._text.count("{", place, end) > DEEPEST:
-                _see_depth(value, DEEPEST)
+            return decode(self._text, place)
         except json.JSONDecodeError as error:
             raise self._mistake(error.msg, error.pos) from error
-        except (ValueError, RecursionError) as error:
+        except OverLimit as error:
+            raise CallError(
+                "history/syntax",
+                f"this value exceeds a limit: {error}",
+                instead="Record such a value as a string.",
+                at=self._where(place),
+            ) from error
+        except ValueError as error:
             raise self._mistake(str(error), place) from error
-        return value, end
 
     def ends(self, place: int) -> None:
         """See that nothing follows."""
@@ -172,12 +174,3 @@ class _Reader:
         if '":' in line and "{" not in line:
             return "This seems to be a part of an event: complete it."
         return FORMAT if "{" in line else KEEP_ALL
-
-
-def _see_depth(value: Any, levels: int) -> None:
-    """See that a value has no more levels of brackets; ValueError if it has."""
-    if isinstance(value, list | dict):
-        if not levels:
-            raise ValueError(f"more than {DEEPEST} levels of brackets")
-        for item in value if isinstance(value, list) else value.values():
-            _see_depth(item, levels - 1)

@@ -20,7 +20,7 @@ BEHIND = re.compile(
 )
 """A text in whose first line an event stands behind something else."""
 
-PREFIX = re.compile(r"""^(?:(?!":)[^\n{}])+?(?=\{\s*(?:"|:[a-z]))""", re.MULTILINE)
+PREFIX = re.compile(r"""^(?:[^\n{}"]++|"(?!:))++(?=\{\s*+(?:"|:[a-z]))""", re.MULTILINE)
 """What stands before an object in its line, and is no part of another one."""
 
 

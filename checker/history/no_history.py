@@ -23,7 +23,7 @@ INSTEAD = {
 }
 """For kinds of texts what helps more than an example of an event."""
 
-EVENT_LATER = re.compile(r"""^[^\n{]*\{\s*(?::|"[^\n]*"type")""", re.MULTILINE)
+EVENT_LATER = re.compile(r"""^[^\n{]*+\{\s*+(?::|"[^\n]*"type")""", re.MULTILINE)
 
 
 def told(text: str, name: str) -> CallError:

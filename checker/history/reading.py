@@ -54,7 +54,7 @@ def read_history(path: str | PathLike[str]) -> History:
     return history
 
 
-def _events(text: str, name: str) -> tuple[str, Iterator[Event]]:
+def _events(text: str, name: str, *, prefixed: bool = True) -> tuple[str, Iterator[Event]]:
     """How a file writes values, and its events."""
     for given in (text, COLOURS.sub("", text)) if "\x1b" in text else (text,):
         if LOOKS_LIKE_EDN.match(given):
@@ -65,8 +65,8 @@ def _events(text: str, name: str) -> tuple[str, Iterator[Event]]:
         return "edn", printed_events(given, name)
     if (found := header(given)) is not None:
         return "json", table_events(given, name, *found)
-    if BEHIND.match(given):
-        return _events(without_prefixes(given, places(given, name)), name)
+    if prefixed and BEHIND.match(given):
+        return _events(without_prefixes(given, places(given, name)), name, prefixed=False)
     if not given.strip():
         return "json", iter(())
     raise told(given, name)

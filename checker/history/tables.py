@@ -108,7 +108,7 @@ def _value(cell: str) -> Any:
     if plain[0] in '-0123456789[{"':
         try:
             return DECODER.decode(plain)
-        except (ValueError, RecursionError):
+        except ValueError:
             return cell
     return cell
 

@@ -19,6 +19,7 @@ from attrs import evolve
 
 from checker.history.edn_values import Verbatim
 from checker.history.operations import Operation, Outcome
+from checker.lang.escaping import escape
 
 
 class Notation(Enum):
@@ -125,8 +126,8 @@ def some(values: Iterable[Any]) -> str:
 def label(operation: Operation) -> str:
     """What was called, and what came back."""
     if operation.f == "txn":
-        return _transaction(operation)
-    return called(operation) + _answer(operation)
+        return escape(_transaction(operation))
+    return escape(called(operation) + _answer(operation))
 
 
 def called(operation: Operation) -> str:

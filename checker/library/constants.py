@@ -22,7 +22,8 @@ import attrs
 
 from checker.lang import source
 from checker.lang.declarations import constant_types, describe
-from checker.lang.errors import CallError, suggestion
+from checker.lang.errors import CallError, Location, suggestion
+from checker.lang.hints import sort_sizes
 from checker.lang.model import Model, constants_of
 from checker.lang.records import must_be_frozen
 from checker.lang.types import (
@@ -38,6 +39,12 @@ from checker.lang.types import (
 )
 from checker.library.finding import on_command_line
 from checker.result.codec import decode
+
+MAX_DIGITS = 100
+"""Digits of an integer constant.  Estimates of a model's size convert constants to floats."""
+
+MAX_SIZE = 10_000
+"""Members of a sort.  Each one is created before the search starts."""
 
 _TRUTH = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
@@ -86,6 +93,16 @@ def instantiate(cls: type[Model[Any]], assignments: Sequence[str] = ()) -> Model
 
 def _made(cls: type[Model[Any]], constants: Mapping[str, Any]) -> Model[Any]:
     """The model; a CallError where its own `__attrs_post_init__` refuses the constants."""
+    for sort, size in sort_sizes(
+        cls, dict.fromkeys(attrs.fields_dict(cast(Any, cls)), 1) | dict(constants)
+    ).items():
+        if size > MAX_SIZE:
+            raise CallError(
+                "constant/bad-value",
+                f"the sort `{sort.__name__}` cannot have {size:,} members: the limit is {MAX_SIZE:,}",
+                why="The number of states grows exponentially with the size of a sort.",
+                instead="Check a few members, or use `quorate prove --any-size`.",
+            )
     try:
         return cls(**constants)
     except Exception as error:
@@ -115,6 +132,8 @@ def instantiate_recorded(
                 instead=suggestion(name, known),
             )
     left = {name: data for name, data in recorded.items() if name not in named}
+    for name, data in left.items():
+        _check_digits(name, str(data))
     rough = {name: data for name, data in left.items() if isinstance(data, bool | int)}
     types = constant_types(cls, known | rough)
     decoded = {name: decode(data, types[name], f"constants.{name}") for name, data in left.items()}
@@ -140,7 +159,18 @@ def _split(cls: type[Any], known: Sequence[str], text: str) -> tuple[str, str]:
             else suggestion(name, known),
             at=on_command_line(f"-c {text}", 3, 3 + len(name)),
         )
+    _check_digits(name, text.partition("=")[2], on_command_line(f"-c {text}", 3, 3 + len(name)))
     return name, text
+
+
+def _check_digits(name: str, value: str, at: Location | None = None) -> None:
+    if any(len(digits) > MAX_DIGITS for digits in re.findall(r"\d+", value.replace("_", ""))):
+        raise CallError(
+            "constant/bad-value",
+            f"the constant `{name}` is too large: the limit is {MAX_DIGITS} digits",
+            instead="Choose a smaller value.",
+            at=at,
+        )
 
 
 def _untyped(cls: type[Any]) -> list[str]:
@@ -162,6 +192,7 @@ def parse(assignment: str, kind: FiniteType) -> Any:
     """The value in NAME=VALUE; CallError where it is none of the type."""
     name, _, text = assignment.partition("=")
     offset = len(name) + 1
+    _check_digits(name.strip(), text)
     try:
         return _value(text, offset, kind)
     except _Unreadable as error:

@@ -20,10 +20,13 @@ import textwrap
 from pathlib import Path
 
 from checker.lang.errors import Location, Problem, QuorateError
+from checker.lang.escaping import escape
 
 WIDTH = 100
 LONG = 400
 """Letters of a source line that are shown at most."""
+MAX_TEXT = 10_000
+"""Characters of a message.  It may quote a name from an input file, which can have any length."""
 BOLD, RED, BLUE, GREEN = "1", "1;31", "1;34", "1;32"
 
 
@@ -35,8 +38,7 @@ def render_error(error: QuorateError, *, colour: bool = False, width: int = WIDT
 def render_problem(problem: Problem, *, colour: bool = False, width: int = WIDTH) -> str:
     """One problem as text; it ends with a line break."""
     pen = _Pen(colour)
-    head = f"{pen(f'error[{problem.code}]', RED)}{pen(': ' + problem.what, BOLD)}"
-    lines = head.splitlines()
+    lines = [f"{pen(f'error[{problem.code}]', RED)}{pen(': ' + escape(_clip(problem.what)), BOLD)}"]
     if problem.at is not None:
         lines += _place(problem.at, pen)
     for label, style, text in (
@@ -62,11 +64,11 @@ class _Pen:
 def _place(at: Location, pen: _Pen) -> list[str]:
     """Where it is, the source line, and carets under the culprit."""
     given = at.source is not None
-    source = at.source if at.source is not None else linecache.getline(at.file, at.line)
+    source = at.source if at.source is not None else _source_line(at)
     source = source.rstrip("\n")
     number = "" if given else str(at.line)
     gutter = " " * len(number)
-    name = at.file if given else f"{shorten(at.file)}:{at.line}:{at.column}"
+    name = escape(at.file if given else f"{shorten(at.file)}:{at.line}:{at.column}")
     lines = [f"{gutter}{pen('-->', BLUE)} {name}" if number else f" {pen('-->', BLUE)} {name}"]
     if not source:
         return lines
@@ -75,6 +77,10 @@ def _place(at: Location, pen: _Pen) -> list[str]:
     if len(source) > LONG:  # a whole file may stand on one line
         cut = max(0, column - LONG // 4)
         source, column, end = source[cut : cut + LONG], column - cut, end - cut
+    column, end = (
+        len(escape(source[: max(0, each - 1)].ljust(min(each - 1, LONG + 1)))) + 1 for each in (column, end)
+    )
+    source = escape(source)
     # Tabs stay tabs under tabs, so that the carets stand where the eye expects them.
     pad = "".join("\t" if letter == "\t" else " " for letter in source[: column - 1])
     carets = "^" * max(1, min(end, len(source) + 2) - column)
@@ -87,15 +93,27 @@ def _place(at: Location, pen: _Pen) -> list[str]:
     ]
 
 
+def _source_line(at: Location) -> str:
+    """Only a regular file is opened again: a pipe would block."""
+    readable = at.file in linecache.cache or os.path.isfile(at.file)
+    return linecache.getline(at.file, at.line) if readable else ""
+
+
+def _clip(text: str) -> str:
+    if len(text) <= MAX_TEXT:
+        return text
+    return f"{text[:LONG]}… ({len(text) - 2 * LONG:,} more characters) …{text[-LONG:]}"
+
+
 def _paragraph(label: str, style: str, text: str, pen: _Pen, width: int) -> list[str]:
     """A labelled remark, wrapped under its first word, with paths as seen from here."""
-    text = text.replace(f"{Path.cwd()}{os.sep}", "")
+    text = _clip(text).replace(f"{Path.cwd()}{os.sep}", "")
     indent = " " * (len(label) + 2)
     wrapped = [
-        line
-        for piece in text.splitlines()
+        escape(line)
+        for piece in text.split("\n")
         for line in textwrap.wrap(
-            piece, max(width - len(indent), 20), break_long_words=False, break_on_hyphens=False
+            escape(piece), max(width - len(indent), 20), break_long_words=False, break_on_hyphens=False
         )
     ]
     first, *rest = wrapped or [""]

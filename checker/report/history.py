@@ -17,10 +17,12 @@ from checker.history.judgement import Judgement, Prefix, Verdict, Violation
 from checker.history.operations import Operation, Outcome
 from checker.history.wording import in_order, label, named, text, written_as
 from checker.lang.errors import counted
+from checker.lang.escaping import escape
+from checker.report import trace
 from checker.report.as_json import dump
-from checker.report.text import render_lines
+from checker.report.escaped import render_escaped
 from checker.report.timeline import Bar, Role, timeline
-from checker.report.trace import Line, line, wrapped
+from checker.report.trace import Line, line
 
 SCHEMA = "quorate.history/1"
 
@@ -39,18 +41,23 @@ STYLES = {Verdict.HOLDS: "green", Verdict.VIOLATED: "bold red", Verdict.UNKNOWN:
 def render(judgement: Judgement, name: str, *, width: int = 100, colour: bool = False) -> str:
     """The report on the history of a name."""
     with written_as(judgement.notation):
-        return render_lines(_lines(judgement, name, width), width=width, colour=colour)
+        return render_escaped(_lines(judgement, name, width), width=width, colour=colour)
+
+
+def _wrapped(words: str, width: int, indent: int = 0, style: str = "", hang: int = 2) -> list[Line]:
+    """Escape first, because wrapping would show a line break in a name as a space."""
+    return trace.wrapped(escape(words), width, indent, style, hang)
 
 
 def _lines(judgement: Judgement, name: str, width: int) -> list[Line]:
     lines = [Line(((name, "bold"), (f"  {_size(judgement)}", "")))]
-    lines += wrapped(judgement.words, width, 0, STYLES[judgement.verdict])
+    lines += _wrapped(judgement.words, width, 0, STYLES[judgement.verdict])
     if judgement.violation is not None:
         lines += _violation(judgement.violation, judgement.object, width)
     if judgement.notes:
         lines += [
             line(),
-            *(each for note in judgement.notes for each in wrapped(f"note: {note}", width, 0, "yellow")),
+            *(each for note in judgement.notes for each in _wrapped(f"note: {note}", width, 0, "yellow")),
         ]
     return lines
 
@@ -73,19 +80,19 @@ def _size(judgement: Judgement) -> str:
 
 def _violation(found: Violation, thing: str, width: int) -> list[Line]:
     head = f"{named(found.culprit)} is impossible" if found.culprit else "these answers cannot all be right"
-    lines = [line(), *wrapped(head, width, 0, "bold red"), line(), line("  why", "bold")]
+    lines = [line(), *_wrapped(head, width, 0, "bold red"), line(), line("  why", "bold")]
     for reason in found.why:
-        lines += wrapped(reason, width, 4, hang=4)
+        lines += _wrapped(reason, width, 4, hang=4)
     count = len(found.operations)
     these = "this operation" if count == 1 else f"these {count:,} operations"
     whatever = "whenever the others took effect" if thing == "queue" else "whatever the others did"
     if found.anything_before:
         whatever = "whatever was there before them, and whatever was done at the same time"
     helpers = found.helpers if len(found.helpers) <= MOST_HELPERS else ()
-    lines += [line(), *wrapped(f"impossible: {these}, {whatever}", width, 2, "bold")]
+    lines += [line(), *_wrapped(f"impossible: {these}, {whatever}", width, 2, "bold")]
     drawn = _lanes(found, helpers, width) if count <= MOST_LISTED else []
     lines += drawn or _list(found, helpers, width)
-    lines += wrapped(_freedom(found, drawn=bool(drawn and helpers)), width, 4, "dim", hang=0)
+    lines += _wrapped(_freedom(found, drawn=bool(drawn and helpers)), width, 4, "dim", hang=0)
     return lines + (_prefix(found.prefix, width) if found.prefix else [])
 
 
@@ -111,13 +118,13 @@ def _prefix(prefix: Prefix, width: int) -> list[Line]:
     at = prefix.ends_at.at
     where = f" (called in line {at.line})" if at else ""
     title = f"longest linearizable prefix: what returned before {named(prefix.ends_at)}{where}"
-    lines = [line(), *wrapped(title, width, 2, "bold")]
+    lines = [line(), *_wrapped(title, width, 2, "bold")]
     if not prefix.order:
-        return [*lines, *wrapped("nothing had returned before", width, 4)]
+        return [*lines, *_wrapped("nothing had returned before", width, 4)]
     last = prefix.order[-LAST:]
     left = len(prefix.order) - len(last)
     start = f"{counted(left, 'operation')}, then " if left else ""
-    return lines + wrapped(f"in this order: {start}{', '.join(map(label, last))}", width, 4, hang=2)
+    return lines + _wrapped(f"in this order: {start}{', '.join(map(label, last))}", width, 4, hang=2)
 
 
 # -- lanes --
@@ -126,7 +133,7 @@ def _prefix(prefix: Prefix, width: int) -> list[Line]:
 def _lanes(found: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
     """The operations of a violation, a lane for each process; nothing where that is too wide."""
     drawn = timeline([*found.operations, *_failed(found), *helpers], roles_of(found))
-    names = [f"process {lane}" for lane in drawn.lanes]
+    names = [escape(f"process {lane}") for lane in drawn.lanes]
     column = max(map(len, names)) + 3
     if 4 + column + drawn.length + 2 > width:
         return []
@@ -176,16 +183,16 @@ def _list(found: Violation, helpers: Sequence[Operation], width: int) -> list[Li
     moments = sorted(
         moment for each in there for moment in (each.called, each.returned) if moment is not None
     )
-    names = [f"process {each.process}" for each in there]
+    names = [escape(f"process {each.process}") for each in there]
     column = max(map(len, names)) + 3
     mine = {id(each) for each in (*found.operations, *_failed(found))}
-    lines = wrapped(f"{left:,} earlier ones, and then", width, 4) if left else []
+    lines = _wrapped(f"{left:,} earlier ones, and then", width, 4) if left else []
     for each, name in zip(there, names, strict=True):
         end = "" if each.returned is None else moments.index(each.returned) + 1
         free = "" if id(each) in mine else "   (may have taken effect or not)"
         mark = "  ✗" if each is found.culprit else ""
         words = f"{moments.index(each.called) + 1:>3}-{end:<3} {name.ljust(column)}{label(each)}{free}{mark}"
-        lines += wrapped(words, width, 4, "bold red" if mark else "", hang=8 + column)
+        lines += _wrapped(words, width, 4, "bold red" if mark else "", hang=8 + column)
     return lines
 
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from checker.report.text import render_lines
+from checker.report.escaped import render_escaped
 from checker.report.trace import Line, change_lines, line, wrapped
 from checker.traces.replay import Replay
 
 
 def render(replay: Replay, *, width: int = 100, colour: bool = False) -> str:
     """The report of a replay."""
-    return render_lines(_report(replay, width), width=width, colour=colour)
+    return render_escaped(_report(replay, width), width=width, colour=colour)
 
 
 def _report(replay: Replay, width: int) -> list[Line]:

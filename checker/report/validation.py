@@ -6,7 +6,7 @@ from typing import Any
 
 from checker.lang.show import show
 from checker.report.as_json import change_data, dump
-from checker.report.text import render_lines
+from checker.report.escaped import render_escaped
 from checker.report.trace import Line, change_lines, line, named_lines, wrapped
 from checker.result.codec import encode_plain
 from checker.traces.outcome import Broken, Refusal, Validation
@@ -32,7 +32,7 @@ def render(found: Validation, *, width: int = 100, colour: bool = False) -> str:
         lines += wrapped(f"a bound was reached: {bound}, first by {step}", width, 0, "yellow")
     for note in found.notes:
         lines += wrapped(note, width)
-    return render_lines(lines, width=width, colour=colour)
+    return render_escaped(lines, width=width, colour=colour)
 
 
 def _count(number: int, what: str) -> str:

@@ -24,7 +24,7 @@ from checker.lang.errors import CallError, suggestion
 from checker.lang.model import Model
 from checker.library.constants import instantiate_recorded
 from checker.traces.partial_values import NOTHING_KNOWN, Known, fits, known_of
-from checker.traces.pieces import Line, Log, Piece, located
+from checker.traces.pieces import Line, Log, Piece, located, polled
 from checker.traces.unknown_names import OF_A_LOG, OF_A_STEP, check_names, is_telling, telling
 
 KnownArguments = Mapping[int, Known]
@@ -113,15 +113,17 @@ def _given(logs: Sequence[Log], name: str) -> Iterator[Piece]:
 # -- steps --
 
 
-def events_of(declaration: Declaration, logs: Sequence[Log]) -> list[list[Event]]:
+def events_of(
+    declaration: Declaration, logs: Sequence[Log], poll: Callable[[], None] = lambda: None
+) -> list[list[Event]]:
     """The steps of each log; a located CallError for a line that cannot be understood."""
     found = []
     for log in logs:
-        for line in log.lines:
+        for line in polled(log.lines, poll):
             if not is_telling(line):
                 check_names(line.piece, OF_A_STEP, "a line", declaration)
         lines = telling(log)[heading(log) is not None :]
-        found.append([_event(declaration, line) for line in lines])
+        found.append([_event(declaration, line) for line in polled(lines, poll)])
     if not any(found):
         raise CallError(
             "log/empty",

@@ -25,7 +25,7 @@ from checker.lang.logged_node import Event, Incomplete, LoggedNode, NotExplained
 from checker.lang.model import identify
 from checker.traces.guards import guards
 from checker.traces.outcome import Refusal, Validation
-from checker.traces.pieces import Line, Log
+from checker.traces.pieces import Line, Log, polled
 from checker.traces.refusal import SEEN_FROM_THE_LOG
 
 Kind = type[LoggedNode[Any, Any]]
@@ -47,7 +47,7 @@ def judge(mapping: Kind, logs: Sequence[Log], meter: Meter) -> Validation:
 
 
 def _judge(mapping: Kind, logs: Sequence[Log], meter: Meter) -> Validation:
-    told, names, left_out = _told(mapping, logs)
+    told, names, left_out = _told(mapping, logs, meter)
     run = _Run(mapping, told, names, meter)
     stopped: str | None = None
     refusal: Refusal | None = None
@@ -69,14 +69,14 @@ def _judge(mapping: Kind, logs: Sequence[Log], meter: Meter) -> Validation:
     )
 
 
-def _told(mapping: Kind, logs: Sequence[Log]) -> tuple[list[Told], list[str], list[str]]:
+def _told(mapping: Kind, logs: Sequence[Log], meter: Meter) -> tuple[list[Told], list[str], list[str]]:
     """The lines that the mapping knows; the names of all nodes, in their order; and what to say of the other lines."""
     told: list[Told] = []
     names: set[str] = set()
     left_out: list[str] = []
     for log in logs:
         unknown = [*log.others]
-        for line in log.lines:
+        for line in polled(log.lines, meter.poll):
             event = mapping.event_in(line.data)
             if event is None:
                 unknown.append((line.number, line.shown))

@@ -18,6 +18,7 @@ from typing import Any, cast
 import attrs
 from attrs import frozen
 
+from checker.files.strict_json import DECODER
 from checker.lang.changes import ABSENT, Change, changes
 from checker.lang.errors import CallError, suggestion
 from checker.lang.show import show
@@ -216,7 +217,7 @@ def _key(piece: Piece, name: str, kind: FiniteType) -> Any:
     data: Any = name
     if isinstance(kind, IntType | BoolType):
         try:
-            data = json.loads(name)
+            data = DECODER.decode(name)
         except ValueError:
             data = name
     elif not isinstance(kind, EnumType | SortType):

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import linecache
 import re
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.files.strict_json import DECODER
+from checker.files.strict_json import decode_shape
 from checker.lang.errors import CallError, Location, QuorateError
 from checker.lang.types import FiniteType
 from checker.result.codec import decode
@@ -24,13 +25,14 @@ Route = tuple[str | int, ...]
 @frozen(eq=False)
 class Line:
     """An object in a log: its file, the number of its first line, from 1, a text that holds it, its data, and where in
-    the text it begins."""
+    the text it begins.  `line_start` is where its first line begins."""
 
     file: str
     number: int
     text: str
     data: dict[str, Any]
     start: int = 0
+    line_start: int = 0
 
     def __str__(self) -> str:
         return f"{self.file}:{self.number}"
@@ -44,7 +46,7 @@ class Line:
     def shown(self) -> str:
         """The object alone, in one line."""
         begin = _blank(self.text, self.start)
-        return " ".join(self.text[begin : DECODER.raw_decode(self.text, begin)[1]].split("\n"))
+        return " ".join(self.text[begin : decode_shape(self.text, begin)[1]].split("\n"))
 
 
 @frozen(eq=False)
@@ -77,7 +79,9 @@ class Piece:
 
     def _location(self, start: int, end: int) -> Location:
         number = self.line.number + self.line.text.count("\n", self.line.start, start)
-        return place_in(self.line.file, number, self.line.text, start, end)
+        # A whole log may be on one line, so the search for its start stays within the object.
+        begin = self.line.text.rfind("\n", self.line.start, start) + 1 or self.line.line_start
+        return place_in(self.line.file, number, self.line.text, start, end, begin)
 
     def decode(self, kind: FiniteType) -> Any:
         """The value of a type that it stands for; a located CallError where it is none."""
@@ -94,6 +98,14 @@ class Log:
     file: str
     lines: tuple[Line, ...]
     others: tuple[tuple[int, str], ...] = ()
+
+
+def polled(lines: Iterable[Line], poll: Callable[[], None]) -> Iterator[Line]:
+    """Yield the lines, and check the budget after every thousand, so that a short log always gets a report."""
+    for count, line in enumerate(lines, 1):
+        if count % 1000 == 0:
+            poll()
+        yield line
 
 
 def located(error: QuorateError, at: Location) -> CallError:
@@ -113,19 +125,20 @@ LONG = 2000
 """Of a line with more characters a message shows only the surroundings of the place."""
 
 
-def place_in(file: str, number: int, text: str, start: int, end: int) -> Location:
-    """Where a stretch of a text stands, which begins in the line of that number; it is told as far as that line goes."""
-    begin = text.rfind("\n", 0, start) + 1
-    stop = text.find("\n", start)
-    stop = len(text) if stop < 0 else stop
+def place_in(file: str, number: int, text: str, start: int, end: int, begin: int) -> Location:
+    """Where a stretch of a text stands, in the line of that number that starts at `begin`; it is told as far as that line goes."""
+    stop = text.find("\n", start, start + LONG + 1)
+    stop = min(len(text), start + LONG + 1) if stop < 0 else stop
     column, end = start - begin + 1, min(end, stop + 1) - begin + 1
     if stop - begin > LONG:
         from_here = max(begin, start - 40)
         source, shift = text[from_here : min(stop, start + 60)], from_here - begin
         return Location(f"{file}:{number}:{column}", number, column - shift, end - shift, source)
-    if linecache.getline(file, number).rstrip("\n") != text[begin:stop]:
-        # The file is compressed, or in UTF-16, and the message is to show the line all the same.
-        linecache.cache[file] = (0, None, [*[""] * (number - 1), text[begin:stop]], file)
+    cached = linecache.getline(file, number) if file in linecache.cache else None
+    if cached is None or cached.rstrip("\n") != text[begin:stop]:
+        # The file may be a pipe, compressed or in UTF-16, and the message is to show the line all the same.
+        before = [""] * (number - 1 - text.count("\n", 0, begin))
+        linecache.cache[file] = (0, None, before + text.split("\n"), file)
     return Location(file, number, column, end)
 
 
@@ -142,13 +155,13 @@ def _stretch(text: str, path: Route, begin: int = 0) -> tuple[tuple[int, int], i
             name: str | int = place
             if isinstance(step, str):
                 begun = inside
-                name, inside = DECODER.raw_decode(text, inside)
+                name, inside = decode_shape(text, inside)
                 key, inside = (begun, inside), _blank(text, inside)
             if name == step:
                 break
-            place, inside = place + 1, _blank(text, DECODER.raw_decode(text, inside)[1])
+            place, inside = place + 1, _blank(text, decode_shape(text, inside)[1])
         start = inside
-    return key, start, DECODER.raw_decode(text, start)[1]
+    return key, start, decode_shape(text, start)[1]
 
 
 def _blank(text: str, start: int) -> int:

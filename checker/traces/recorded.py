@@ -17,6 +17,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.files.kinds import kind_of_data
+from checker.files.strict_json import LimitedDecoder
 from checker.lang.errors import CallError, suggestion
 from checker.result.codec import whole
 
@@ -45,10 +46,9 @@ def parse(text: str) -> Any:
     """The data of a JSON text.
 
     Raises:
-        ValueError: for what is no JSON.
-        RecursionError: for what is too deep.
+        ValueError: for text that is not JSON or exceeds a limit.
     """
-    return json.loads(text, parse_float=whole)
+    return LimitedDecoder(parse_float=whole).decode(text)
 
 
 def read_trace(data: Any, property_name: str | None = None) -> Recorded:
@@ -178,7 +178,7 @@ def _object_in(given: Any, where: str) -> dict[str, Any]:
     """An object that stands in the `#meta` of ITF, as text, or as it is in files of before."""
     try:
         found = parse(given) if isinstance(given, str) else given
-    except (ValueError, RecursionError):
+    except ValueError:
         found = None
     if not isinstance(found, dict):
         raise _no_trace(f"`{where}` is no object, nor text that holds one")

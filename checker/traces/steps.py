@@ -38,7 +38,7 @@ def judge(asked: ValidationRequest) -> Validation:
     declaration = declare(model_of(asked.cls, asked.logs, asked.constants))
     system = ReferenceSystem(declaration, poll=asked.meter.poll)
     begun = beginnings(declaration, asked.logs)
-    events = events_of(declaration, asked.logs)
+    events = events_of(declaration, asked.logs, asked.meter.poll)
     named = all(not event.observes for log in events for event in log)
     skip = asked.skip if asked.skip is not None else 0 if named else SKIP
     return _Case(asked, declaration, system, begun, events, skip, in_time(events)).validation()

@@ -132,7 +132,7 @@ def _step_inside(data: Any, name: str, actions: Mapping[str, Action]) -> str | N
     """What to do about a step that a logger has wrapped in an object, or in a text."""
     try:
         inner, command = unwrapped(name, data, "LOG")
-    except (ValueError, RecursionError):
+    except ValueError:
         return "It holds a part of a step, as text that was cut off." if '"action"' in data else None
     if isinstance(inner, dict) and isinstance(inner.get("action"), str) and inner["action"] in actions:
         return f"It holds a step: take it out, as in {command}."

@@ -1,0 +1,41 @@
+"""The limits on input files.  Below them, reading takes time and memory in proportion to the size of the file."""
+
+from __future__ import annotations
+
+from typing import Any
+
+MAX_LINE = 64 << 20
+"""Characters in one line."""
+
+MAX_DEPTH = 100
+"""Levels of nesting.  Code that works on the values may then recurse."""
+
+MAX_DIGITS = 4000
+"""Decimal digits of an integer.  Python converts at most 4,300, and sums of such integers have to be printed too."""
+
+_TOO_LARGE = 10**MAX_DIGITS
+
+TOO_DEEP = f"more than {MAX_DEPTH} levels of brackets"
+TOO_MANY_DIGITS = f"an integer has more than {MAX_DIGITS:,} digits"
+
+
+class OverLimit(ValueError):
+    """The input exceeds a limit; the message states it."""
+
+
+def is_too_large(number: int) -> bool:
+    """True if an integer has more than `MAX_DIGITS` digits."""
+    return abs(number) >= _TOO_LARGE
+
+
+def check_value(value: Any) -> None:
+    """Raise OverLimit if decoded JSON or TOML is nested too deeply or contains too large an integer."""
+    level = [value]
+    for _ in range(MAX_DEPTH + 1):
+        if any(type(item) is int and is_too_large(item) for item in level):
+            raise OverLimit(TOO_MANY_DIGITS)
+        containers = [item for item in level if type(item) is dict or type(item) is list]
+        if not containers:
+            return
+        level = [child for item in containers for child in (item.values() if type(item) is dict else item)]
+    raise OverLimit(TOO_DEEP)
