@@ -536,6 +536,11 @@ def test_nothing_is_raised_after_the_end(run: Any, monkeypatch: pytest.MonkeyPat
     assert not [thread for thread in threading.enumerate() if thread.name == "quorate-watchdog"]
 
 
+def test_no_thread_is_started_in_a_browser(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(watchdog, "sys", SimpleNamespace(platform="emscripten"))
+    assert "quorate-watchdog" not in [thread.name for thread in Watchdog(HOUR).run(threading.enumerate)]
+
+
 STRESS = """
 import gc, sys, threading, time
 from checker.explore.reference import endless, watchdog
