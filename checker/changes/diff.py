@@ -103,9 +103,23 @@ class _Comparison:
 
     def difference(self) -> Difference:
         """Everything that a report needs."""
-        same = same_steps(*self.declared)
+        same = same_steps(*self.declared) and self._is_same_with_larger_bounds()
         with compiling(self._coming() if not same else iter(())):
             return self._difference(same)
+
+    def _is_same_with_larger_bounds(self) -> bool:
+        """The compiler fills constants into types, so `Between(0, "most")` and `Between(0, 3)` may look the same."""
+        larger = [] if self.old.cls is self.new.cls else [*larger_models(self.new_model, self.free)]
+        if not larger:
+            return True
+        try:
+            old = with_bounds(self.old.cls, self.new_model, self.asked.constants, constants_of(larger[-1]))
+            return same_steps(declare(old), declare(larger[-1]))
+        except (
+            CallError,
+            ValueError,
+        ):  # the old version refuses these bounds, so there is nothing to compare
+            return True
 
     def _difference(self, same: bool) -> Difference:
         methods = tuple(

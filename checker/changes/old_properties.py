@@ -19,7 +19,7 @@ from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import footprint
 from checker.changes.methods import Method, mangled, name_of_model
 from checker.changes.references import ABSENT
-from checker.changes.rewriting import Draft, derived, renamed
+from checker.changes.rewriting import Draft, derived, renamed, seeing
 from checker.changes.same_code import SameCode
 from checker.changes.same_property import PropertyMatcher, method_name, properties_of
 from checker.changes.searching import Searching
@@ -27,6 +27,7 @@ from checker.explore.exploration import Move
 from checker.explore.search import DEADLOCK
 from checker.lang.declarations import Action, Declaration, Fairness, Property, Refinement, Temporal, declare
 from checker.lang.errors import QuorateError, SpecError
+from checker.lang.extensions import extended_types, method_hints
 from checker.lang.hints import sort_sizes
 from checker.lang.marks import marked_methods
 from checker.lang.model import constants_of
@@ -226,7 +227,8 @@ class _Hybrid:
         """Draft copies of a method and its helpers.  Returns the name of the copy; None if it might mean something else."""
         reads, cls = footprint(home, name), type(home.model)
         constants = constants_of(home.model), constants_of(self.new.model)
-        if self.counterparts or reads.incomplete or (reads.enumerates and constants[0] != constants[1]):
+        has_other_types = constants[0] != constants[1] or extended_types(cls)
+        if self.counterparts or reads.incomplete or (reads.enumerates and has_other_types):
             return None
         if sort_sizes(cls, constants[0]) != sort_sizes(type(self.new.model), constants[1]):
             return None
@@ -239,6 +241,10 @@ class _Hybrid:
         }
         try:
             drafts = [renamed(cls, method, copies.get, copy) for method, copy in copies.items()]
+            if extended_types(cls):  # inherited annotations stand for the extended types
+                drafts = [
+                    evolve(one, like=seeing(one.like, method_hints(cls, one.like), {})) for one in drafts
+                ]
         except SpecError:
             return None
         for method, draft in zip(copies, drafts, strict=True):

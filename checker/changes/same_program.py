@@ -1,102 +1,76 @@
-"""Whether two versions are the same program: equal in the typed IR, whatever their text."""
+"""Compares two versions by their compiled programs, whatever their text.  What does not compile counts as different."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Collection
 from typing import Any
 
 from attrs import evolve
 
+from checker.changes.normal_form import Numbering, Terms
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.nodes import (
-    Aggregate,
-    Comprehension,
-    Expr,
-    Fold,
-    For,
-    Let,
-    Local,
-    MapComprehension,
-    Quantifier,
-    With,
-)
-from checker.compiler.ir.program import Function, Transition
-from checker.compiler.ir.walk import rebuilt
-from checker.lang.declarations import Declaration
+from checker.compiler.ir.program import Transition
+from checker.lang.declarations import Declaration, Property
 from checker.lang.errors import SpecError
 from checker.lang.marks import marked_methods
 
 
 def same_steps(old: Declaration, new: Declaration) -> bool:
-    """Whether two versions have the same initial states and steps because they say the same.
-
-    Where the compiler does not read one of them, nobody knows: only a search can tell.
-    """
+    """True if two versions have the same initial states, steps, final states and boundary, by their code alone."""
     if old.state != new.state or _conditions(old) != _conditions(new):
         return False
+    terms = Terms()
+    shared = {one.name for one in old.actions} & {one.name for one in new.actions}
     try:
-        return _meaning(old) == _meaning(new)
-    except SpecError:
+        return _meaning(old, terms, shared) == _meaning(new, terms, shared)
+    except (SpecError, OverflowError, RecursionError):
         return False
 
 
-def _meaning(declaration: Declaration) -> tuple[Any, ...]:
-    """The program of a version without properties, names of files and places."""
-    steps_only = evolve(declaration, properties=(), lemmas=(), refinements=(), temporal=(), fairness=())
-    program = compile_model(steps_only)
-    steps = (*program.initial, *program.actions)
+def implies(new: Declaration, premise: Property, old: Declaration, conclusion: Property) -> bool:
+    """True if one predicate implies another by its boolean structure: it is the same, or has more conjuncts."""
+    terms = Terms()
+
+    def number(declaration: Declaration, prop: Property) -> int:
+        program = compile_model(evolve(_steps_only(declaration), initial=(), actions=(), properties=(prop,)))
+        return Numbering(program, terms).of(program.properties[0].body, program.properties[0].states)
+
+    try:
+        return terms.choose(number(new, premise), number(old, conclusion), terms.true) == terms.true
+    except (SpecError, OverflowError, RecursionError):
+        return False
+
+
+def _steps_only(declaration: Declaration) -> Declaration:
+    return evolve(declaration, properties=(), lemmas=(), refinements=(), temporal=(), fairness=())
+
+
+def _meaning(declaration: Declaration, terms: Terms, named: Collection[str]) -> tuple[Any, ...]:
+    """The program of a version.  Only the `named` actions keep their names: the others may have been renamed."""
+    program = compile_model(_steps_only(declaration))
+    numbering = Numbering(program, terms)
+    actions = zip(program.actions, declaration.actions, strict=True)
     return (
-        program.state,
-        tuple(map(_step, steps)),
-        tuple((one.kind, _numbered(one.states, one.body)) for one in (*program.final, *program.boundary)),
-        tuple(map(_function, program.functions)),
-        tuple(sorted((name, repr(value)) for name, _, value in program.constants)),
+        Counter(_step(one, numbering) for one in program.initial),
+        Counter(
+            (one.name if one.name in named else action.fair, _step(one, numbering)) for one, action in actions
+        ),
+        {(one.kind, numbering.of(one.body, one.states)) for one in (*program.final, *program.boundary)},
+        {name: repr(value) for name, _, value in program.constants},
     )
 
 
-def _step(one: Transition) -> tuple[Any, ...]:
-    """A transition; the names of its choices are seen in runs, and count."""
-    names = [choice.name for choice in one.choices]
-    domains = [choice.domain for choice in one.choices]
-    inside = _numbered((one.state or "", *names), one.body, *domains)
-    return one.name, names, [(choice.type, choice.subsets) for choice in one.choices], inside, one.fault
+def _step(step: Transition, numbering: Numbering) -> tuple[Any, ...]:
+    names = (step.state or "", *(choice.name for choice in step.choices))
+    choices = tuple(
+        (one.type, one.subsets, None if one.domain is None else numbering.of(one.domain, names))
+        for one in step.choices
+    )
+    return choices, numbering.of(step.body, names), step.fault
 
 
-def _function(one: Function) -> tuple[Any, ...]:
-    names = [parameter.name for parameter in one.parameters]
-    return one.name, [parameter.type for parameter in one.parameters], _numbered(names, one.body)
-
-
-def _numbered(parameters: Sequence[str], *bodies: Expr | None) -> list[Expr | None]:
-    """Expressions with numbers for the names of variables, in the order in which they are met.
-
-    Different names get different numbers, so that what is equal then means the same.
-    """
-    numbers = {name: str(place) for place, name in enumerate(parameters)}
-
-    def number(name: str) -> str:
-        return numbers.setdefault(name, str(len(numbers)))
-
-    def change(node: Expr) -> Expr:
-        found: dict[str, Any] = {}
-        if isinstance(node, Local | Let | Fold):
-            found["name"] = number(node.name)
-        if isinstance(node, Fold):
-            found["accumulators"] = tuple(map(number, node.accumulators))
-        if isinstance(node, Quantifier | Comprehension | MapComprehension | Aggregate):
-            found["qualifiers"] = tuple(
-                evolve(one, name=number(one.name)) if isinstance(one, For | With) else one
-                for one in node.qualifiers
-            )
-        return rebuilt(evolve(node, **found) if found else node, change)
-
-    return [None if body is None else change(body) for body in bodies]
-
-
-def _conditions(declaration: Declaration) -> dict[str, str | None]:
-    """Under which constants each action exists: the same steps under these may be others under others."""
-    return {
-        name: role.when
-        for name, (_, role) in marked_methods(type(declaration.model)).items()
-        if role.kind == "action"
-    }
+def _conditions(declaration: Declaration) -> dict[str, str]:
+    """The actions that exist only under some constants, with the conditions."""
+    roles = marked_methods(type(declaration.model)).items()
+    return {name: role.when for name, (_, role) in roles if role.when is not None}

@@ -17,6 +17,7 @@ import attrs
 from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import Footprint, footprint
 from checker.changes.same_code import SameCode
+from checker.changes.same_program import implies
 from checker.explore.search import DEADLOCK
 from checker.lang.declarations import Action, Declaration, Property, Refinement, Temporal
 from checker.lang.errors import SpecError
@@ -140,6 +141,8 @@ class PropertyMatcher:
                 or pair[0].kind != pair[1].kind
             ):
                 return False
+            if not self.counterparts and implies(self.new, pair[1], self.old, pair[0]):
+                return True
             old, new = (pair[0],), (pair[1],)
         reads = [footprint(self.old, one.name) for one in old] + [
             footprint(self.new, one.name) for one in new

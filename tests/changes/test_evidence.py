@@ -126,6 +126,46 @@ def test_a_safe_change_that_a_property_observes_passes(tmp_path: Path, change: s
     assert json.loads(DifferenceReport((difference,)).json())["observed_by"] == list(difference.observed_by)
 
 
+GUARD = "if s.phase is Phase.DONE or s.attempts == 2:\n            return None"
+REFACTORINGS: dict[str, Edits] = {
+    "an extracted helper": (
+        ("s.answered and s.phase is Phase.SENT else", "self.may_finish(s) else"),
+        ("#model", "def may_finish(self, s: State) -> bool:\n        return s.answered and s.phase is Phase.SENT"),
+    ),
+    "split and reordered guards": (
+        (GUARD, "if 2 == s.attempts:\n            return None\n        if s.phase is Phase.DONE:\n            return None"),
+    ),
+    "De Morgan": ((GUARD, "if not (s.phase is not Phase.DONE and s.attempts != 2):\n            return None"),),
+    "a named number": (("s.attempts == 2", "s.attempts == self.TRIES"), ("#model", "TRIES: ClassVar[int] = 2")),
+    "a constructor for evolve": (
+        ("evolve(s, phase=Phase.DONE)", "State(Phase.DONE, s.attempts, s.queue, s.charged, s.answered, s.logged)"),
+    ),
+    "a renamed action": (("def charges", "def bills"),),
+    "a helper in a property": (
+        ("return s.charged <= 1", "return not self.is_overcharged(s)"),
+        ("#model", "def is_overcharged(self, state: State) -> bool:\n        return state.charged > 1"),
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("change", REFACTORINGS)
+def test_a_refactoring_is_the_same_program(tmp_path: Path, change: str) -> None:
+    difference = compare(tmp_path, FIXED, edited(FIXED, *REFACTORINGS[change]), "Payments")
+    assert (difference.exit_code, difference.same_steps) == (0, True)
+
+
+def test_a_number_in_place_of_a_bound_is_no_refactoring(tmp_path: Path) -> None:
+    """With the default of the bound both versions compile to the same program."""
+    old = edited(
+        FIXED,
+        ("Between(0, 4)", "Between(0, 'most')"),
+        ("#model", "most: int = 4\n    @action\n    def skips(self, s: State, to: Annotated[int, Between(0, 'most')]) -> State:\n"
+         "        return evolve(s, logged=to)"),
+    )  # fmt: skip
+    new = edited(old, ("to: Annotated[int, Between(0, 'most')]", "to: Annotated[int, Between(0, 4)]"))
+    assert not compare(tmp_path, old, new, "Payments").same_steps
+
+
 LOGS_TWICE = ("logged=s.logged + 1", "logged=s.logged + 2")
 UNOBSERVED: dict[str, Edits] = {
     "a counter": (LOGS_TWICE,),

@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+from itertools import product
 from pathlib import Path
+from random import Random
 
 import pytest
 
+from checker.changes.mutants import mutants_of, mutated
+from checker.changes.normal_form import Numbering, Terms
 from checker.changes.same_program import same_steps
 from checker.changes.versions import two_versions
+from checker.compiler.compile_model import compile_model
+from checker.compiler.ir.nodes import BOOL, And, Expr, If, Local, Not, Or
 from checker.lang.declarations import declare
+from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.changes.test_diff import TICKETS
 
 LOCALS = TICKETS.replace(
@@ -21,10 +28,12 @@ LOCALS = TICKETS.replace(
 @pytest.mark.parametrize(
     ("change", "same"),
     [
-        (
-            ("out, back = s.given, s.served", "back, out = s.served, s.given"),
-            False,
-        ),  # another order of evaluation
+        (("out, back = s.given, s.served", "back, out = s.served, s.given"), True),
+        (("out, back = s.given, s.served", "back, out = s.given, s.served"), False),
+        (("back + one >= out + one", "not back + one < out + one"), True),
+        (("back + one >= out + one", "not back + one <= out + one"), False),
+        (("any(", "all("), False),
+        (("range(2)", "range(3)"), False),
         (("out", "handed"), True),
         ((" one", " each"), True),
         (("back + one >= out + one", "out + one >= back + one"), False),
@@ -40,3 +49,35 @@ def test_a_renamed_variable_is_no_change(tmp_path: Path, change: tuple[str, str]
     Path(tmp_path, "new.py").write_text(head + (mark + body).replace(*change) + end + rest)
     old, new = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
     assert same_steps(declare(old.cls()), declare(new.cls())) is same
+
+
+def test_conditions_have_one_number_exactly_if_they_have_one_truth_table() -> None:
+    random, terms = Random(1), Terms()
+    program = compile_model(declare(TwoPhaseCommit()))
+    numbering = Numbering(program, terms)
+    rows = list(product((False, True), repeat=3))
+
+    def condition(depth: int) -> tuple[Expr, tuple[bool, ...]]:
+        if depth == 0:
+            index = random.randrange(3)
+            return Local("abc"[index], type=BOOL), tuple(row[index] for row in rows)
+        (a, x), (b, y), (c, z) = (condition(random.randrange(depth)) for _ in range(3))
+        return random.choice(
+            [
+                (Not(a, type=BOOL), tuple(not p for p in x)),
+                (And((a, b), type=BOOL), tuple(p and q for p, q in zip(x, y, strict=True))),
+                (Or((a, b), type=BOOL), tuple(p or q for p, q in zip(x, y, strict=True))),
+                (If(a, b, c, type=BOOL), tuple(q if p else r for p, q, r in zip(x, y, z, strict=True))),
+            ]
+        )
+
+    pairs = {(numbering.of(node, "abc"), table) for node, table in (condition(4) for _ in range(500))}
+    assert len(pairs) == len(dict(pairs)) == len({table for _, table in pairs}) > 50
+
+
+@pytest.mark.slow
+def test_no_mutant_is_the_same_program() -> None:
+    original = declare(TwoPhaseCommit(rms=2))
+    mutants = [declare(mutated(TwoPhaseCommit, [one])(rms=2)) for one in mutants_of(TwoPhaseCommit)]
+    assert len(mutants) >= 10
+    assert not any(same_steps(original, one) for one in mutants)
