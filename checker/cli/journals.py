@@ -132,7 +132,7 @@ def _check_file(path: Path) -> None:
 
 def _gap(node: str, missing: range) -> str:
     """What a journal lacks, in words."""
-    lines = f"line {missing[0]}" if len(missing) == 1 else f"lines {missing[0]} to {missing[-1]}"
+    lines = f"line {missing[0]}" if missing[0] == missing[-1] else f"lines {missing[0]} to {missing[-1]}"
     return f"the journal of {node} lacks {lines}: what the node did there is not known"
 
 

@@ -13,7 +13,7 @@ MAX_DEPTH = 100
 MAX_DIGITS = 4000
 """Decimal digits of an integer.  Python converts at most 4,300, and sums of such integers have to be printed too."""
 
-_TOO_LARGE = 10**MAX_DIGITS
+_TOO_LARGE: int = 10**MAX_DIGITS
 
 TOO_DEEP = f"more than {MAX_DEPTH} levels of brackets"
 TOO_MANY_DIGITS = f"an integer has more than {MAX_DIGITS:,} digits"
