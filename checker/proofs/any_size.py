@@ -152,7 +152,7 @@ class _AnySize:
         if checks:
             return [f"cross-checked by a search with {' and with '.join(map(str, checks))}."]
         return [
-            f"not cross-checked by a search: {self.session.out_of_budget() or 'the model allows no larger instance'}."
+            f"not cross-checked by a search: {self.session.out_of_budget() or 'no larger instance is allowed and small enough'}."
         ]
 
     def _holds_for(self, name: str, tried: Sequence[tuple[int, Result | None]]) -> str:

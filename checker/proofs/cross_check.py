@@ -8,7 +8,8 @@ machine.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import islice
+from itertools import islice, takewhile
+from math import prod
 
 from attrs import frozen
 
@@ -25,6 +26,9 @@ from checker.proofs.session import Session
 
 MAX_STATES = 300
 """Maximum number of states in each search."""
+
+MAX_CHOICES = 10_000
+"""Maximum number of combinations of parameters for one action, which a search tries in every state."""
 
 ORDERS: tuple[Order, ...] = ("bfs", "dfs")
 """One search for each: breadth first covers all short traces, and depth first reaches long ones."""
@@ -49,7 +53,9 @@ def cross_check(
     declaration: Declaration, free: FreeConstants, proved: Sequence[str], session: Session, *, refined: bool
 ) -> list[CrossCheck]:
     """Search two larger instances for violations of what is proved.  Raises InternalError if there is one."""
-    instances = islice(larger_instances(declaration, free, refined=refined), len(ORDERS))
+    instances = islice(
+        takewhile(_is_searchable, larger_instances(declaration, free, refined=refined)), len(ORDERS)
+    )
     checks = []
     for instance, order in zip(instances, ORDERS, strict=False):
         constants = " ".join(f"{name}={getattr(instance.model, name)}" for name in free.names)
@@ -82,3 +88,11 @@ def cross_check(
         if result.states is not None:
             checks.append(CrossCheck(constants, result.states.distinct, result.stopped is None))
     return checks
+
+
+def _is_searchable(instance: Declaration) -> bool:
+    """Whether each action has few enough choices.  The budget of states does not limit the work for one state."""
+    return all(
+        prod(one.type.count() for one in action.parameters if one.over_type) <= MAX_CHOICES
+        for action in (*instance.initial, *instance.actions)
+    )

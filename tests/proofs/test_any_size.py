@@ -209,9 +209,21 @@ def test_the_cross_check_has_a_budget_of_states() -> None:
     assert note.endswith("nodes=6 quorum=4 (the first 300 states).")
 
 
-def test_a_proof_without_a_larger_instance_says_so() -> None:
-    result = prove(Rises(top=9), any_size=True, deadlock=False)
-    assert "not cross-checked by a search: the model allows no larger instance." in result.notes
+@frozen
+class Rewires(Rises):
+    """With four nodes the parameter has 65,536 values."""
+
+    nodes: Size[Node] = 3
+
+    @action
+    def rewires(self, s: Gauge, links: frozenset[tuple[Node, Node]]) -> Gauge:
+        return evolve(s, level=0) if links else s
+
+
+@pytest.mark.parametrize("model", [Rises(top=9), Rewires()], ids=repr)
+def test_a_proof_that_is_not_cross_checked_says_so(model: Rises) -> None:
+    result = prove(model, any_size=True, deadlock=False)
+    assert "not cross-checked by a search: no larger instance is allowed and small enough." in result.notes
 
 
 @frozen
