@@ -106,7 +106,8 @@ def findings(
     by_name: dict[str, list[Claim]] = {}
     for claim in liveness.claims:
         by_name.setdefault(claim.name, []).append(claim)
-    cut_loops = CutLoops(graph, source, bounds if whole and liveness.cut_loops else ())
+    fair = sum({1 << each.mark for claim in liveness.claims for each in claim.constraints})
+    cut_loops = CutLoops(graph, source, bounds if whole and liveness.cut_loops else (), fair)
     return tuple(
         _Property(liveness, graph, source, whole, cut_loops).finding(name, own)
         for name, own in by_name.items()

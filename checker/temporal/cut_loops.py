@@ -48,6 +48,8 @@ class CutLoops:
     graph: StateGraph
     source: Source
     bounds: Sequence[BoundReached]
+    fair: int
+    """A bit for each mark that some claim assumes fairness of."""
 
     def warning(self, claim: Claim) -> str | None:
         """The warning for a claim, or None if the bounds hide no violation of it."""
@@ -74,11 +76,13 @@ class CutLoops:
     def _unrolled(self) -> Unrolling | None:
         if self.graph.states > MAX_STATES:
             return None
-        return Unrolling(self.source, (), map(self.graph.state, range(self.graph.states)), MAX_STEPS)
+        return Unrolling(
+            self.source, (), map(self.graph.state, range(self.graph.states)), MAX_STEPS, self.fair
+        )
 
     def _unroll_around(self, lasso: Path) -> Unrolling:
         states = [self.graph.state(number) for number in lasso.states]
-        return Unrolling(self.source, states[: lasso.loop], states[lasso.loop :], MAX_LOCAL_STEPS)
+        return Unrolling(self.source, states[: lasso.loop], states[lasso.loop :], MAX_LOCAL_STEPS, self.fair)
 
     def _refuted(self, claim: Claim, unrolled: Unrolling) -> str | None:
         lasso = unrolled.graph.find(automaton_of(claim.counter), claim.constraints)

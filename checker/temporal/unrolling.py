@@ -16,6 +16,7 @@ from operator import or_
 from attrs import frozen
 
 from checker.explore.system import State
+from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.world import World
 from checker.temporal.explicit_graph import ListedGraph
@@ -44,9 +45,13 @@ class Unrolling:
     """The graph of some states within the bounds, and of what follows them beyond the bounds.
 
     Exploration starts at `roots`; the states of `stem` are only included.  `is_complete` is false if it ended early.
+    `fair` has a bit for each mark that fairness is assumed of.
     """
 
-    def __init__(self, source: Source, stem: Iterable[State], roots: Iterable[State], max_steps: int) -> None:
+    def __init__(
+        self, source: Source, stem: Iterable[State], roots: Iterable[State], max_steps: int, fair: int
+    ) -> None:
+        self._fair = fair
         self._source = source
         self._budget = float(max_steps)
         self._nodes: list[_Node] = []
@@ -130,7 +135,7 @@ class Unrolling:
                 marks[after] |= letters.step(state, action, arguments, after)
             steps = []
             for action, arguments, after in transitions:
-                if self._exceeds_crashes(after):
+                if self._is_assumed_away(after, marks[after]):
                     continue
                 within = system.fault(after, state if inside else None) is None and system.inside(after)
                 target = self._source.stored(after) if within else after
@@ -139,11 +144,12 @@ class Unrolling:
         except (SpecError, TypeError) as error:  # TypeError: a successor is not hashable
             raise _Incomplete from error
 
-    def _exceeds_crashes(self, state: State) -> bool:
-        """The number of crashes in a cluster is an assumption about failures, not a limit of the search."""
-        return isinstance(state, World) and state.crashes > getattr(
-            self._source.letters.declaration.model, "crashes", state.crashes
-        )
+    def _is_assumed_away(self, after: State, marks: int) -> bool:
+        """A cluster assumes finitely many crashes, and finitely many requests unless fairness demands more."""
+        model = self._source.letters.declaration.model
+        if not (isinstance(model, Cluster) and isinstance(after, World)):
+            return False
+        return after.crashes > model.crashes or (after.requests > model.requests and not marks & self._fair)
 
     def _graph(self) -> ListedGraph:
         source, numbers = self._source, self._numbers
