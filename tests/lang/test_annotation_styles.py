@@ -13,7 +13,9 @@ import pytest
 from attrs import frozen
 
 from checker.api import check, prove
+from checker.changes.diff import ComparisonRequest, compare_versions
 from checker.changes.mutants import mutants_of, mutated
+from checker.changes.versions import two_versions
 from checker.compiler.compile_model import compile_model
 from checker.compiler.interpreter.system import InterpretedSystem
 from checker.explore.budget import Budget, Meter
@@ -22,6 +24,7 @@ from checker.explore.search import Checks, Search
 from checker.lang.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lint import lint
+from checker.result.difference import Difference
 from checker.result.result import Counts, Evidence
 from checker.surveys.assumptions.relax import assumptions_of
 from impl.codec import Codec, Malformed
@@ -137,6 +140,29 @@ def test_codec(spec: Spec, style: Style, tmp_path: Path) -> None:
         assert codec.unpack(codec.pack(state, kind), kind) == state
     with pytest.raises(Malformed):
         codec.value({"unknown": 1}, kind)
+
+
+def compared(style: Style, folder: Path, text: str, old: str, new: str) -> Difference:
+    assert old in text
+    files = style.write(folder, text, "old"), style.write(folder, text.replace(old, new), "new")
+    return compare_versions(*two_versions(*map(str, files)), ComparisonRequest(()))
+
+
+@cases("aliases", "generics")
+def test_diff_finds_no_change_in_a_copy(spec: Spec, style: Style, tmp_path: Path) -> None:
+    text = spec.text.replace(f"@always\n    def {spec.violated}", f"@sometimes\n    def {spec.violated}")
+    difference = compared(style, tmp_path, text, "class Made(", "# A comment.\nclass Made(")
+    assert (difference.exit_code, difference.same_steps, difference.methods) == (0, True, ())
+
+
+@every_style
+def test_diff_sees_a_change_inside_an_alias(style: Style, tmp_path: Path) -> None:
+    text = sources.ALIASES.replace("reply: Reply) -> Next", "reply: Sent) -> Next").replace(
+        "def first(", "+type Sent = Granted\n-Sent = Granted\n\ndef first("
+    )
+    difference = compared(style, tmp_path, text, "Sent = Granted", "Sent = Reply")
+    assert difference.exit_code == 1
+    assert [one.name for one in difference.properties if one.outcome == "lost"] == ["never_refused"]
 
 
 @every_style
