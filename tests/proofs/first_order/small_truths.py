@@ -488,6 +488,7 @@ class CountsAmongKeys(CountsAsKeys):
 # -- bounds that name constants --
 
 Slot = Annotated[int, Between(0, 3)]
+Rank = Annotated[int, Between(0, "nodes")]
 Level = Annotated[int, Between(0, "top")]
 
 
@@ -501,16 +502,17 @@ class Levels:
 
 @frozen
 class OtherKeys(Model[Levels]):
-    """Two types of keys are the same only while `top` is 3."""
+    """Two types of keys are the same only while `top` equals `nodes`."""
 
+    nodes: Size[Node] = 3
     top: Annotated[int, Between(1, 9)] = 3
 
     @initial
     def begins(self) -> Levels:
         return Levels(0, Map.fill(self.every(Level), False))
 
-    def slots(self) -> Map[Slot, bool]:
-        return Map.fill(self.every(Slot), True)
+    def slots(self) -> Map[Rank, bool]:
+        return Map.fill(self.every(Rank), True)
 
     @action
     def resets(self, s: Levels) -> Levels:
@@ -563,7 +565,7 @@ class CallInCondition(Looks):
 class SubsetOfWiderSet(Model[Picked]):
     """The members of a parameter's domain must be of its type."""
 
-    top: Annotated[int, Between(1, 9)] = 3
+    top: Annotated[int, Between(1, 9)] = 1
 
     @initial
     def begins(self) -> Picked:

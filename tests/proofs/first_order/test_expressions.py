@@ -36,7 +36,7 @@ from tests.programs.twins import sampled
 
 pytestmark = pytest.mark.slow
 
-STATES = 16
+STATES = 24
 
 
 def pinned(m: Machine, kind: FiniteType, value: Any, members: dict[Variable, int]) -> Value:
@@ -82,6 +82,7 @@ class Twins:
     def _differences(self, model: Any) -> Iterator[str]:
         formulas, declaration = self.formulas, declare(model)
         states, members = sampled(declaration, STATES), dict[Variable, int]()
+        assert {state.round for state in states} == set(range(model.top + 1)), "the sample misses a round"
         pins = [
             formulas.same(formulas.state, pinned(formulas.machine, formulas.program.state, state, members))
             for state in states
