@@ -12,6 +12,7 @@ from checker.changes.compared_constants import differing
 from checker.changes.rewriting import derived
 from checker.changes.searching import Searching
 from checker.changes.step_explanation import explain_one_sided
+from checker.lang.constants import with_shared_constants
 from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
@@ -68,7 +69,9 @@ class OneSidedSteps:
             if len(found.trace.steps) == 1:
                 return OneSided(found.trace, found.why)
             title = "the old version" if other is self.old else "the new version"
-            return OneSided(found.trace, explain_one_sided(found.trace, declare(other), title))
+            bounds = {name: value for name, value in result.constants if value != getattr(model, name)}
+            raised = with_shared_constants(type(other), constants_of(other) | bounds | given)
+            return OneSided(found.trace, explain_one_sided(found.trace, declare(raised), title))
         return None if found.holds else f"not all behaviours were compared: {found.evidence}"
 
     def asked_for_steps(self, model: Model[Any], other: Model[Any]) -> Model[Any]:

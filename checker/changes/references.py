@@ -5,9 +5,11 @@ from __future__ import annotations
 import ast
 import dis
 import inspect
+import os
 import sys
 from collections.abc import Iterator
 from enum import Enum
+from pathlib import Path
 from types import CellType, CodeType, FunctionType, ModuleType
 from typing import Any
 
@@ -18,7 +20,9 @@ from checker.lang.reading import names_in
 ABSENT: Any = Enum("Absent", "ABSENT").ABSENT
 """The value of a name that is not defined."""
 
-_SHARED = frozenset({*sys.stdlib_module_names, "checker", "quorate", "attr", "attrs", "typing_extensions"})
+_LIBRARIES = frozenset({"checker", "quorate", "attr", "attrs", "typing_extensions"})
+
+_STDLIB = Path(os.__file__).parent
 
 _LOOKUPS = frozenset(
     {"globals", "eval", "exec", "__import__", "import_module", "modules", "__globals__", "_getframe", "currentframe"}
@@ -28,7 +32,11 @@ _LOOKUPS = frozenset(
 
 def is_shared(module: str | None) -> bool:
     """True for the name of a module that is the same for all versions of a spec."""
-    return (module or "").partition(".")[0] in _SHARED
+    top = (module or "").partition(".")[0]
+    if top not in sys.stdlib_module_names:
+        return top in _LIBRARIES
+    file = getattr(sys.modules.get(top), "__file__", None)  # a spec may have its own queue.py
+    return file is None or not file.endswith(".py") or Path(file).is_relative_to(_STDLIB)
 
 
 def is_mangled(name: str) -> bool:

@@ -246,7 +246,8 @@ def _run(prop: ComparedProperty, found: Difference, width: int) -> Iterator[Line
     yield from wrapped(f"{name} fails in {where}:", width, 0, "bold red")
     if result.doc:
         yield from wrapped(result.doc, width, 2, hang=0)
-    for text in outline(result.why):
+    # The reason of a refinement nests lists of changes, which an outline would cut off after their headings.
+    for text in result.why if result.kind == "refinement" else outline(result.why):
         yield from wrapped(text, width, 4, hang=4)
     if result.trace is not None:
         yield from trace_lines(result.trace, width, brief=True)

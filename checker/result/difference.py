@@ -253,7 +253,7 @@ def outcome_of(old: PropertyResult | None, new: PropertyResult | None, untested:
             return "removed"
         return "added" if new.holds else "added and violated" if _is_violated(new) else "undecided"
     if new.holds:
-        return "vacuous" if untested else "gained" if _is_violated(old) else "kept"
+        return "gained" if _is_violated(old) else "vacuous" if untested else "kept"
     if new.verdict.evidence is not Evidence.VIOLATED:
         return "undecided"
     if old.verdict.evidence is Evidence.VIOLATED:

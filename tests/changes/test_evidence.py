@@ -10,6 +10,8 @@ import pytest
 from checker.report.difference import render, verdict
 from checker.report.difference_report import DifferenceReport
 from tests.changes.comparing import compare, edited, outcomes
+from tests.changes.test_diff import TICKETS
+from tests.changes.test_rolling import GREETS
 
 Edits = tuple[tuple[str, str], ...]
 
@@ -252,3 +254,35 @@ def test_a_step_is_explained_by_the_same_action_of_the_other_version(
     difference = compare(tmp_path, FIXED, edited(FIXED, *change), "Payments")
     assert expected in " ".join(render(difference).split())
     assert not any(side.why[-1].endswith(":") for side in (difference.only_new, difference.only_old) if side)
+
+
+def test_a_step_that_needs_larger_bounds_is_explained_with_them(tmp_path: Path) -> None:
+    old = edited(TICKETS, ("] = 3", "] = 2"))
+    new = edited(old, ("s.given + self.batch", "s.given + self.batch, served=s.served + (s.given == 2)"))
+    difference = compare(tmp_path, old, new, "Tickets")
+    assert difference.only_new is not None
+    assert "in the old version, gives does this instead:" in difference.only_new.why
+
+
+BALLOTS = edited(
+    Path(__file__).with_name("ballots.py").read_text().partition("@frozen\nclass NextTerm")[0],
+    ("Size[Node] = 3", "Size[Node] = 2"),
+    ("@always", "@final\n    def may_end(self, w: World) -> bool:\n        return True\n\n    @always"),
+    ("Between(1, 64)] = 2", "Between(4, 4)] = 4"),
+    ("w: World[Node, Voter, Ask | Vote, Timer]", "w: World"),
+)
+NEW_FIELD = ("Volatile[frozenset[Node]]", "Volatile[frozenset[Node]]\n    flag: Volatile[bool] = False")
+PROTOCOL_CHANGES: dict[str, tuple[Edits, int]] = {
+    "a vote that is sent twice": ((("(Send(sender, Vote(message.term)),)", "(Send(sender, Vote(1)), Send(sender, Vote(1)))"),), 0),
+    "a flag that nothing reads": ((NEW_FIELD, ("evolve(voter, mark=term)", "evolve(voter, mark=term, flag=True)")), 3),
+    "a message that nothing reads": (GREETS, 3),
+    "a vote that is forgotten": ((NEW_FIELD, ("evolve(voter, mark=term)", "evolve(voter, flag=True)")), 1),
+}  # fmt: skip
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("change", PROTOCOL_CHANGES)
+def test_changes_to_a_node_protocol(tmp_path: Path, change: str) -> None:
+    edits, code = PROTOCOL_CHANGES[change]
+    difference = compare(tmp_path, BALLOTS, edited(BALLOTS, *edits), "Ballots")
+    assert (difference.exit_code, difference.still_failing, difference.undecided) == (code, (), ())

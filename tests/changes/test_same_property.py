@@ -277,6 +277,21 @@ def test_a_more_permissive_refinement_hides_no_loss(tmp_path: Path, edit: tuple[
     assert outcomes(climb(tmp_path, JUMPS, edit)) == {"as_ladder": "lost"}
 
 
+def test_no_line_of_a_lost_refinement_ends_at_its_colon(tmp_path: Path) -> None:
+    base = (("by <= 3", "by <= 2"),)
+    difference = climb(tmp_path, ("None if s.k >= 2", "State(0) if s.k >= 2"), base=base)
+    lines = render(difference, width=200).splitlines()
+    assert "and it would lead elsewhere:" in map(str.strip, lines)
+    indents = [len(line) - len(line.lstrip()) for line in (*lines, "")]
+    assert all(indents[index + 1] > indents[index] for index, line in enumerate(lines) if line.endswith(":"))
+
+
+@pytest.mark.skipif(sys.version_info < (3, 12), reason="`type` statements are new in Python 3.12")
+def test_a_type_statement_behind_a_parameter_counts(tmp_path: Path) -> None:
+    edits = STOPS_EARLY, ("Between(0, 2)", "Between(0, 1)")
+    assert outcomes(climb(tmp_path, *edits, base=(("Level =", "type Level ="),))) == {"reaches": "lost"}
+
+
 def test_the_constants_of_an_abstract_model_count(tmp_path: Path) -> None:
     base = (
         ("class Ladder(Model[State]):", "class Ladder(Model[State]):\n    stride: int = 1"),
