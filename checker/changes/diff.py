@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any
 
 import attrs
@@ -103,23 +104,25 @@ class _Comparison:
 
     def difference(self) -> Difference:
         """Everything that a report needs."""
-        same = same_steps(*self.declared) and self._is_same_with_larger_bounds()
+        same = same_steps(*self.declared) and (
+            self.larger is None or same_steps(self.larger.old, self.larger.new)
+        )
         with compiling(self._coming() if not same else iter(())):
             return self._difference(same)
 
-    def _is_same_with_larger_bounds(self) -> bool:
-        """The compiler fills constants into types, so `Between(0, "most")` and `Between(0, 3)` may look the same."""
-        larger = [] if self.old.cls is self.new.cls else [*larger_models(self.new_model, self.free)]
-        if not larger:
-            return True
+    @cached_property
+    def larger(self) -> PropertyMatcher | None:
+        """Both versions with every free bound raised, where `Between(0, "most")` no longer equals `Between(0, 3)`."""
+        models = [] if self.old.cls is self.new.cls else [*larger_models(self.new_model, self.free)]
+        if not models:
+            return None
         try:
-            old = with_bounds(self.old.cls, self.new_model, self.asked.constants, constants_of(larger[-1]))
-            return same_steps(declare(old), declare(larger[-1]))
-        except (
-            CallError,
-            ValueError,
-        ):  # the old version refuses these bounds, so there is nothing to compare
-            return True
+            old = declare(
+                with_bounds(self.old.cls, self.new_model, self.asked.constants, constants_of(models[-1]))
+            )
+        except (CallError, ValueError):
+            return None  # the old version refuses these bounds, so there is nothing to compare
+        return PropertyMatcher(old, declare(models[-1]))
 
     def _difference(self, same: bool) -> Difference:
         methods = tuple(
@@ -149,6 +152,8 @@ class _Comparison:
             rolling=self.asked.rolling,
             given_to_one=given_to_one(self.asked.constants, self.old.cls, self.new.cls),
         )
+        if found.still_failing and not found.lost and not self._is_unchanged(same):
+            found = self._with_larger_bounds(found)
         if self.asked.rolling:
             found = self._rolled(found)
         if self.asked.assumptions and not same:
@@ -211,15 +216,12 @@ class _Comparison:
             )
         if new.violated and old.states is not None:
             results |= self._further(new, max(LEAST, REPEATED * old.states.distinct), constants)
-        before = {one.name: one for one in old.properties} | self._as_deep(results, old, constants)
+        before = {one.name: one for one in old.properties}
+        if old.stopped or constants != constants_of(self.new_model):
+            before |= self._as_deep(results, constants) | {one.name: one for one in old.violated if one.trace}
         untested = {name for name in results if _says_untested(new, name) and not _says_untested(old, name)}
         compared = [
-            ComparedProperty(
-                name,
-                outcome_of(before.get(name), results.get(name), name in untested),
-                before.get(name),
-                results.get(name),
-            )
+            _compare(name, before.get(name), results.get(name), untested=name in untested)
             for name in dict.fromkeys((*results, *before))
         ]
         return tuple(self._with_old_definitions(compared, budget))
@@ -241,8 +243,26 @@ class _Comparison:
             if one.name not in verdicts:
                 yield one
                 continue
-            is_weaker = self.matches[one.name] is Match.REWORDED and not self.matcher.implies_old(one.name)
+            is_weaker = self.matches[one.name] is Match.REWORDED and not all(
+                matcher.implies_old(one.name)
+                for matcher in (self.matcher, self.larger)
+                if matcher is not None
+            )
             yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
+
+    def _with_larger_bounds(self, found: Difference) -> Difference:
+        """Try larger bounds for the properties that hold: a property that still fails ended the first search early."""
+        names = [one.name for one in found.properties if one.new is not None and one.new.holds]
+        if not names or not any(True for _ in larger_models(self.new_model, self.free)):
+            return found
+        new = self.searching.check(self.new_model, properties=names, larger_bounds=self.free)
+        failing = {one.name: one for one in new.violated}
+        before = self._as_deep(failing, dict(new.constants))
+        properties = tuple(
+            _compare(one.name, before.get(one.name), failing[one.name]) if one.name in failing else one
+            for one in found.properties
+        )
+        return attrs.evolve(found, properties=properties, constants=new.constants) if failing else found
 
     def _narrowed(self, new: Result) -> tuple[str, ...]:
         """The constants and fields whose new values keep the search from states that the old ones allow."""
@@ -250,7 +270,7 @@ class _Comparison:
         return *narrowed_constants(self.original.model, self.new_model), *fields
 
     def _as_deep(
-        self, new: Mapping[str, PropertyResult], old: Result, constants: dict[str, Any]
+        self, new: Mapping[str, PropertyResult], constants: dict[str, Any]
     ) -> dict[str, PropertyResult]:
         """What the new version violates, asked of the old one with the same bounds and to the same depth.
 
@@ -262,7 +282,7 @@ class _Comparison:
             if one.verdict.evidence is Evidence.VIOLATED and one.trace is not None
         }
         known = [name for name in failing if name in names_of(self.declared[0])]
-        if not known or (constants == constants_of(self.new_model) and not old.stopped):
+        if not known:
             return {}
         model = with_bounds(self.old.cls, self.new_model, self.asked.constants, constants)
         # A loop may close at any depth, so temporal properties and refinements get a whole search.
@@ -377,6 +397,12 @@ class _Comparison:
             properties = (*properties, ComparedProperty(UNDERSTOOD, "kept", None, None, broken))
         order = rolling.order(_released(found.methods), broken)
         return attrs.evolve(found, mixture=mixture, properties=properties, order=order)
+
+
+def _compare(
+    name: str, old: PropertyResult | None, new: PropertyResult | None, *, untested: bool = False
+) -> ComparedProperty:
+    return ComparedProperty(name, outcome_of(old, new, untested), old, new)
 
 
 def _released(methods: Sequence[ChangedMethod]) -> list[str]:

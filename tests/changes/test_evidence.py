@@ -286,3 +286,21 @@ def test_changes_to_a_node_protocol(tmp_path: Path, change: str) -> None:
     edits, code = PROTOCOL_CHANGES[change]
     difference = compare(tmp_path, BALLOTS, edited(BALLOTS, *edits), "Ballots")
     assert (difference.exit_code, difference.still_failing, difference.undecided) == (code, (), ())
+
+
+def test_a_property_that_still_fails_hides_no_loss_with_larger_bounds(tmp_path: Path) -> None:
+    failing = "@always\n    def few(self, s: State) -> bool:\n        return s.given < 1\n\n    @always"
+    old = edited(TICKETS, ("] = 3", "] = 2"), ("@always", failing))
+    new = edited(
+        old, ("s.served >= s.given:", "s.served >= s.given and (s.given != 2 or s.served == self.most):")
+    )
+    difference = compare(tmp_path, old, new, "Tickets")
+    assert verdict(difference) == "NOT safe: nobody_is_served_without_a_ticket is lost; few still fails"
+    assert dict(difference.constants)["most"] == 3
+
+
+def test_a_property_that_nothing_tests_any_more_is_inconclusive(tmp_path: Path) -> None:
+    guarded = "@always\n    def late(self, s: State) -> bool:\n        return s.attempts != 2 or s.logged < 3"
+    old = edited(FIXED, ("#model", guarded))
+    difference = compare(tmp_path, old, edited(old, ("or s.attempts == 2", "or s.attempts == 1")), "Payments")
+    assert (difference.exit_code, outcomes(difference)) == (3, {"late": "vacuous"})
