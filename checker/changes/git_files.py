@@ -1,22 +1,70 @@
-"""The Python files of a revision of a git repository, in a folder of their own.
+"""The files of a git revision, checked out into a temporary folder.
 
 Git itself is asked, without a shell. Nothing is written into the repository.
 """
 
 from __future__ import annotations
 
-import io
+import os
 import re
 import subprocess
 import tempfile
+from collections.abc import Mapping, Sequence
 from difflib import get_close_matches
 from functools import lru_cache
 from pathlib import Path
 
+from attrs import evolve, frozen
+
 from checker.lang.errors import CallError, Location
+from checker.library.owners import Owner, is_within, owner_of
 
 _kept: list[tempfile.TemporaryDirectory[str]] = []
 """The folders of this process; they go when it ends."""
+
+
+@frozen
+class Snapshot:
+    """A checkout of a revision in `folder`.  `files` and `submodules` are relative to the root; submodules are empty."""
+
+    repository: Path
+    revision: str
+    folder: Path
+    files: tuple[str, ...]
+    submodules: tuple[str, ...]
+
+    def relative(self, path: str) -> Path | None:
+        """A path in the working tree or the snapshot, relative to its root; None if it is in neither.
+
+        Links are resolved only until the path enters the tree, since those inside may differ between revisions.
+        """
+        if is_within(os.path.normpath(path), str(self.folder)) and Path(path).is_relative_to(self.folder):
+            return Path(path).relative_to(self.folder)
+        return _relative(Path(path).absolute(), self.repository)
+
+    def varies(self, relative: str | Path) -> bool:
+        """False for Quorate itself and for a virtual environment in the repository, which all revisions share."""
+        return owner_of(str(self.repository / relative)) in (Owner.USER, Owner.LIBRARY)
+
+    def locate(self, path: str) -> str:
+        """The counterpart in the snapshot of a path in the working tree; any other path is returned as it is."""
+        if is_within(path, str(self.folder)) or owner_of(path) not in (Owner.USER, Owner.LIBRARY):
+            return path
+        relative = self.relative(path)
+        return str(self.folder / relative) if relative is not None and self.varies(relative) else path
+
+
+def _relative(path: Path, root: Path) -> Path | None:
+    real = path.anchor
+    for count, part in enumerate(path.parts, 1):
+        real = os.path.normpath(os.path.join(real, part))
+        if not is_within(str(root), real) and os.path.islink(real):  # `root` is already resolved
+            real = os.path.realpath(real)
+        if is_within(real, str(root)):
+            relative = Path(real, *path.parts[count:]).relative_to(root)
+            if not is_within(os.path.normpath(relative), os.pardir):
+                return relative
+    return None
 
 
 def repository_of(folder: Path) -> Path | None:
@@ -46,8 +94,8 @@ def near_revisions(repository: Path, text: str) -> str:
     return f"Did you mean {' or '.join(f'`{one}`' for one in near)}?" if near else ""
 
 
-def files_of(repository: Path, revision: str, at: Location | None = None) -> Path:
-    """A folder with all Python files of a revision.  Raises CallError where there is no such revision."""
+def snapshot_of(repository: Path, revision: str, at: Location | None = None) -> Snapshot:
+    """A checkout of a revision, which lasts until the process ends.  Raises CallError if there is no such revision."""
     commit = commit_of(repository, revision)
     if commit is None:
         raise CallError(
@@ -57,35 +105,64 @@ def files_of(repository: Path, revision: str, at: Location | None = None) -> Pat
             or "Give a commit, a branch or a tag, as `git log` shows them: HEAD~1, main, v1.2.",
             at=at,
         )
-    return _written(repository, commit, re.sub(r"[^\w.~^-]", "-", revision))
+    return evolve(_check_out(repository, commit, re.sub(r"[^\w.~^-]", "-", revision)), revision=revision)
 
 
 @lru_cache(maxsize=16)
-def _written(repository: Path, commit: str, name: str) -> Path:
+def _check_out(repository: Path, commit: str, name: str) -> Snapshot:
+    """Git writes the files through an index of their own, so that links, modes and filters are as in a checkout."""
     kept = tempfile.TemporaryDirectory(prefix="quorate-")
     _kept.append(kept)
     folder = Path(kept.name).resolve() / name
     folder.mkdir()
-    listed = git(repository, "ls-tree", "-r", "-z", "--name-only", "--full-tree", commit)
-    names = [one for one in listed.stdout.decode(errors="surrogateescape").split("\0") if one.endswith(".py")]
-    asked = "".join(f"{commit}:{one}\n" for one in names if "\n" not in one).encode(errors="surrogateescape")
-    done = git(repository, "cat-file", "--batch", given=asked)
-    if listed.returncode != 0 or done.returncode != 0:
-        why = (listed.stderr or done.stderr).decode(errors="replace").strip()
-        raise CallError(
-            "call/unreadable-revision",
-            f"git cannot read the files of `{name}`: {why}",
-            instead="Fetch the whole history: `git fetch --unshallow`.",
-        )
-    said = io.BytesIO(done.stdout)
-    for one in names:
-        kind, size = said.readline().split()[1:3]
-        content = said.read(int(size))
-        said.read(1)  # the end of the line
-        if kind == b"blob":
-            (folder / one).parent.mkdir(parents=True, exist_ok=True)
-            (folder / one).write_bytes(content)
-    return folder
+    index = {"GIT_INDEX_FILE": f"{folder}.index"}
+    plain = ["-c", "core.splitIndex=false", "-c", "core.sparseCheckout=false", "-c", "core.fsmonitor=false"]
+    plain += ["-c", f"core.hooksPath={os.devnull}"]
+    for command in (
+        ("read-tree", "--no-recurse-submodules", commit),
+        ("checkout-index", "--all", f"--prefix={folder}{os.sep}"),
+        ("ls-files", "--stage", "-z"),
+    ):
+        done = git(repository, *plain, *command, environment=index)
+        if done.returncode != 0:
+            raise CallError(
+                "call/unreadable-revision",
+                f"git cannot read the files of `{name}`: {done.stderr.decode(errors='replace').strip()}",
+                instead="Fetch the whole history: `git fetch --unshallow`.",
+            )
+    modes = {line.partition("\t")[2]: line[:6] for line in _names(done.stdout)}
+    submodules = tuple(file for file, mode in modes.items() if mode == "160000")
+    snapshot = Snapshot(repository, commit, folder, tuple(modes), submodules)
+    for file in modes:
+        if (folder / file).is_symlink():
+            _retarget(snapshot, file)
+    return snapshot
+
+
+def _retarget(snapshot: Snapshot, file: str) -> None:
+    """Keep a link that is absolute, or that leaves the tree, pointing at what it meant in the repository."""
+    link = snapshot.folder / file
+    target = os.readlink(link)
+    if not is_within(os.path.normpath(link.parent / target), str(snapshot.folder)):
+        link.unlink()
+        link.symlink_to(snapshot.locate(str((snapshot.repository / file).parent / target)))
+
+
+def working_files(repository: Path) -> list[str]:
+    """The files of the working tree that git tracks or would add, relative to the root."""
+    return _names(git(repository, "ls-files", "--cached", "--others", "--exclude-standard", "-z").stdout)
+
+
+def ignored_files(repository: Path, files: Sequence[str]) -> list[str]:
+    """The files among these that git ignores; all of them if git cannot tell."""
+    if not files:
+        return []
+    done = git(repository, "check-ignore", "-z", "--stdin", given=os.fsencode("\0".join(files)))
+    return _names(done.stdout) if done.returncode in (0, 1) else list(files)
+
+
+def _names(output: bytes) -> list[str]:
+    return [name for name in os.fsdecode(output).split("\0") if name]
 
 
 def changed_files(repository: Path, revision: str) -> list[str]:
@@ -104,7 +181,10 @@ def deleted_files(repository: Path, revision: str) -> list[str]:
     return sorted(name for name in gone.stdout.decode(errors="surrogateescape").split("\0") if name)
 
 
-def git(folder: Path, *arguments: str, given: bytes | None = None) -> subprocess.CompletedProcess[bytes]:
-    """Run git in a folder, with this as its input."""
+def git(
+    folder: Path, *arguments: str, given: bytes | None = None, environment: Mapping[str, str] | None = None
+) -> subprocess.CompletedProcess[bytes]:
+    """Run git in a folder, with `given` as its input and with additional environment variables."""
     command = ["git", "-C", str(folder), *arguments]
-    return subprocess.run(command, input=given, capture_output=True, check=False)  # noqa: S603 - a list, and no shell
+    variables = {**os.environ, **(environment or {})}
+    return subprocess.run(command, input=given, env=variables, capture_output=True, check=False)  # noqa: S603 - no shell

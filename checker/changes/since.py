@@ -1,104 +1,272 @@
-"""The specs of a repository that have changed since a revision, by themselves or in what they import."""
+"""Decides which specs of a repository have changed since a revision, and which exist on one side only.
+
+Each spec of the working tree is loaded and run while its dependencies are recorded.  If every input is the same in the revision,
+the old version would have done the same, and the spec is unchanged.
+"""
 
 from __future__ import annotations
 
-import ast
-from collections.abc import Iterator
+import os
+import sys
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from pathlib import Path
+from types import ModuleType
+from typing import Any
 
-from checker.changes.git_files import changed_files, deleted_files, files_of, repository_of
-from checker.library.finding import concrete_models, is_broken, load_file
-from checker.library.separation import separate_modules
+from attrs import define, field, frozen
 
-LIBRARY = ("checker", "quorate", "specs")
-"""A file that imports none of these, by itself or through others, has no spec."""
+from checker.api import check
+from checker.changes.discovery import spec_files
+from checker.changes.git_files import Snapshot, working_files
+from checker.changes.revision_inputs import has_changed
+from checker.changes.searching import ComparisonRequest
+from checker.changes.version_modules import VersionModules
+from checker.checking.larger_bounds import larger_models
+from checker.compiler.compile_model import compile_model
+from checker.lang import source
+from checker.lang.constants import names_of_constants
+from checker.lang.declarations import declare
+from checker.lang.errors import Location, QuorateError, SpecError
+from checker.lang.model import Model
+from checker.library.constants import instantiate, left_free, name_in
+from checker.library.finding import file_and_name, is_broken, is_concrete, is_path, load_file, model_in
+from checker.library.inputs import Aspect
+from checker.library.owners import Owner, is_within, location_of, owner_of
+from checker.library.separation import remove_modules, restore_modules, separate_modules
+from checker.result.gaps import Gap, GapReason
+from checker.temporal.check import liveness_of
+from checker.temporal.refinement.program import with_refinements
+
+MAX_STATES = 20_000
+"""A model that does not compile is run to see what it reads.  If it has more states than this, it counts as changed."""
+
+SAMPLE_STATES = 50
+"""A model that compiles reads nothing in its steps.  A short search runs the code that prepares a check."""
+
+Models = dict[str, type[Model[Any]]]
+Constants = dict[str, list[tuple[str, ...]]]
 
 
-def changed_specs(revision: str) -> tuple[list[tuple[str, str]], list[str]]:
-    """The specs that differ from a revision, each with its old version, as `two_versions` takes them.
+@frozen
+class Listed:
+    """An entry of `[tool.quorate]`.  A path in `spec` is relative to the root of the repository."""
 
-    Broken variants are left out: they are there to fail.  The second list says which models cannot be compared, because
-    one of the two versions lacks them.
-    """
-    root = repository_of(Path.cwd())
-    assert root is not None
-    earlier = files_of(root, revision)
-    found: list[tuple[str, str]] = []
-    alone: list[str] = []
-    imports = _imports(root)
-    specs = _importing(
-        imports,
-        {file for file, read in imports.items() if any(one.partition(".")[0] in LIBRARY for one in read)},
+    spec: str
+    constants: tuple[str, ...]
+    settings: tuple[str, ...]
+    """The other options that decide what is checked, each as NAME=VALUE."""
+    at: Location = field(eq=False)
+
+
+@frozen
+class Pair:
+    """Two versions to compare, as `two_versions` takes them, and the constants for both."""
+
+    old: str
+    new: str
+    constants: tuple[str, ...] = ()
+
+
+def changed_specs(
+    snapshot: Snapshot,
+    request: ComparisonRequest | None = None,
+    listed: Sequence[Listed] = (),
+    listed_before: Sequence[Listed] = (),
+) -> tuple[list[Pair], list[Gap]]:
+    """The specs to compare, and those that cannot be compared.  Models that are broken in both versions are left out."""
+    survey = _Survey(snapshot, request or ComparisonRequest(), listed, listed_before)
+    files = {file_and_name(entry.spec)[0] for entry in (*listed, *listed_before) if is_path(entry.spec)}
+    for root, names in (
+        (snapshot.repository, working_files(snapshot.repository)),
+        (snapshot.folder, snapshot.files),
+    ):
+        sources = (name for name in names if name.endswith(".py") and snapshot.varies(name))
+        files |= spec_files(root, sources)
+    with _unloaded(snapshot.repository):
+        for file in sorted(files):
+            with separate_modules():
+                survey.add_file(file)
+    survey.add_listings()
+    return survey.pairs, survey.gaps
+
+
+@contextmanager
+def _unloaded(repository: Path) -> Iterator[None]:
+    """Hide the repository's modules that are already loaded, so that a spec has to read them."""
+    hidden = remove_modules(
+        name
+        for name, module in list(sys.modules.items())
+        if name != "__main__"
+        and (file := location_of(module))
+        and owner_of(file) in (Owner.USER, Owner.LIBRARY)
+        and is_within(os.path.realpath(file), str(repository))
     )
-    for file in sorted(_importing(imports, set(changed_files(root, revision))) & specs):
-        path = _from_here(root / file)
-        before = _classes_in(earlier / file)
-        with separate_modules():
-            models = {
-                cls.__name__ for cls in concrete_models(load_file(Path(path), path)) if not is_broken(cls)
-            }
-        found += [(f"{revision}:{path}:{name}", f"{path}:{name}") for name in sorted(models & before)]
-        alone += [f"{path}:{name} is new" for name in sorted(models - before)]
-    gone = (file for file in deleted_files(root, revision) if _classes_in(earlier / file))
-    return found, [*alone, *(f"{file} is gone" for file in gone)]
-
-
-def _classes_in(file: Path) -> set[str]:
-    """The classes that a file defines; none where there is no such file."""
     try:
-        tree = ast.parse(file.read_bytes())
-    except (OSError, SyntaxError, ValueError):
-        return set()
-    return {node.name for node in tree.body if isinstance(node, ast.ClassDef)}
+        yield
+    finally:
+        restore_modules(hidden)
 
 
-def _from_here(file: Path) -> str:
-    """A path as a user would type it in the current folder."""
-    here = Path.cwd().resolve()
-    return str(file.relative_to(here)) if file.is_relative_to(here) else str(file)
+@define
+class _Survey:
+    snapshot: Snapshot
+    request: ComparisonRequest
+    listed: Sequence[Listed]
+    listed_before: Sequence[Listed]
+    pairs: list[Pair] = field(factory=list)
+    gaps: list[Gap] = field(factory=list)
+
+    def add_file(self, file: str) -> None:
+        """Add the pairs and gaps of one file, given relative to the root."""
+        path = self.snapshot.repository / file
+        shown, top = os.path.relpath(path), Location(str(path), 1)
+        entries = [entry for entry in self.listed if file_and_name(entry.spec)[0] == file]
+        version = VersionModules(None, {})
+        version.loaded.add(Aspect.CONTENT, path)  # it may be a link
+        try:
+            with version.loading():
+                module = load_file(Path(shown)) if path.exists() or entries else ModuleType("deleted")
+            models, constants = self._configured_models(module, entries)
+        except QuorateError as error:
+            # A missing package stops the load before it reaches files that may have changed.
+            incomplete = isinstance(error.__cause__, ModuleNotFoundError)
+            if entries or incomplete or has_changed(version.loaded, self.snapshot):
+                self.gaps.append(Gap(shown, GapReason.DOES_NOT_LOAD, error.problem.what, top))
+            return
+        if set(entries) <= set(self.listed_before) and self._is_unchanged(version, models, constants):
+            return
+        try:
+            old_module = self._load_old(file)
+        except QuorateError as error:
+            self.gaps.append(Gap(shown, GapReason.DID_NOT_LOAD, error.problem.what, top))
+            return
+        for name in sorted({*models, *_models(old_module)}):
+            # A model that has moved to another file still exists here if this file imports it.
+            old, new = _model_named(old_module, name), _model_named(module, name)
+            spec = f"{shown}:{name}"
+            if new is None:
+                self.gaps.append(Gap(spec, GapReason.DELETED, at=top))
+            elif is_broken(new):
+                if old is not None and not is_broken(old):
+                    self.gaps.append(Gap(spec, GapReason.MARKED_BROKEN, at=source.at_class(new)))
+            elif old is None:
+                self.gaps.append(Gap(spec, GapReason.ADDED, at=source.at_class(new)))
+            else:
+                old_spec = f"{self.snapshot.revision}:{spec}"
+                self.pairs += [Pair(old_spec, spec, given) for given in self._instances(name, constants)]
+
+    def _configured_models(self, module: ModuleType, entries: Sequence[Listed]) -> tuple[Models, Constants]:
+        """The models of a file, including imported ones that `[tool.quorate]` names, and their constants there."""
+        models = _models(module)
+        constants: Constants = {}
+        for entry in entries:
+            cls = model_in(module, os.path.relpath(self.snapshot.repository / entry.spec))
+            name = file_and_name(entry.spec)[1] or next(
+                key for key, value in vars(module).items() if value is cls
+            )
+            models[name] = cls
+            constants.setdefault(name, []).append(entry.constants)
+        return models, constants
+
+    def _instances(self, name: str, constants: Constants) -> list[tuple[str, ...]]:
+        """The constants of each instance of a model.  Those on the command line take precedence."""
+        overridden = {name_in(text) for text in self.request.constants}
+        instances = (
+            (*(text for text in given if name_in(text) not in overridden), *self.request.constants)
+            for given in constants.get(name, [()])
+        )
+        return list(dict.fromkeys(instances))
+
+    def _is_unchanged(self, version: VersionModules, models: Models, constants: Constants) -> bool:
+        if has_changed(version.loaded, self.snapshot):
+            return False
+        with version.loading():
+            complete = all(
+                _run(cls, given, self.request)
+                for name, cls in models.items()
+                if not is_broken(cls)
+                for given in self._instances(name, constants)
+            )
+        return complete and not has_changed(version.loaded, self.snapshot)
+
+    def _load_old(self, file: str) -> ModuleType:
+        path = self.snapshot.folder / file
+        with VersionModules(self.snapshot, {}).loading():
+            return load_file(path, file) if os.path.lexists(path) else ModuleType("missing")
+
+    def add_listings(self) -> None:
+        """Add a gap for each entry of `[tool.quorate]` that was added, removed or changed."""
+        for spec in dict.fromkeys(entry.spec for entry in (*self.listed_before, *self.listed)):
+            old, new = (
+                [entry for entry in entries if entry.spec == spec]
+                for entries in (self.listed_before, self.listed)
+            )
+            shown = os.path.relpath(self.snapshot.repository / spec) if is_path(spec) else spec
+            if not new:
+                self.gaps.append(Gap(shown, GapReason.UNLISTED, at=old[0].at))
+            elif not old:
+                self.gaps.append(Gap(shown, GapReason.LISTED, at=new[0].at))
+            elif set(old) != set(new):
+                change = f"from {_format_settings(old)} to {_format_settings(new)}"
+                self.gaps.append(Gap(shown, GapReason.SETTINGS, change, new[0].at))
 
 
-def _imports(root: Path) -> dict[str, set[str]]:
-    """What each Python file of a repository imports."""
-    return {
-        file.relative_to(root).as_posix(): set(_imported(file))
-        for file in root.rglob("*.py")
-        if not any(part.startswith(".") or part == "site-packages" for part in file.relative_to(root).parts)
+def _format_settings(entries: Sequence[Listed]) -> str:
+    return " and ".join(" ".join((*entry.constants, *entry.settings)) or "the defaults" for entry in entries)
+
+
+def _model_named(module: ModuleType, name: str) -> type[Model[Any]] | None:
+    value = vars(module).get(name)
+    return value if isinstance(value, type) and is_concrete(value) else None
+
+
+def _models(module: ModuleType) -> Models:
+    """The models that a file defines or builds with a factory.  A file without any may configure those that it imports."""
+    models = {name: cls for name in vars(module) if name[0] != "_" and (cls := _model_named(module, name))}
+    own = {
+        name: cls
+        for name, cls in models.items()
+        if (cls.__module__ == module.__name__ or not _is_importable(cls))
+        and (name == cls.__name__ or models.get(cls.__name__) is not cls)
     }
+    return own or models
 
 
-def _importing(imports: dict[str, set[str]], files: set[str]) -> set[str]:
-    """Some files, and all that import one of them."""
-    found = set(files)
-    while True:
-        names = {_module(file) for file in found}
-        more = {
-            file
-            for file, read in imports.items()
-            if file not in found and any(_ends(read, name) for name in names)
-        }
-        if not more:
-            return found
-        found |= more
+def _is_importable(cls: type[Any]) -> bool:
+    """False for a class that a factory in another module has built."""
+    return getattr(sys.modules.get(cls.__module__), cls.__name__, None) is cls
 
 
-def _module(file: str) -> str:
-    return file.removesuffix(".py").removesuffix("/__init__").replace("/", ".")
-
-
-def _ends(read: set[str], module: str) -> bool:
-    """Whether one of some imports may mean a module: by its whole name, or by the last part as neighbours do."""
-    return module in read or module.rpartition(".")[2] in read
-
-
-def _imported(file: Path) -> Iterator[str]:
+def _run(cls: type[Model[Any]], constants: Sequence[str], request: ComparisonRequest) -> bool:
+    """Run a model far enough to see everything that it reads; false if that was not possible."""
     try:
-        tree = ast.parse(file.read_bytes())
-    except (SyntaxError, ValueError, OSError):
-        return
-    for node in ast.walk(tree):
-        if isinstance(node, ast.Import):
-            yield from (one.name for one in node.names)
-        elif isinstance(node, ast.ImportFrom) and node.module:
-            yield node.module
-            yield from (f"{node.module}.{one.name}" for one in node.names)
+        constants = [text for text in constants if name_in(text) in names_of_constants(cls)]
+        model = instantiate(cls, constants)
+        free = left_free(model, constants)
+        compiles = _compiles(model)
+        for larger in larger_models(model, free):
+            declare(larger)
+        result = check(
+            model,
+            engine="python",
+            keep_going=True,
+            max_states=SAMPLE_STATES if compiles else MAX_STATES,
+            larger_bounds=False if compiles else free,
+            timeout_s=request.timeout_s,
+            stopped=request.stopped,
+        )
+    except QuorateError:
+        return False
+    return compiles or result.stopped is None
+
+
+def _compiles(model: Model[Any]) -> bool:
+    declaration = declare(model).without_lemmas()
+    try:
+        liveness = liveness_of(declaration, declaration.temporal)
+        letters = None if liveness is None else liveness.letters
+        with_refinements(compile_model(declaration, letters), declaration, letters)
+    except SpecError:
+        return False
+    return True

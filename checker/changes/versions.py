@@ -7,30 +7,44 @@ REVISION:path/to/file.py[:Name]   a file as it was in a revision of the git repo
 
 from __future__ import annotations
 
+import os
 import re
 import sys
+from functools import partial
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 
-from checker.changes.git_files import commit_of, files_of, near_revisions, repository_of
-from checker.changes.version_imports import import_beside, import_revision
+from checker.changes.git_files import Snapshot, commit_of, near_revisions, repository_of, snapshot_of
+from checker.changes.twin_classes import TwinLoader, Twins, find_twins
+from checker.changes.version_modules import VersionModules
 from checker.lang.errors import CallError
 from checker.lang.model import Model, identify
-from checker.library.finding import find, is_path, model_in, on_command_line, variant_of
-from checker.library.separation import own_neighbours
+from checker.library.finding import (
+    file_and_name,
+    find,
+    is_path,
+    load_file,
+    model_in,
+    on_command_line,
+    variant_of,
+)
+from checker.library.owners import location_of
 
 _REVISION = re.compile(r"(?P<revision>[^:]+):(?P<file>[^:]+\.py)(?P<name>:\w+)?")
 
 
 @frozen
 class Version:
-    """A version of a model: what the user called it, and its class."""
+    """A version of a model: what the user called it, its class, and the modules that it has loaded."""
 
     given: str
     cls: type[Model[Any]]
+    modules: VersionModules | None = field(default=None, eq=False, repr=False)
+    main: ModuleType | None = field(default=None, eq=False, repr=False)
+    """The module of the file that was named, which may only import the class."""
 
 
 def two_versions(old: str, new: str) -> tuple[Version, Version]:
@@ -41,20 +55,17 @@ def two_versions(old: str, new: str) -> tuple[Version, Version]:
     if _rank(new) > _rank(old):
         second, first = two_versions(new, old)  # the classes of the library are imported by name, and stay
         return first, second
-    neighbours: dict[str, ModuleType] = {}
-    with own_neighbours(neighbours):
-        later = Version(new, _alone(new))
-    with own_neighbours(neighbours):
-        return Version(old, _beside(old, later)), later
+    shared: dict[str, ModuleType] = {}
+    later = _load(new, shared, None)
+    return _load(old, shared, later), later
 
 
 def version_and_origin(new: str) -> tuple[Version, Version]:
     """What a model derives from, and the model.  Raises CallError where it derives from none."""
-    with own_neighbours({}):
-        try:
-            later = Version(new, _alone(new))
-        except CallError as error:
-            raise _mistyped(new) or error from error
+    try:
+        later = _load(new, {}, None)
+    except CallError as error:
+        raise _mistyped(new) or error from error
     origin = variant_of(later.cls)
     if origin is None:
         raise CallError(
@@ -105,27 +116,52 @@ def _at_revision(spec: str) -> re.Match[str] | None:
     return None if found is None or Path(found["revision"]).suffix == ".py" else found
 
 
-def _alone(spec: str) -> type[Model[Any]]:
-    """The model that a name means, with nothing beside it."""
-    found = _at_revision(spec)
-    return find(spec) if found is None else _of_revision(spec, found, None)
+def _load(spec: str, shared: dict[str, ModuleType], other: Version | None) -> Version:
+    """Load a version.  If there is another one, load it twice: the second time with the other's equal classes."""
+    snapshot, file, named = None, Path(file_and_name(spec)[0]), spec
+    if (found := _at_revision(spec)) is not None:
+        snapshot, file = _in_revision(spec, found)
+        named = f"{found['file']}{found['name'] or ''}"
+    elif not is_path(spec):
+        return Version(spec, find(spec))
+
+    def load(twins: Twins) -> tuple[VersionModules, ModuleType]:
+        modules = VersionModules(snapshot, shared, twins)
+        with modules.loading():
+            return modules, load_file(file, spec, partial(TwinLoader, twins))
+
+    if other is None:
+        modules, main = load({})
+        return Version(spec, model_in(main, named), modules, main)
+    twin = other.main or sys.modules[other.cls.__module__]
+    if snapshot is None and file.is_file() and _real_file(twin) == os.path.realpath(file):
+        return Version(spec, model_in(twin, named), other.modules, twin)
+    loaded = {
+        _real_file(module): module
+        for module in (*sys.modules.values(), *(other.modules.modules.values() if other.modules else ()))
+    }
+    modules, main = load({})
+
+    def twin_of(module: ModuleType) -> ModuleType | None:
+        if module is main:
+            return twin
+        if snapshot is None or (relative := snapshot.relative(_real_file(module) or os.sep)) is None:
+            return None
+        path = str(snapshot.repository / relative)
+        return loaded.get(os.path.realpath(other.modules.locate(path) if other.modules else path))
+
+    files = (module for module in modules.modules.values() if getattr(module, "__file__", None))
+    modules, main = load(find_twins([main, *files], twin_of))
+    return Version(spec, model_in(main, named), modules, main)
 
 
-def _beside(spec: str, later: Version) -> type[Model[Any]]:
-    """The model that a name means, made of the classes of another version."""
-    found = _at_revision(spec)
-    if found is not None:
-        return _of_revision(spec, found, later)
-    if not is_path(spec):
-        return find(spec)
-    file = Path(spec.rpartition(":")[0] if ".py:" in spec else spec)
-    twin = sys.modules[later.cls.__module__]
-    if not file.is_file() or (twin.__file__ and Path(twin.__file__).resolve() == file.resolve()):
-        return model_in(twin, spec) if file.is_file() else find(spec)
-    return model_in(import_beside(file, spec, twin), spec)
+def _real_file(module: ModuleType) -> str | None:
+    file = location_of(module)
+    return file and os.path.realpath(file)
 
 
-def _of_revision(spec: str, found: re.Match[str], later: Version | None) -> type[Model[Any]]:
+def _in_revision(spec: str, found: re.Match[str]) -> tuple[Snapshot, Path]:
+    """The snapshot of a revision, and the file of a spec in it."""
     repository = repository_of(Path.cwd())
     start = len(found["revision"]) + 1
     if repository is None:
@@ -136,16 +172,13 @@ def _of_revision(spec: str, found: re.Match[str], later: Version | None) -> type
             instead="Change to a folder of the repository, or give the path of a file.",
             at=on_command_line(spec, 0, start - 1),
         )
-    snapshot = files_of(repository, found["revision"], on_command_line(spec, 0, start - 1))
-    inside = (Path.cwd() / found["file"]).resolve()
-    file = snapshot / inside.relative_to(repository) if inside.is_relative_to(repository) else inside
-    if not file.is_file() or not inside.is_relative_to(repository):
+    snapshot = snapshot_of(repository, found["revision"], on_command_line(spec, 0, start - 1))
+    relative = snapshot.relative(os.path.abspath(found["file"]))
+    if relative is None or not (snapshot.folder / relative).is_file():
         raise CallError(
             "call/not-in-revision",
             f"`{found['revision']}` has no file `{found['file']}`",
             instead=f"List its files: git ls-tree -r --name-only {found['revision']}",
             at=on_command_line(spec, start, start + len(found["file"])),
         )
-    named = f"{found['file']}{found['name'] or ''}"
-    twin = None if later is None else sys.modules[later.cls.__module__]
-    return model_in(import_revision(file, spec, snapshot, repository, twin), named)
+    return snapshot, snapshot.folder / relative

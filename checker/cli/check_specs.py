@@ -9,12 +9,14 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from checker.cli.output import Destination, stricter, wants_colour, width_of
 from checker.lang.errors import CallError, QuorateError
+from checker.library.dependencies import Dependencies, recording
 from checker.library.separation import separate_modules
 
 if TYPE_CHECKING:
@@ -31,24 +33,23 @@ WRITING = ("form", "output", "reports", "trace_file", "witnesses", "brief", "str
 
 def run(requests: Sequence[Request]) -> int:
     """Check the specs and write the reports; the exit code."""
-    begun = time.time()  # specs of the library stay loaded from one request to the next
     _, options = requests[0]
     if len(requests) > 1 and options["trace_file"] is not None:
         raise click.UsageError("--trace goes with one SPEC")
     destination = _destination(options)
     if len(requests) == 1 and not options["reports"]:
-        with separate_modules():
-            result, _ = check_one(*requests[0], begun, before=destination.prepare)
+        with separate_modules() as dependencies:
+            result, _ = check_one(*requests[0], dependencies, before=destination.prepare)
             return destination.write(result)
     destination.prepare()
-    return _check_all(requests, destination, begun)
+    return _check_all(requests, destination)
 
 
 def _destination(options: Mapping[str, Any]) -> Destination:
     return Destination(**{name: options[name] for name in WRITING})
 
 
-def _check_all(requests: Sequence[Request], destination: Destination, begun: float) -> int:
+def _check_all(requests: Sequence[Request], destination: Destination) -> int:
     from checker.report.checks import CheckReport, exit_code, headline
 
     files, several = destination.files, len(requests) > 1
@@ -56,8 +57,8 @@ def _check_all(requests: Sequence[Request], destination: Destination, begun: flo
     outcomes: list[Outcome] = []
     pressed = False
     for spec, options in requests:
-        with separate_modules():
-            one, pressed = (_not_begun(spec), True) if pressed else _outcome(spec, options, begun)
+        with separate_modules() as dependencies:
+            one, pressed = (_not_begun(spec), True) if pressed else _outcome(spec, options, dependencies)
         outcomes.append(one)
         if at_once:  # a long run shows what it has found so far
             files.write_main(CheckReport((one,), destination.witnesses, destination.brief))
@@ -74,14 +75,14 @@ def _check_all(requests: Sequence[Request], destination: Destination, begun: flo
     return exit_code(outcomes)
 
 
-def _outcome(spec: str, options: Mapping[str, Any], begun: float) -> tuple[Outcome, bool]:
+def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> tuple[Outcome, bool]:
     """What became of one spec, and whether Ctrl-C was pressed."""
     from checker.report.checks import NotChecked
     from checker.report.errors import render_error
 
     destination = _destination(options)
     try:
-        result, pressed = check_one(spec, options, begun)
+        result, pressed = check_one(spec, options, dependencies)
     except QuorateError as error:
         colour = wants_colour(sys.stderr)
         text = render_error(error, colour=colour, width=width_of(sys.stderr))
@@ -102,20 +103,25 @@ def _not_begun(spec: str) -> Outcome:
 
 
 def check_one(
-    spec: str, options: Mapping[str, Any], begun: float, before: Callable[[], None] = lambda: None
+    spec: str,
+    options: Mapping[str, Any],
+    dependencies: Dependencies,
+    before: Callable[[], None] = lambda: None,
 ) -> tuple[Result, bool]:
     """The result of one spec, and whether Ctrl-C was pressed.
 
-    `begun` is a moment before the first import of any spec of this run, and `before` runs when the spec is loaded.
+    What the spec reads is recorded in `dependencies` if the result may be cached.  `before` runs when the spec is loaded.
     """
     from checker.cli.project import blaming_the_file
 
-    with blaming_the_file(options["constants"]):
-        return _checked(spec, options, begun, before)
+    # Other processes and earlier runs are not recorded, and a model without an assumption is not that of its source.
+    uncached = any(options.get(name) for name in ("no_cache", "shelter", "ray", "without"))
+    with blaming_the_file(options["constants"]), nullcontext() if uncached else recording(dependencies):
+        return _checked(spec, options, None if uncached else dependencies, before)
 
 
 def _checked(
-    spec: str, options: Mapping[str, Any], begun: float, before: Callable[[], None]
+    spec: str, options: Mapping[str, Any], dependencies: Dependencies | None, before: Callable[[], None]
 ) -> tuple[Result, bool]:
     from checker.api import check
     from checker.cli.watch import watching
@@ -136,7 +142,7 @@ def _checked(
         model, title = assumption.declaration, f"{identify(type(model))} without {assumption.name}"
     before()
     shelter = options.get("shelter")
-    cache = None if options["no_cache"] or shelter or options["ray"] else _cache(model, options, begun)
+    cache = None if dependencies is None else _cache(spec, model, options, dependencies)
     if cache is not None and (known := cache.find()) is not None:
         return known, False
     began = time.monotonic()
@@ -172,17 +178,11 @@ def _checked(
     return result, watch.pressed
 
 
-def _cache(model: Any, options: Mapping[str, Any], loaded_after: float) -> VerdictCache | None:
-    """The place for the result; None where an assumption is left out, since then the model is not that of its source."""
+def _cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies) -> VerdictCache:
     from checker.cli.verdict_cache import VerdictCache
 
-    if options["without"] is not None:
-        return None
-    return VerdictCache(
-        model,
-        {name: value for name, value in options.items() if name not in (*WRITING, "no_cache")},
-        loaded_after,
-    )
+    relevant = {name: value for name, value in options.items() if name not in (*WRITING, "no_cache")}
+    return VerdictCache(spec, model, relevant, dependencies)
 
 
 def _had_time(timeout: float | None, seconds: float) -> bool:

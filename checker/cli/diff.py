@@ -2,12 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Any
+import os
+from collections.abc import Iterable, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import click
 
 from checker.cli import options
 from checker.cli.streams import Command
+
+if TYPE_CHECKING:
+    from checker.changes.searching import ComparisonRequest
+    from checker.changes.since import Listed, Pair
+    from checker.result.difference import Difference
+    from checker.result.gaps import Gap
 
 
 @click.command("diff", cls=Command, short_help="Show what a change to a protocol breaks.")
@@ -53,38 +62,111 @@ def run(
     reports: tuple[tuple[str, str], ...],
 ) -> int:
     """Compare as the options say; the exit code."""
-    from checker.changes.diff import ComparisonRequest, compare_versions
-    from checker.changes.since import changed_specs
-    from checker.changes.versions import is_revision, two_versions, version_and_origin
+    from attrs import evolve
+
+    from checker.changes.diff import ComparisonRequest
+    from checker.changes.versions import is_revision
     from checker.cli.report_files import ReportFiles
     from checker.cli.watch import watching
     from checker.lang.errors import QuorateError
-    from checker.report.difference_report import DifferenceReport
     from checker.report.errors import render_error
+    from checker.report.gaps import GapReport
+    from checker.result.gaps import Gap, GapReason
 
     if len(versions) > 2:
         raise click.UsageError(f"diff compares two versions, and {len(versions)} are given")
     files = ReportFiles(form, output, reports)
     files.prepare()
-    pairs: list[tuple[str, ...]] = [versions]
-    left_out: list[str] = []
-    several = len(versions) == 1 and is_revision(versions[0])
-    if several:
-        pairs[:], left_out = changed_specs(versions[0])
-    found = []
+    differences: list[Difference] = []
     with watching() as watch:
         request = ComparisonRequest(
             constants, list(properties) or None, rolling, timeout, watch.sink, watch.stopped, assumptions
         )
-        for pair in pairs:
-            try:
-                old, new = two_versions(*pair) if len(pair) == 2 else version_and_origin(pair[0])
-                found.append(compare_versions(old, new, request))
-            except QuorateError as error:
-                if not several:
-                    raise
-                click.echo(render_error(error), err=True, nl=False)
-                left_out.append(f"{pair[-1]}: {error.problem.what}")
-    report = DifferenceReport(tuple(found), tuple(left_out))
-    files.write(report, f"{len(found)} compared")
+        if len(versions) == 1 and is_revision(versions[0]):
+            pairs, gaps = _changed_specs(versions[0], request)
+            for pair in pairs:
+                try:
+                    difference, caveats = _compare(
+                        (pair.old, pair.new), evolve(request, constants=pair.constants)
+                    )
+                except QuorateError as error:
+                    click.echo(render_error(error), err=True, nl=False)
+                    gaps.append(Gap(pair.new, GapReason.ERROR, error.problem.what, error.problem.at))
+                else:
+                    differences.append(difference)
+                    gaps += caveats
+        else:
+            difference, gaps = _compare(versions, request)
+            differences.append(difference)
+    report = GapReport.of(differences, gaps)
+    files.write(report, f"{len(differences)} compared")
     return report.exit_code
+
+
+def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[Difference, list[Gap]]:
+    """Compare two versions, or one with its origin.  The gaps say why the comparison may have missed a loss."""
+    from checker.changes.diff import compare_versions
+    from checker.changes.revision_inputs import caveats
+    from checker.changes.version_modules import running
+    from checker.changes.versions import two_versions, version_and_origin
+    from checker.lang.source import at_class
+    from checker.library.dependencies import Dependencies
+    from checker.result.gaps import Gap
+
+    old, new = two_versions(*specs) if len(specs) == 2 else version_and_origin(specs[0])
+    modules = [version.modules for version in (old, new) if version.modules is not None]
+    late = Dependencies()
+    with running(modules, late):
+        difference = compare_versions(old, new, request)
+    if len(specs) == 1 or difference.exit_code == 1:
+        return difference, []
+    return difference, [
+        Gap(new.given, reason, detail, at_class(new.cls)) for reason, detail in caveats(modules, late)
+    ]
+
+
+def _changed_specs(revision: str, request: ComparisonRequest) -> tuple[list[Pair], list[Gap]]:
+    from checker.changes.git_files import repository_of, snapshot_of, working_files
+    from checker.changes.since import changed_specs
+
+    repository = repository_of(Path.cwd())
+    assert repository is not None
+    snapshot = snapshot_of(repository, revision)
+    gaps: list[Gap] = []
+    listed = _listed(repository, working_files(repository), repository, gaps)
+    listed_before = _listed(snapshot.folder, snapshot.files, repository, gaps)
+    pairs, more = changed_specs(snapshot, request, listed, listed_before)
+    return pairs, gaps + more
+
+
+BUDGETS = ("timeout", "memory", "workers", "engine")
+"""Settings of `[tool.quorate]` that cannot turn a violation into a pass."""
+
+
+def _listed(root: Path, files: Iterable[str], repository: Path, gaps: list[Gap]) -> list[Listed]:
+    """The entries of every `[tool.quorate]` in a tree.  A table with a mistake adds a gap."""
+    from checker.changes.since import Listed
+    from checker.cli import project
+    from checker.lang.errors import CallError, Location
+    from checker.library.finding import is_path
+    from checker.result.gaps import Gap, GapReason
+
+    listed = []
+    for file in files:
+        if Path(file).name != project.FILE or not (root / file).is_file():
+            continue
+        at = Location(str(repository / file), 1)
+        try:
+            entries = project.entries(root / file) if b"quorate" in (root / file).read_bytes() else []
+        except CallError as error:
+            reason = GapReason.DOES_NOT_LOAD if root == repository else GapReason.DID_NOT_LOAD
+            gaps.append(Gap(os.path.relpath(at.file), reason, error.problem.what, at))
+            continue
+        for spec, given in entries:
+            settings = (
+                f"{name}={value}" for name, value in given.items() if name not in ("constants", *BUDGETS)
+            )
+            name = os.path.relpath(spec, root) if is_path(spec) else spec
+            constants = sorted(map(str, given.get("constants", ())))
+            listed.append(Listed(name, tuple(constants), tuple(sorted(settings)), at))
+    return listed

@@ -86,6 +86,13 @@ def requests(ctx: click.Context, given: Mapping[str, Any]) -> list[tuple[str, Ma
     return [] if file is None else _Project(file, ctx, given).requests()
 
 
+def entries(file: Path) -> list[tuple[str, Mapping[str, Any]]]:
+    """The specs that a pyproject.toml lists, each with only the options that the file sets.  Raises CallError."""
+    from checker.cli.check import command
+
+    return _Project(file, click.Context(command), {}).requests()
+
+
 def _folders() -> list[Path]:
     here = Path.cwd()
     return [here, *here.parents]

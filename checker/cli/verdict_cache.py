@@ -1,8 +1,11 @@
 """Results of `quorate check`, kept until anything changes that could change them.
 
-The key covers the spec with all that it imports, its constants, the options, the code of Quorate, and the version and flags of
-Python.  A spec that may read anything else is always checked.  Kept is only what another run would find again: a pass, or a
-violation, that no limit of time or memory has touched.  The cache is trusted like the compiled models beside it.
+The spec is always loaded first.  The key covers the request, what loading has read, the code of Quorate, and the version and
+flags of Python.  The entry lists what the check went on to read, and is used only if all of that is unchanged.  A spec whose
+dependencies are uncertain is always checked.
+
+Only a result that another run would repeat is stored: a pass or a violation that no limit of time or memory has affected.
+The cache is trusted like the compiled models beside it.
 """
 
 from __future__ import annotations
@@ -24,8 +27,10 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from checker.lang.model import Model
-from checker.library.dependencies import Unlisted, source_files
+from checker.library.dependencies import Dependencies
 from checker.library.imports import ROOT
+from checker.library.inputs import Aspect, Input
+from checker.library.owners import Owner, location_of, owner_of
 
 if TYPE_CHECKING:
     from checker.result.result import Result
@@ -44,28 +49,30 @@ CERTAIN = re.compile(r"the budget of \d+ states ran out")
 
 
 class VerdictCache:
-    """The place of one result; it does nothing where the spec may read what the key does not cover.
+    """The entry for one request.  Create it once the spec is loaded, while `dependencies` is still being recorded."""
 
-    `loaded_after` is a moment of `time.time` before the spec was imported.
-    """
-
-    def __init__(self, model: Model[Any], options: Mapping[str, Any], loaded_after: float) -> None:
+    def __init__(
+        self, spec: str, model: Model[Any], options: Mapping[str, Any], dependencies: Dependencies
+    ) -> None:
         self.module = type(model).__module__
+        self.dependencies = dependencies
         self.key = ""
-        with suppress(Unlisted, OSError, SyntaxError, ValueError):
-            self.key = _key(type(model), options, loaded_after)
+        if dependencies.certain:
+            with suppress(OSError, ValueError):
+                self.key = _key(spec, options, dependencies)
 
     def find(self) -> Result | None:
-        """The result of an earlier run, which says so; None where there is none, or where the entry is damaged."""
+        """The result of an earlier run, marked as such; None if the entry is missing, outdated or damaged."""
         if not self.key:
             return None
         try:
             digest, content = _split(self._file().read_bytes())
             if hashlib.sha256(content).digest() != digest:
                 return None
-            key, when, result = _Unpickler(io.BytesIO(content), self.module).load()
-            if key != self.key:
+            key, inputs, when, pickled = pickle.loads(content)  # noqa: S301 - the cache is trusted
+            if key != self.key or not Dependencies(inputs).is_current():
                 return None
+            result = _Unpickler(io.BytesIO(pickled), self.module).load()  # last, since it may import modules
             self._file().touch()
         except Exception:
             return None  # whatever is wrong with an entry, a check is always possible
@@ -74,12 +81,14 @@ class VerdictCache:
         return found
 
     def keep(self, result: Result) -> None:
-        """Keep a result, if another run would find the same."""
-        if not self.key or not is_certain(result):
+        """Store a result, if another run would find the same."""
+        if not (
+            self.key and is_certain(result) and self.dependencies.certain and self.dependencies.is_current()
+        ):
             return
         when = time.strftime("%Y-%m-%d %H:%M", time.gmtime())
         try:
-            content = pickle.dumps((self.key, when, result))
+            content = pickle.dumps((self.key, self.dependencies.inputs, when, pickle.dumps(result)))
             file = self._file()
             file.parent.mkdir(parents=True, exist_ok=True)
             new = file.with_suffix(f".{os.getpid()}")
@@ -129,7 +138,7 @@ class _Unpickler(pickle.Unpickler):
         return super().find_class(module, name)
 
 
-def _key(cls: type[Model[Any]], options: Mapping[str, Any], loaded_after: float) -> str:
+def _key(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> str:
     content = hashlib.sha256()
 
     def add(*parts: str | bytes) -> None:
@@ -137,11 +146,16 @@ def _key(cls: type[Model[Any]], options: Mapping[str, Any], loaded_after: float)
             data = part.encode(errors="surrogateescape") if isinstance(part, str) else part
             content.update(f"{len(data)}:".encode() + data)
 
-    add(cls.__qualname__, *(f"{name}={options[name]!r}" for name in sorted(options)))
+    add(spec, os.getcwd(), repr(sys.path), *(f"{name}={options[name]!r}" for name in sorted(options)))
     add(sys.version, str(sys.flags), platform.machine(), *(version(name) for name in LIBRARIES))
     add(*(os.environ.get(name, "") for name in ("CC", "CFLAGS")))
-    for file, source in sorted(source_files(cls, loaded_after).items()):
-        add(file, source)
+    for source, fingerprint in sorted(dependencies.inputs.items(), key=repr):
+        if source.aspect is not Aspect.MODULE:  # searches depend on what the process has imported before
+            add(repr(source), fingerprint)
+    for finder in sys.meta_path:  # an editable install keeps its paths in the source of a finder
+        file = location_of(sys.modules.get(getattr(finder, "__module__", "")))
+        if file is not None and owner_of(file) is Owner.INSTALLED:
+            add(Input(Aspect.CONTENT, file).fingerprint())
     for path in _own_code():
         add(str(path), path.read_bytes())
     return content.hexdigest()
@@ -149,10 +163,8 @@ def _key(cls: type[Model[Any]], options: Mapping[str, Any], loaded_after: float)
 
 def _own_code() -> Iterable[Path]:
     """The files of Quorate that can change a verdict."""
-    code = (
-        path for path in Path(ROOT, "checker").rglob("*.*") if path.suffix in (".py", ".c", ".h", ".toml")
-    )
-    return sorted([*code, Path(ROOT, "specs", "models.toml")])
+    files = (path for package in ("checker", "specs") for path in Path(ROOT, package).rglob("*.*"))
+    return sorted(path for path in files if path.suffix in (".py", ".c", ".h", ".toml"))
 
 
 def _sweep(folder: Path) -> None:

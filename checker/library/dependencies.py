@@ -1,106 +1,335 @@
-"""All source files on which a spec rests, so that a cache can tell whether anything has changed.
+"""Records what a spec depends on while it loads and runs.  The verdict cache and `quorate diff REVISION` both use the answer.
 
-The rule it keeps: where a spec might read anything besides these files, there is a reason and no list.  So a spec may import the
-language, other specs of which the same holds, and modules of Python that compute and read nothing.
+Three sources feed a recording: audit events (files, listings, executed code), a finder (where modules were searched for), and
+intercepted calls (`os.stat`, `os.environ`, imports of loaded modules).
+
+Invariant: whatever else a spec may read makes the recording uncertain.  So events and standard modules are allowed by list.
 """
 
 from __future__ import annotations
 
-import ast
+import dis
 import os
+import re
 import sys
-from collections.abc import Iterator
-from pathlib import Path
-from types import ModuleType
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cache, partial
+from importlib.abc import MetaPathFinder
+from importlib.util import resolve_name
+from types import CodeType, ModuleType
 from typing import Any
 
-from checker.lang.model import Model
-from checker.library.separation import is_users
+from attrs import define, field
 
-COMPUTING = {
-    "__future__", "abc", "attr", "attrs", "bisect", "collections", "copy", "dataclasses", "enum", "fractions",
-    "functools", "heapq", "itertools", "math", "numbers", "operator", "re", "string", "textwrap", "types", "typing", "typing_extensions",
+from checker.library.inputs import Aspect, Input
+from checker.library.interception import (
+    IMPORT,
+    IMPORT_MODULE,
+    Call,
+    Handler,
+    Target,
+    intercepting,
+    spec_frame,
+)
+from checker.library.owners import Owner, adopt, is_spec_code, location_of, owner_of
+from checker.library.spec_imports import neighbour_folders
+
+OBSERVABLE = {
+    "__future__", "_io", "abc", "annotationlib", "array", "ast", "base64", "binascii", "bisect", "cmath", "codecs",
+    "collections", "configparser", "contextlib", "copy", "copyreg", "csv", "dataclasses", "decimal", "encodings", "enum",
+    "fnmatch", "fractions", "functools", "glob", "graphlib", "gzip", "hashlib", "heapq", "importlib", "io", "itertools",
+    "json", "keyword", "math", "numbers", "operator", "pickle", "pkgutil", "pprint", "re", "runpy", "string", "struct",
+    "textwrap", "tomllib", "types", "typing", "unicodedata", "warnings", "zipfile", "zipimport", "zlib",
+    "attr", "attrs", "typing_extensions",
 }  # fmt: skip
-"""Modules that read no file, clock or variable of the environment."""
+"""Modules that only compute, or whose reads all show in a recording."""
 
-LANGUAGE = ("checker.lang", "quorate.lang")
+SYSTEM = {"builtins", "os", "pathlib", "sys"}
+"""Modules whose reads show in a recording, except for those in `SYSTEM_NAMES`."""
 
-READING = {
-    "open", "exec", "eval", "compile", "input", "__import__", "__loader__", "__builtins__",
-    "__spec__", "globals", "id", "hash", "breakpoint",
-}  # fmt: skip
-"""Names with which a module reads something else, or that mean something else in each process."""
+SYSTEM_NAMES = re.compile(
+    r"st_\w+|get[acm]time|get\w*id|get(login|groups|loadavg|random|refcount|sizeof)|\w*xattr|\w*cpu_count|sched_\w+|\w*statvfs"
+    r"|argv|orig_argv|_*stdin_*|input|modules|urandom|uname|times|sysconf|fstat|isatty|get_terminal_size|owner|group"
+)
 
+VOLATILE_BUILTINS = {"breakpoint", "hash", "id", "input"}
+"""Built-in functions whose results differ from one process to the next."""
 
-class Unlisted(Exception):
-    """A spec whose dependencies cannot be listed, with the reason."""
-
-
-def source_files(cls: type[Model[Any]], before: float) -> dict[str, bytes]:
-    """The files of a spec and of all that it imports, with their content.
-
-    Raises Unlisted, also for a file that has changed since the moment `before`: Python may have imported its earlier content.
-    """
-    found: dict[str, bytes] = {}
-    own = (base.__module__ for base in cls.__mro__ if base is not object)
-    waiting = [name for name in dict.fromkeys(own) if not _is_known(name)]
-    seen = set(waiting)
-    while waiting:
-        module = sys.modules.get(name := waiting.pop())
-        if module is None:
-            raise Unlisted(f"the module `{name}` is not loaded")
-        if (file := getattr(module, "__file__", None)) is None:
-            continue  # a folder without __init__.py
-        if not file.endswith(".py"):
-            raise Unlisted(f"`{name}` has no Python source")
-        found[file] = Path(file).read_bytes()
-        status = os.stat(file)
-        if max(status.st_mtime, status.st_ctime) >= before:
-            raise Unlisted(f"`{file}` has changed during this run")
-        for other in _imported(module, ast.parse(found[file])):
-            if other not in seen and not _is_known(other):
-                seen.add(other)
-                waiting.append(other)
-    return found
+HARMLESS_EVENTS = (
+    "array.", "builtins.id", "code.__new__", "compile", "cpython.", "function.__new__", "glob.", "marshal.", "object.",
+    "os.walk", "pathlib.Path.walk", "pickle.", "sys._", "sys.setprofile", "sys.settrace", "sys.unraisablehook", "time.sleep",
+)  # fmt: skip
+"""Prefixes of audit events that read nothing, or whose reads raise events of their own."""
 
 
-def _is_known(name: str) -> bool:
-    """Whether a module needs no look: the language, whose code is a part of Quorate, or one that only computes."""
-    top = name.partition(".")[0]
-    if top in COMPUTING:
-        return not is_users(
-            getattr(sys.modules.get(top), "__file__", None)
-        )  # a folder may hold an operator.py of its own
-    return name in ("checker", "quorate") or any(f"{name}.".startswith(f"{package}.") for package in LANGUAGE)
+@define(eq=False)
+class Dependencies:
+    """What spec code has read during `recording`."""
+
+    inputs: dict[Input, str] = field(factory=dict)
+    """The fingerprint of each input when it was first read."""
+    escapes: set[str] = field(factory=set)
+    """Audit events through which the spec may have read any file, such as `subprocess.Popen`."""
+    volatile: set[str] = field(factory=set)
+    """Modules and functions whose results cannot be reproduced, such as `random`."""
+    searched: set[str] = field(factory=set)
+    """The modules that spec code asked for and that were not loaded yet."""
+    _imported: set[str] = field(factory=set)
+    _system_names: set[str] = field(factory=set)
+    _stamps: dict[str, object] = field(factory=dict)
+
+    @property
+    def certain(self) -> bool:
+        """True if `inputs` is everything that the spec has read."""
+        uses_system = any(name.partition(".")[0] in SYSTEM for name in self._imported)
+        return not (self.escapes or self.volatile or (uses_system and self._system_names))
+
+    def is_current(self) -> bool:
+        """True if no input has changed since it was read.  A file that was changed and restored has changed."""
+        return all(_stamp(path) == stamp for path, stamp in self._stamps.items()) and all(
+            source.fingerprint() == fingerprint for source, fingerprint in self.inputs.items()
+        )
+
+    def add(self, aspect: Aspect, subject: str | bytes | os.PathLike[str]) -> None:
+        """Record an input."""
+        name = os.fsdecode(subject)
+        if aspect is not Aspect.VARIABLE:
+            name = os.path.join(os.getcwd(), name)  # not normalised: `link/..` depends on the link
+        source = Input(aspect, name)
+        if source not in self.inputs:
+            if aspect is Aspect.CONTENT:
+                self._stamps[name] = _stamp(name)
+            self.inputs[source] = source.fingerprint()
+
+    def add_path(self, aspect: Aspect, path: object) -> None:
+        """Record the argument of a function that takes a path or a file descriptor."""
+        if isinstance(path, str | bytes | os.PathLike):
+            self.add(aspect, path)
+        else:
+            self.escapes.add("a file descriptor")
+
+    def add_search(self, name: str, folders: Sequence[str]) -> None:
+        """Record where a module may be, so that a file which appears there later counts as a change."""
+        for folder in folders:
+            if isinstance(folder, str) and owner_of(folder) not in (Owner.PYTHON, Owner.QUORATE):
+                self.add(Aspect.MODULE, os.path.join(folder, name.rpartition(".")[2]))
+
+    def add_import(self, name: str) -> None:
+        """Record that spec code has access to a loaded module."""
+        if name in self._imported or name not in sys.modules:
+            return
+        self._imported.add(name)
+        location = location_of(sys.modules[name])
+        owner = Owner.PYTHON if location is None else owner_of(location)
+        top, _, rest = name.partition(".")
+        if "." not in name:
+            self.add_search(name, sys.path)
+        if owner is Owner.QUORATE and rest.partition(".")[0] in ("", "lang"):
+            return
+        if owner is Owner.PYTHON:
+            known = top in OBSERVABLE or top in SYSTEM
+        else:  # what a module read before this recording is unknown, but the library reads nothing
+            known = owner is Owner.LIBRARY or (owner is not Owner.QUORATE and name in self.searched)
+        if not known:
+            self.volatile.add(name)
+
+    def add_code(self, code: CodeType) -> None:
+        """Look for the reads that raise no event and cannot be intercepted."""
+        self._system_names.update(name for name in code.co_names if SYSTEM_NAMES.fullmatch(name))
+        if not VOLATILE_BUILTINS.isdisjoint(code.co_names):
+            self.volatile.update(
+                instruction.argval
+                for instruction in dis.get_instructions(code)
+                if instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
+                and instruction.argval in VOLATILE_BUILTINS
+            )
+        for constant in code.co_consts:
+            if isinstance(constant, CodeType):
+                self.add_code(constant)
 
 
-def _imported(module: ModuleType, tree: ast.AST) -> Iterator[str]:
-    """The modules that a module imports anywhere, with the packages around them."""
-    for node in ast.walk(tree):
-        names: list[str] = []
-        if isinstance(node, ast.Import):
-            names = [one.name for one in node.names]
-        elif isinstance(node, ast.ImportFrom):
-            names = _from(module, node)
-        elif (isinstance(node, ast.Name) and node.id in READING) or (
-            isinstance(node, ast.Attribute) and node.attr in READING and node.attr.startswith("__")
-        ):
-            raise Unlisted(f"`{module.__name__}` uses `{ast.unparse(node)}`, line {node.lineno}")
-        for name in names:
-            top = name.partition(".")[0]
-            if not _is_known(name) and (
-                top in ("checker", "quorate", "impl") or top in sys.stdlib_module_names
-            ):
-                raise Unlisted(f"`{module.__name__}` imports `{name}`, which may read files or the clock")
-            parts = name.split(".")
-            yield from (".".join(parts[:end]) for end in range(1, len(parts) + 1))
+def _stamp(path: str) -> object:
+    try:
+        status = os.stat(path)
+    except (OSError, ValueError):
+        return None
+    return status.st_ino, status.st_mtime_ns, status.st_ctime_ns
 
 
-def _from(module: ModuleType, node: ast.ImportFrom) -> list[str]:
-    """What `from package import name` loads: the package, and each name that is a module."""
-    if node.level or node.module is None or node.names[0].name == "*":
-        if node.level == 0 and node.module is not None and _is_known(node.module):
-            return [node.module]
-        raise Unlisted(f"`{module.__name__}` has a relative import or an import of *, line {node.lineno}")
-    inner = (f"{node.module}.{one.name}" for one in node.names)
-    return [node.module, *(name for name in inner if name in sys.modules)]
+_active: list[Dependencies] = []
+
+
+@contextmanager
+def recording(dependencies: Dependencies) -> Iterator[Dependencies]:
+    """Add what spec code reads to `dependencies`.  In nested recordings, only the innermost one grows."""
+    _install_audit_hook()
+    with ExitStack() as undo:
+        if not _active:
+            undo.enter_context(intercepting(_HANDLERS))
+            sys.meta_path.insert(0, _SEARCHES)
+            undo.callback(sys.meta_path.remove, _SEARCHES)
+        _active.append(dependencies)
+        undo.callback(_active.pop)
+        yield dependencies
+
+
+# -- audit events --
+
+
+@cache
+def _install_audit_hook() -> None:
+    sys.addaudithook(_audit)  # Python cannot remove a hook, so it is installed once
+
+
+def _audit(event: str, args: tuple[Any, ...]) -> None:
+    if not _active or event.startswith(HARMLESS_EVENTS):
+        return
+    dependencies, caller = _active[-1], sys._getframe().f_back
+    if caller is None:
+        return
+    importing = caller.f_code.co_filename.startswith("<frozen importlib")
+    frame = spec_frame(caller)
+    if frame is None and not (importing and _loads_spec(event, args)):
+        return
+    match event, args:
+        case "open", (path, _, flags):
+            _record_open(dependencies, path, flags)
+        case (("os.listdir" | "os.scandir"), (path,)):
+            if not importing:  # `add_search` is more precise than the whole listing
+                dependencies.add_path(Aspect.LISTING, "." if path is None else path)
+        case "exec", (code,):
+            _record_exec(dependencies, code, direct=frame is caller)
+        case "import", (name, file, *_):
+            if file is not None and owner_of(file) is not Owner.PYTHON:  # an extension module
+                dependencies.add(Aspect.CONTENT, file)
+                dependencies.volatile.add(name)
+        case "sqlite3.connect", (database,):
+            _record_database(dependencies, os.fsdecode(database))
+        case "sqlite3.connect/handle", _:
+            pass
+        case (("pathlib.Path.glob" | "pathlib.Path.rglob"), (_, pattern)):
+            # Python 3.13 tests a final name without wildcards through its own reference to `os.lstat`.
+            if not re.search(r"[*?[]", os.path.basename(pattern)):
+                dependencies.volatile.add(event)
+        case _:
+            dependencies.escapes.add(event)
+
+
+def _loads_spec(event: str, args: tuple[Any, ...]) -> bool:
+    """True if the import system is reading or running a spec's file for Quorate."""
+    if event == "exec":
+        return is_spec_code(args[0].co_filename)
+    return event == "open" and isinstance(args[0], str) and is_spec_code(args[0])
+
+
+def _record_open(dependencies: Dependencies, path: Any, flags: int) -> None:
+    if isinstance(path, int):
+        # importlib writes bytecode through a descriptor; any other descriptor was opened by path, or is a standard stream
+        if path == 0:
+            dependencies.escapes.add("standard input")
+    elif "__pycache__" not in os.fsdecode(path).split(os.sep):
+        if flags & (os.O_WRONLY | os.O_RDWR):
+            dependencies.volatile.add("open")  # a cached result would skip the write
+        if os.path.exists(path) and not os.path.isfile(path) and os.fsdecode(path) != os.devnull:
+            dependencies.escapes.add(os.fsdecode(path))  # a pipe, a device, or a folder to use as `dir_fd`
+        if not flags & os.O_WRONLY:
+            dependencies.add(Aspect.CONTENT, path)
+
+
+def _record_exec(dependencies: Dependencies, code: CodeType, *, direct: bool) -> None:
+    file = code.co_filename
+    if not file.startswith("<") and owner_of(file) not in (Owner.PYTHON, Owner.QUORATE):
+        adopt(file)
+        if os.path.isfile(file):  # with bytecode, the source is never opened
+            dependencies.add(Aspect.CONTENT, file)
+    elif not direct:
+        return  # a standard module, or a method that attrs or dataclasses generated
+    dependencies.add_code(code)
+
+
+def _record_database(dependencies: Dependencies, database: str) -> None:
+    """SQLite opens its files in C.  Since a query can attach others, `sqlite3` is not in `OBSERVABLE`."""
+    from urllib.parse import unquote, urlsplit
+
+    path = unquote(urlsplit(database).path) if database.startswith("file:") else database
+    if path not in ("", ":memory:"):
+        for suffix in ("", "-wal", "-journal"):
+            dependencies.add(Aspect.CONTENT, path + suffix)
+
+
+# -- the import system --
+
+
+class _SearchRecorder(MetaPathFinder):
+    """Finds nothing, and records every search for a module, including those that fail."""
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
+    ) -> None:
+        """Record a search that spec code has started."""
+        frame = spec_frame(sys._getframe().f_back)
+        if frame is None or not _active:
+            return
+        dependencies = _active[-1]
+        dependencies.searched.add(name)
+        dependencies.add_search(name, [*sys.path, *neighbour_folders(frame)] if path is None else list(path))
+
+
+_SEARCHES = _SearchRecorder()
+
+
+def _record_import(call: Call, name: str, package: str | None, members: Sequence[str]) -> None:
+    """A module that the standard library imports for its own use is not accessible to the spec."""
+    if not call.direct or not _active:
+        return
+    with suppress(ImportError, TypeError, AttributeError):  # the import itself has raised the error
+        parts = resolve_name(name, package).split(".")
+        packages = [".".join(parts[: end + 1]) for end in range(len(parts))]
+        for module in (*packages, *(f"{packages[-1]}.{member}" for member in members)):
+            _active[-1].add_import(module)
+
+
+@contextmanager
+def _on_import(call: Call) -> Iterator[None]:
+    try:
+        yield
+    finally:
+        name = "." * call.argument(4, "level", 0) + call.argument(0, "name")
+        package = (call.argument(1, "globals") or {}).get("__package__")
+        _record_import(call, name, package, call.argument(3, "fromlist") or ())
+
+
+@contextmanager
+def _on_import_module(call: Call) -> Iterator[None]:
+    try:
+        yield
+    finally:
+        _record_import(call, call.argument(0, "name"), call.argument(1, "package"), ())
+
+
+# -- calls without an audit event --
+
+
+@contextmanager
+def _on_status(call: Call) -> Iterator[None]:
+    _active[-1].add_path(Aspect.STATUS, call.argument(0, "path"))
+    yield
+
+
+@contextmanager
+def _on_environment(call: Call, *, whole: bool) -> Iterator[None]:
+    name = "" if whole else call.argument(1, "key")
+    if isinstance(name, str | bytes):
+        _active[-1].add(Aspect.VARIABLE, name)
+    yield
+
+
+_HANDLERS: dict[Target, Handler] = {
+    IMPORT: _on_import,
+    IMPORT_MODULE: _on_import_module,
+    **{(os, name): _on_status for name in ("stat", "lstat", "access", "readlink")},
+    (type(os.environ), "__getitem__"): partial(_on_environment, whole=False),
+    (type(os.environ), "__iter__"): partial(_on_environment, whole=True),
+    (type(os.environ), "__len__"): partial(_on_environment, whole=True),
+}

@@ -22,7 +22,7 @@ from functools import lru_cache
 from importlib.machinery import SourceFileLoader
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
-from types import CodeType, ModuleType
+from types import ModuleType
 from typing import Any, cast
 
 from attrs import frozen
@@ -32,7 +32,9 @@ from checker.lang.errors import CallError, Location, SpecError, suggestion
 from checker.lang.importing import import_advice
 from checker.lang.marks import role_of
 from checker.lang.model import VARIES, Model, identify
+from checker.library import spec_imports
 from checker.library.imports import ROOT, loaded_by_path
+from checker.library.owners import adopt
 
 SPECS = Path(ROOT, "specs")
 """The library's own folder; a user may have another one of that name."""
@@ -128,6 +130,7 @@ def _file_of(module: str) -> str:
 
 
 def _in_library(spec: str) -> type[Model[Any]]:
+    spec_imports.install()
     return _where_it_must_be(spec) or _anywhere(spec)
 
 
@@ -209,10 +212,10 @@ def _marks(cls: type[Any]) -> frozenset[str]:
 
 
 def _in_file(spec: str) -> type[Model[Any]]:
-    return model_in(load_file(Path(_file_and_name(spec)[0]), spec), spec)
+    return model_in(load_file(Path(file_and_name(spec)[0]), spec), spec)
 
 
-def _file_and_name(spec: str) -> tuple[str, str]:
+def file_and_name(spec: str) -> tuple[str, str]:
     """The file of a spec, and the class that is named after it, if there is one."""
     file, _, name = spec.rpartition(":") if ".py:" in spec else (spec, "", "")
     return file, name
@@ -220,7 +223,7 @@ def _file_and_name(spec: str) -> tuple[str, str]:
 
 def model_in(module: ModuleType, spec: str) -> type[Model[Any]]:
     """The model that `path/to/file.py[:ClassName]` means, given what the file defines."""
-    file, name = _file_and_name(spec)
+    file, name = file_and_name(spec)
     models = [m for m in vars(module).values() if isinstance(m, type) and m.__module__ == module.__name__]
     concrete = {cls.__name__: cls for cls in models if is_concrete(cls)}
     if name:
@@ -274,19 +277,11 @@ def _named(
     )
 
 
-class _Uncached(SourceFileLoader):
-    """Compiles the source each time: a folder of the user's gets no cache files, and none is stale."""
-
-    def get_code(self, fullname: str) -> CodeType:
-        """The code of the module, from its source."""
-        return self.source_to_code(self.get_data(self.path), self.path)
-
-
 _serial = itertools.count(1)
 
 
 def load_file(
-    path: Path, spec: str | None = None, loader: Callable[[str, str], SourceFileLoader] = _Uncached
+    path: Path, spec: str | None = None, loader: Callable[[str, str], SourceFileLoader] = SourceFileLoader
 ) -> ModuleType:
     """Import a file by its path, whatever folder it lies in, under a name that nothing else has."""
     if not path.is_file():
@@ -300,6 +295,9 @@ def load_file(
         )
     full = path.resolve()
     linecache.checkcache(str(full))
+    adopt(str(full))
+    spec_imports.install()
+    spec_imports.spec_folders.add(str(full.parent))
     name = f"quorate_spec_{next(_serial)}_{full.stem}"
     made = spec_from_file_location(name, full, loader=loader(name, str(full)))
     assert made is not None

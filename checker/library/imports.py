@@ -140,13 +140,13 @@ class LibraryFinder(MetaPathFinder):
                 return _moved(name)
         else:
             found = PathFinder.find_spec(name, path) if self._may_be_loaded(name) else None
-        return self._once(name, found)
+        return self.deduplicate(name, found)
 
     def _may_be_loaded(self, name: str) -> bool:
         file = name.rpartition(".")[2] + ".py"
         return any(os.path.basename(path) == file for path in self.loaded)
 
-    def _once(self, name: str, found: ModuleSpec | None) -> ModuleSpec | None:
+    def deduplicate(self, name: str, found: ModuleSpec | None) -> ModuleSpec | None:
         """The module itself where the file is one that is loaded already."""
         if found is None or not found.origin or not self.loaded:
             return found
@@ -236,7 +236,8 @@ def _importer() -> str:
     """The file whose import statement is being followed."""
     frame = sys._getframe(1)
     while frame.f_back is not None and (
-        frame.f_code.co_filename == __file__ or "importlib" in frame.f_code.co_filename
+        os.path.dirname(frame.f_code.co_filename) == os.path.dirname(__file__)
+        or "importlib" in frame.f_code.co_filename
     ):
         frame = frame.f_back
     return frame.f_code.co_filename

@@ -1,70 +1,79 @@
 """Keeps specs of one run apart: each may import neighbours, and neighbours of two specs may have the same name.
 
-The rule it keeps: after a spec, Python has forgotten what that spec imported from folders of the user.  What is installed, and the
-library itself, stay loaded.  Objects that are still in use keep working, since they hold what they need.
+Invariant: after a spec, Python has forgotten the modules that the spec loaded, so the next spec reads them again and sees no
+change that this one made to them.  Objects that are still in use keep working, since they hold what they need.
 """
 
 from __future__ import annotations
 
-import itertools
-import os
 import sys
-import sysconfig
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from pathlib import Path
 from types import FunctionType, ModuleType
 
 from checker.lang.wrappers import inside
-from checker.library.imports import PACKAGES, ROOT, finder
-
-INSTALLED = ("site-packages", "dist-packages")
-"""Folders of installed packages, wherever they are."""
+from checker.library.dependencies import Dependencies
+from checker.library.imports import PACKAGES, finder
+from checker.library.owners import Owner, location_of, owner_of
+from checker.library.spec_imports import spec_folders
 
 
 @contextmanager
-def separate_modules() -> Iterator[None]:
-    """Forget at the end which modules of the user were loaded meanwhile."""
-    known = finder()
-    modules, folders = set(sys.modules), list(known.folders)
+def separate_modules() -> Iterator[Dependencies]:
+    """On exit, forget the modules of the user and of the library that were loaded meanwhile.
+
+    Installed packages are forgotten only if they were recorded in the yielded object and found to be plain Python.  Others may
+    not survive a second import.
+    """
+    known, dependencies = finder(), Dependencies()
+    modules, folders, path, neighbours = (
+        set(sys.modules),
+        list(known.folders),
+        list(sys.path),
+        set(spec_folders),
+    )
     try:
-        yield
+        yield dependencies
     finally:
-        known.folders[:] = folders
-        for name in set(sys.modules) - modules:
-            if is_users(getattr(sys.modules[name], "__file__", None)):
-                _forget(name)
+        owners = {name: owner_of_module(sys.modules[name]) for name in sys.modules.keys() - modules}
+        if "impl" in owners:  # it stays loaded, and holds classes of the library
+            owners = {name: owner for name, owner in owners.items() if owner is not Owner.LIBRARY}
+        plain = dependencies.searched if dependencies.certain else set()
+        remove_modules(
+            name
+            for name, owner in owners.items()
+            if owner in (Owner.USER, Owner.LIBRARY) or (owner is Owner.INSTALLED and name in plain)
+        )
+        known.folders[:], sys.path[:] = folders, path
+        spec_folders.intersection_update(neighbours)
         for name in PACKAGES:
             if name in sys.modules:
                 sys.modules[name].__path__ = known.places(name)
 
 
-@contextmanager
-def own_neighbours(known: dict[str, ModuleType]) -> Iterator[None]:
-    """Give the modules that a spec imports from folders of the user names of their own, so that another spec may have a
-    neighbour of the same name.
-
-    `known` are the files that earlier specs have imported this way: every import of such a file gets the same module.
-    """
-    finding = finder()
-    modules = set(sys.modules)
-    finding.loaded.update(known)
-    try:
-        yield
-    finally:
-        for file in known:
-            finding.loaded.pop(file, None)
-        for name in set(sys.modules) - modules:
-            module = sys.modules[name]
-            place = os.path.realpath(getattr(module, "__file__", None) or "")
-            if is_users(getattr(module, "__file__", None)) and not name.startswith("quorate_"):
-                _forget(name)
-                if place not in known:
-                    rename_module(module, f"quorate_neighbour_{next(_numbers)}.{name}")
-                    known[place] = module
+def owner_of_module(module: object) -> Owner:
+    """The owner of a module's file."""
+    location = location_of(module)
+    return Owner.PYTHON if location is None else owner_of(location)
 
 
-_numbers = itertools.count(1)
+def remove_modules(names: Iterable[str]) -> dict[str, ModuleType]:
+    """Take modules out of `sys.modules`, and return them."""
+    removed = {name: sys.modules.pop(name) for name in list(names) if name in sys.modules}
+    for name, module in removed.items():
+        package, _, tail = name.rpartition(".")
+        if package in sys.modules and vars(sys.modules[package]).get(tail) is module:
+            delattr(sys.modules[package], tail)  # or `from package import tail` would find it there
+    return removed
+
+
+def restore_modules(modules: Mapping[str, ModuleType]) -> None:
+    """Undo `remove_modules`."""
+    sys.modules.update(modules)
+    for name, module in modules.items():
+        package, _, tail = name.rpartition(".")
+        if package in sys.modules and package not in modules:
+            setattr(sys.modules[package], tail, module)
 
 
 def rename_module(module: ModuleType, name: str) -> None:
@@ -82,19 +91,3 @@ def rename_module(module: ModuleType, name: str) -> None:
         elif isinstance(value, FunctionType):
             value.__module__ = name
     sys.modules[name] = module
-
-
-def is_users(file: str | None) -> bool:
-    """Whether a module comes from a folder of the user: neither from Python, nor installed, nor the library's own."""
-    if not file or any(part in INSTALLED for part in Path(file).parts):
-        return False
-    ours = [os.path.join(ROOT, package) for package in PACKAGES]
-    python = [sysconfig.get_path("stdlib"), sysconfig.get_path("platstdlib")]
-    return not any(Path(file).is_relative_to(folder) for folder in (*ours, *python))
-
-
-def _forget(name: str) -> None:
-    module = sys.modules.pop(name)
-    package, _, tail = name.rpartition(".")
-    if vars(sys.modules.get(package, module)).get(tail) is module:
-        delattr(sys.modules[package], tail)  # or `from package import tail` would find it there

@@ -12,7 +12,6 @@ from checker import check
 from checker.changes.changed import changed_methods
 from checker.changes.same_code import SameCode
 from checker.changes.same_program import same_steps
-from checker.changes.since import changed_specs
 from checker.changes.versions import is_revision, two_versions, version_and_origin
 from checker.lang.declarations import declare
 from checker.lang.errors import CallError
@@ -175,19 +174,6 @@ def test_neighbours_of_two_versions_may_have_one_name(tmp_path: Path) -> None:
     old, new = two_versions(str(tmp_path / "v1" / "ledger.py"), str(tmp_path / "v2" / "ledger.py"))
     found = [check(one.cls(), properties=["within_limit"]).holds for one in (old, new)]
     assert found == [True, False]
-
-
-def test_specs_that_have_changed_since_a_revision(project: Path) -> None:
-    """By themselves or in what they import; what one of the versions lacks is named."""
-    (project / "other.py").write_text("import os\n\nclass Model:\n    pass\n")
-    assert changed_specs("HEAD") == ([], [])
-    (project / "amounts.py").write_text(AMOUNTS.replace("return 2", "return 3"))
-    (project / "new.py").write_text(LEDGER.replace("class Ledger(", "class Book("))
-    found, left_out = changed_specs("HEAD")
-    assert found == [("HEAD:ledger.py:Ledger", "ledger.py:Ledger")]
-    assert left_out == ["new.py:Book is new"]
-    (project / "ledger.py").unlink()
-    assert "ledger.py is gone" in changed_specs("HEAD")[1]
 
 
 def test_a_mistyped_revision_gets_the_near_ones(project: Path) -> None:

@@ -4,9 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-import sys
 from pathlib import Path
-from types import ModuleType
 
 import pytest
 
@@ -87,24 +85,6 @@ def test_what_is_unknown_is_never_kept(check, tmp_path):
     assert entries(tmp_path) == []
 
 
-@pytest.mark.parametrize(
-    "limit",
-    [
-        "LIMIT = int(open('limit.txt').read())",
-        "from pathlib import Path\nLIMIT = int(Path('limit.txt').read_text())",
-        "import os\nLIMIT = int(os.environ.get('LIMIT', 2))",
-        "import builtins\nLIMIT = int(builtins.open('limit.txt').read())",
-        "LIMIT = __import__('json').load(__builtins__['open']('limit.txt'))",
-    ],
-)
-def test_a_spec_that_reads_anything_else_is_always_checked(check, tmp_path, limit):
-    Path("limit.txt").write_text("2")
-    Path("limits.py").write_text(limit + "\n")
-    assert check() == (False, 0)
-    assert check() == (False, 0)
-    assert entries(tmp_path) == []
-
-
 def test_a_damaged_or_exchanged_entry_is_ignored(check, tmp_path):
     assert check() == (False, 0)
     (good,) = entries(tmp_path)
@@ -125,23 +105,4 @@ def test_another_version_of_quorate_asks_again(check, monkeypatch, tmp_path):
     changed.write_text("")
     ours = list(verdict_cache._own_code())
     monkeypatch.setattr(verdict_cache, "_own_code", lambda: [*ours, changed])
-    assert check() == (False, 0)
-
-
-def test_a_file_that_changed_while_the_command_ran_keeps_nothing(check, monkeypatch, tmp_path):
-    """Python may have read the old text, and the key would be that of the new one."""
-    from checker.cli import check_specs
-
-    monkeypatch.setattr(check_specs.time, "time", lambda: os.stat("limits.py").st_ctime - 1)
-    assert check() == (False, 0)
-    assert entries(tmp_path) == []
-
-
-def test_a_spec_whose_neighbour_hides_a_module_of_python_is_always_checked(check, tmp_path, monkeypatch):
-    """A folder that comes first on Python's path hides such a module."""
-    Path("spec.py").write_text(SPEC.replace("from typing import", "import fractions\nfrom typing import"))
-    users = ModuleType("fractions")
-    users.__file__ = str(tmp_path / "fractions.py")
-    monkeypatch.setitem(sys.modules, "fractions", users)
-    assert check() == (False, 0)
     assert check() == (False, 0)

@@ -1,0 +1,97 @@
+"""Compares the inputs of a spec between a git revision and the working tree."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+
+from checker.changes.git_files import Snapshot, ignored_files
+from checker.changes.version_modules import VersionModules
+from checker.library.dependencies import Dependencies
+from checker.library.inputs import Aspect, Input
+from checker.library.owners import Owner, is_within, owner_of
+from checker.result.gaps import GapReason
+
+
+def has_changed(dependencies: Dependencies, snapshot: Snapshot) -> bool:
+    """True unless the spec is known to read exactly the same in the revision."""
+    return (
+        not dependencies.certain
+        or not dependencies.is_current()
+        or any(_differing(dependencies.inputs, snapshot, snapshot.repository))
+        or any(_untracked(dependencies.inputs, snapshot))
+    )
+
+
+def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tuple[GapReason, str]]:
+    """Why a comparison with a revision may have missed a change.  `late` is what the versions read after loading."""
+    snapshots = [version.snapshot for version in versions if version.snapshot is not None]
+    if not snapshots:
+        return
+    snapshot = snapshots[0]
+    other = snapshots[1].folder if len(snapshots) > 1 else snapshot.repository
+    recordings = [*(version.loaded for version in versions), late]
+    inputs = [source for recorded in recordings for source in recorded.inputs]
+    found = {
+        GapReason.ESCAPED: [event for recorded in recordings for event in recorded.escapes],
+        GapReason.UNTRACKED: [path for each in snapshots for path in _untracked(inputs, each, snapshots)],
+        # Code with the same text is taken to do the same, which does not hold if it reads different files.
+        GapReason.READ_LATE: [path for each in snapshots for path in _differing(late.inputs, each, other)],
+        GapReason.NOT_REDIRECTED: [path for version in versions for path in _from_working_tree(version)],
+    }
+    for reason, details in found.items():
+        if details:
+            names = sorted(set(details))
+            yield reason, ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")
+
+
+def _from_working_tree(version: VersionModules) -> Iterator[str]:
+    if version.snapshot is not None:
+        inputs = [
+            source
+            for source in _paths(version.loaded.inputs)
+            if source.aspect is not Aspect.MODULE and version.locate(source.subject) != source.subject
+        ]
+        yield from _differing(inputs, version.snapshot, version.snapshot.repository)
+
+
+def _paths(inputs: Iterable[Input]) -> Iterator[Input]:
+    """Both versions share the environment variables, Python, Quorate and the installed packages."""
+    for source in inputs:
+        if source.aspect is not Aspect.VARIABLE and owner_of(source.subject) in (Owner.USER, Owner.LIBRARY):
+            yield source
+
+
+def _differing(inputs: Iterable[Input], snapshot: Snapshot, other: Path) -> Iterator[str]:
+    """The paths that differ between a snapshot and another tree, or that lead to different files there."""
+
+    def observe(source: Input, root: Path, path: Path) -> tuple[str, str]:
+        real = os.path.realpath(root / path)
+        return Input(source.aspect, str(root / path)).fingerprint(), real.removeprefix(str(root))
+
+    for source in _paths(inputs):
+        path = snapshot.relative(source.subject)
+        if path is not None and observe(source, snapshot.folder, path) != observe(source, other, path):
+            yield os.path.normpath(path)
+
+
+def _untracked(inputs: Iterable[Input], snapshot: Snapshot, known: Iterable[Snapshot] = ()) -> Iterator[str]:
+    """The paths whose old content git does not know: outside the repository, in a submodule, or ignored."""
+    roots = [str(snapshot.repository), str(snapshot.folder), *(str(each.folder) for each in known)]
+    inside = []
+    for source in _paths(inputs):
+        real = os.path.realpath(source.subject)
+        if source.aspect is Aspect.MODULE or owner_of(real) not in (Owner.USER, Owner.LIBRARY):
+            continue  # a module that is found is also read
+        if source.aspect is Aspect.STATUS and any(is_within(root, real) for root in roots):
+            continue  # `Path.resolve` visits every folder above a file
+        path = snapshot.relative(real)
+        if path is None:
+            if owner_of(real) is Owner.USER and not any(is_within(real, root) for root in roots):
+                yield real
+        elif any(path.is_relative_to(submodule) for submodule in snapshot.submodules):
+            yield str(path)
+        elif path.parts and (snapshot.repository / path).exists() and not (snapshot.folder / path).exists():
+            inside.append(str(path))
+    yield from ignored_files(snapshot.repository, inside)

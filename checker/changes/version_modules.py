@@ -1,0 +1,245 @@
+"""Gives each version of a spec its own modules and files, while it loads and whenever its code runs later.
+
+Both versions run in one process, interleaved, and their helpers have the same names.  So a version's modules are in `sys.modules`
+only while the version is active.  An import or a file access in an action activates the version that the action belongs to.
+
+Invariant: a version from a git revision finds a path of the working tree in its snapshot, or not at all.
+"""
+
+from __future__ import annotations
+
+import builtins
+import io
+import itertools
+import os
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, ExitStack, chdir, contextmanager, nullcontext, suppress
+from functools import partial
+from importlib.abc import MetaPathFinder
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from pathlib import Path
+from types import FrameType, ModuleType
+
+from checker.changes.git_files import Snapshot
+from checker.changes.twin_classes import TwinLoader, Twins
+from checker.library.dependencies import Dependencies, recording
+from checker.library.imports import finder
+from checker.library.interception import IMPORT, IMPORT_MODULE, Call, Handler, Target, intercepting
+from checker.library.owners import Owner, file_of, is_within, location_of, owner_of
+from checker.library.separation import owner_of_module, remove_modules, rename_module, restore_modules
+
+_numbers = itertools.count(1)
+
+
+class VersionModules:
+    """The modules of one version, and what loading them has read.
+
+    `snapshot` is None for the working tree.  `shared` maps files to the modules that another version has loaded from them: a
+    file that both versions import has one module.
+    """
+
+    def __init__(
+        self, snapshot: Snapshot | None, shared: dict[str, ModuleType], twins: Twins | None = None
+    ) -> None:
+        self.snapshot = snapshot
+        self.twins = twins or {}
+        self.modules: dict[str, ModuleType] = {}
+        self.loaded = Dependencies()
+        self._shared = shared
+        self._prefix = f"quorate_version_{next(_numbers)}"
+        self._files: set[str] = set()
+        self._visible: set[str] = set()
+        self._path = [self.locate(entry or os.getcwd()) for entry in sys.path]
+        self._folders = [self.locate(folder) for folder in finder().folders]
+        self._cwd = self.locate(os.getcwd())
+        os.makedirs(self._cwd, exist_ok=True)  # the revision may lack the current folder
+
+    def locate(self, path: str) -> str:
+        """Where this version finds a path of the working tree."""
+        return path if self.snapshot is None else self.snapshot.locate(path)
+
+    @contextmanager
+    def loading(self) -> Iterator[None]:
+        """Activate the version to load its spec."""
+        with running([self], self.loaded), self.active():
+            yield
+
+    @contextmanager
+    def active(self) -> Iterator[None]:
+        """Make this version's modules, search path and working directory those of the process."""
+        known = finder()
+        with ExitStack() as undo:
+            undo.callback(restore_modules, remove_modules(self._hidden()))
+            undo.callback(self._collect, set(sys.modules))
+            restore_modules(self.modules)
+            for name, module in self._own().items():
+                module.__name__ = name  # `from package import module` builds the name from it
+            undo.enter_context(_swapped(sys.path, self._path))
+            undo.enter_context(_swapped(known.folders, self._folders))
+            undo.enter_context(chdir(self._cwd))
+            for file, module in self._shared.items():
+                if self.locate(file) == file and file not in known.loaded:
+                    known.loaded[file] = module
+                    undo.callback(known.loaded.pop, file, None)
+            if self.snapshot is not None:
+                sys.meta_path.insert(0, revision := _RevisionFinder(self.snapshot, self.twins))
+                undo.callback(sys.meta_path.remove, revision)
+            _current.append(self)
+            undo.callback(_current.pop)
+            yield
+
+    def _hidden(self) -> list[str]:
+        """The loaded modules of the working tree, which a revision must not see."""
+        if self.snapshot is None:
+            return []
+        hidden = [
+            name
+            for name in sys.modules.keys() - self._visible
+            if not _is_unique(name) and (file := location_of(sys.modules[name])) and self.locate(file) != file
+        ]
+        self._visible.update(sys.modules.keys() - hidden)
+        return hidden
+
+    def _own(self) -> dict[str, ModuleType]:
+        """The modules that this version has loaded itself."""
+        return {
+            name: module for name, module in self.modules.items() if f"{self._prefix}.{name}" in sys.modules
+        }
+
+    def _collect(self, before: set[str]) -> None:
+        """Take this version's modules out of `sys.modules`, and leave them there under unique names."""
+        added = {name: sys.modules[name] for name in sys.modules.keys() - before}
+        files = {name: location_of(module) for name, module in added.items()}
+        self._files.update(file for file in files.values() if file and owner_of(file) is Owner.USER)
+        names = [
+            name for name in added if not _is_unique(name) and owner_of_module(added[name]) is Owner.USER
+        ]
+        for name, module in remove_modules([*names, *self.modules]).items():
+            if name not in self.modules:
+                self.modules[name] = module
+                if module.__name__ == name and (file := files[name]):
+                    rename_module(module, f"{self._prefix}.{name}")
+                    if os.path.isfile(file) and self.snapshot is None:
+                        self._shared.setdefault(os.path.realpath(file), module)
+        for name, module in self._own().items():
+            module.__name__ = f"{self._prefix}.{name}"
+
+    def owns(self, file: str) -> bool:
+        """True if code in this file belongs to this version."""
+        return file in self._files or (
+            self.snapshot is not None and is_within(file, str(self.snapshot.folder))
+        )
+
+    @contextmanager
+    def accessing(self, call: Call) -> Iterator[None]:
+        """Redirect a call whose first argument is a path."""
+        keyword = next((name for name in ("path", "file", "database") if name in call.kwargs), "")
+        path = call.argument(0, keyword)
+        if isinstance(path, str | bytes | os.PathLike) and os.path.isabs(path):
+            located = self.locate(os.fsdecode(path))
+            if located != os.fsdecode(path):
+                moved = os.fsencode(located) if isinstance(path, bytes) else located
+                if call.args:
+                    call.args[0] = moved
+                else:
+                    call.kwargs[keyword] = moved
+        with nullcontext() if self in _current else chdir(self._cwd):
+            yield
+
+
+_current: list[VersionModules] = []
+
+
+def _is_unique(name: str) -> bool:
+    """True for the name of a module that is never imported by name."""
+    return name == "__main__" or name.startswith(("quorate_spec_", "quorate_version_"))
+
+
+@contextmanager
+def _swapped(entries: list[str], own: list[str]) -> Iterator[None]:
+    """Replace the content of a list, and save in `own` what the version changes."""
+    original = entries[:]
+    entries[:] = own
+    try:
+        yield
+    finally:
+        own[:], entries[:] = entries[:], original
+
+
+@contextmanager
+def running(versions: Sequence[VersionModules], dependencies: Dependencies) -> Iterator[None]:
+    """Direct the imports and file accesses of each version's code to that version, and record them."""
+    with recording(dependencies), intercepting(_handlers(versions)):
+        yield
+
+
+def _handlers(versions: Sequence[VersionModules]) -> Mapping[Target, Handler]:
+    functions: list[Target] = [(builtins, "open"), (io, "open"), (io, "open_code")]
+    functions += [
+        (os, name) for name in ("open", "stat", "lstat", "access", "readlink", "listdir", "scandir")
+    ]
+    with suppress(ImportError):  # Python can be built without it
+        import sqlite3
+
+        functions.append((sqlite3, "connect"))
+    return {
+        **dict.fromkeys(functions, partial(_on_access, versions)),
+        **dict.fromkeys((IMPORT, IMPORT_MODULE), partial(_on_import, versions)),
+    }
+
+
+def _on_import(versions: Sequence[VersionModules], call: Call) -> AbstractContextManager[None]:
+    version = _version_of(versions, call.frame)
+    return nullcontext() if version is None or _current else version.active()
+
+
+def _on_access(versions: Sequence[VersionModules], call: Call) -> AbstractContextManager[None]:
+    version = _version_of(versions, call.frame)
+    return nullcontext() if version is None or version.snapshot is None else version.accessing(call)
+
+
+def _version_of(versions: Sequence[VersionModules], innermost: FrameType) -> VersionModules | None:
+    """The active version, or else the one whose code is nearest on the stack."""
+    if _current:
+        return _current[-1]
+    frame: FrameType | None = innermost
+    while frame is not None:
+        for version in versions:
+            if version.owns(file_of(frame)):
+                return version
+        frame = frame.f_back
+    return None
+
+
+class _RevisionFinder(MetaPathFinder):
+    """Asks the other finders, and moves their answer from the working tree to a snapshot.
+
+    Replacing `sys.path` is not enough: an editable install has a finder with paths of its own, and so has the library.
+    """
+
+    def __init__(self, snapshot: Snapshot, twins: Twins) -> None:
+        self.snapshot = snapshot
+        self.twins = twins
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        """The module as the revision has it.  Raises ModuleNotFoundError if only the working tree has it."""
+        others = (other for other in sys.meta_path if not isinstance(other, _RevisionFinder))
+        spec = next(filter(None, (other.find_spec(name, path, target) for other in others)), None)
+        if spec is None:
+            return None
+        folders = [self.snapshot.locate(folder) for folder in spec.submodule_search_locations or ()]
+        if spec.origin and spec.has_location and (file := self.snapshot.locate(spec.origin)) != spec.origin:
+            parent = Path(file).parents[0 if spec.submodule_search_locations is None else 1]
+            spec = finder().deduplicate(name, PathFinder.find_spec(name, [str(parent)]))
+        elif spec.origin is None and folders and not any(map(os.path.isdir, folders)):
+            spec = None
+        if spec is None:
+            raise ModuleNotFoundError(f"No module named {name!r}", name=name)
+        if folders and spec.submodule_search_locations is not None:
+            spec.submodule_search_locations = list(dict.fromkeys(folders))
+        if spec.origin in self.twins and isinstance(spec.loader, SourceFileLoader):
+            spec.loader = TwinLoader(self.twins, name, spec.loader.path)
+        return spec

@@ -1,0 +1,72 @@
+"""Two rules for the modules that specs import, at load time or later: they run their current source, and they find neighbours.
+
+Python validates bytecode by the size of the source and its modification time in whole seconds, so it misses a quick edit of the
+same size.  The rule is enforced in `SourceFileLoader` and not in a finder, because `spec_from_file_location` bypasses finders.
+"""
+
+from __future__ import annotations
+
+import linecache
+import os
+import sys
+from collections.abc import Sequence
+from importlib.abc import MetaPathFinder
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from importlib.util import cache_from_source
+from types import CodeType, FrameType, ModuleType
+
+from checker.library.interception import spec_frame
+from checker.library.owners import Owner, file_of, is_within, owner_of
+
+spec_folders: set[str] = set()
+"""The folders of the specs that were loaded by path."""
+
+_cached_code = SourceFileLoader.get_code
+
+
+def install() -> None:
+    """Apply both rules for the rest of the process."""
+    SourceFileLoader.get_code = _current_code  # type: ignore[method-assign, assignment]
+    if _NEIGHBOURS not in sys.meta_path:
+        sys.meta_path.append(_NEIGHBOURS)
+
+
+def _current_code(loader: SourceFileLoader, fullname: str) -> CodeType | None:
+    """A user's module is always compiled from source, so the user's folders get no bytecode either."""
+    path = loader.get_filename(fullname)
+    owner = owner_of(path)
+    if owner is Owner.USER or (owner in (Owner.LIBRARY, Owner.INSTALLED) and _hides_edit(path)):
+        linecache.cache.pop(path, None)
+        return loader.source_to_code(loader.get_data(path), path)
+    return _cached_code(loader, fullname)
+
+
+def _hides_edit(path: str) -> bool:
+    """True if the source is newer than its bytecode, although the timestamp in the bytecode (PEP 552) matches."""
+    try:
+        source = os.stat(path)
+        with open(cache_from_source(path), "rb") as file:
+            stamp = bytes(4) + (int(source.st_mtime) & 0xFFFFFFFF).to_bytes(4, "little")
+            return file.read(12)[4:] == stamp and os.fstat(file.fileno()).st_mtime_ns < source.st_mtime_ns
+    except (OSError, NotImplementedError):
+        return False
+
+
+def neighbour_folders(frame: FrameType | None) -> list[str]:
+    """The folder of the spec that a frame belongs to, as a list of at most one."""
+    file = "" if frame is None else file_of(frame)
+    return sorted((folder for folder in spec_folders if is_within(file, folder)), key=len)[-1:]
+
+
+class _NeighbourFinder(MetaPathFinder):
+    """Lets an action import a module beside its spec, whose folder is on `sys.path` only while the spec loads."""
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        """The neighbour of this name, if there is one."""
+        folders = neighbour_folders(spec_frame(sys._getframe().f_back))
+        return PathFinder.find_spec(name, folders) if path is None and folders else None
+
+
+_NEIGHBOURS = _NeighbourFinder()

@@ -1,0 +1,55 @@
+"""The report of `quorate diff` with the specs that it could not compare."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from attrs import field, frozen
+
+from checker.report.difference_report import DifferenceReport
+from checker.report.findings import Finding, place
+from checker.result.difference import Difference
+from checker.result.gaps import Gap, GapReason
+
+MESSAGES = {
+    GapReason.ADDED: "is new",
+    GapReason.DELETED: "was deleted or renamed, so its properties are no longer checked",
+    GapReason.MARKED_BROKEN: 'is now marked "Broken:", so its properties are no longer expected to hold',
+    GapReason.DOES_NOT_LOAD: "does not load: {}",
+    GapReason.DID_NOT_LOAD: "does not load in the old revision: {}",
+    GapReason.ERROR: "has an error: {}",
+    GapReason.LISTED: "was added to [tool.quorate]",
+    GapReason.UNLISTED: "was removed from [tool.quorate], so `quorate check` no longer checks it",
+    GapReason.SETTINGS: "has other settings in [tool.quorate]: {}",
+    GapReason.UNTRACKED: "depends on {}, which this repository does not track, so its old content is unknown",
+    GapReason.ESCAPED: "uses {}, so the old version may have read files of the working tree",
+    GapReason.READ_LATE: "reads {} during the search, and that has changed. Read or import it at module level",
+    GapReason.NOT_REDIRECTED: "reads {} from the working tree in the old version too. Build the path from __file__",
+}
+
+
+def format_gap(gap: Gap) -> str:
+    """A gap on one line, whatever characters its paths contain."""
+    text = f"{gap.spec} {MESSAGES[gap.reason].format(gap.detail)}"
+    return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
+
+
+@frozen
+class GapReport(DifferenceReport):
+    """Comparisons, and a located finding for each gap."""
+
+    gaps: tuple[Gap, ...] = field(default=(), kw_only=True)
+
+    @classmethod
+    def of(cls, differences: Sequence[Difference], gaps: Sequence[Gap]) -> GapReport:
+        """The report in which `left_out` describes the gaps."""
+        return cls(tuple(differences), tuple(map(format_gap, gaps)), gaps=tuple(gaps))
+
+    @property
+    def findings(self) -> Sequence[Finding]:
+        """The findings of the comparisons, then a warning for each gap."""
+        warnings = (
+            Finding(gap.spec, gap.reason.value, "warning", "not compared", format_gap(gap), *place(gap.at))
+            for gap in self.gaps
+        )
+        return [*DifferenceReport(self.differences).findings, *warnings]

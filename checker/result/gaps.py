@@ -1,0 +1,37 @@
+"""What `quorate diff` could not compare.  A gap is never a pass."""
+
+from __future__ import annotations
+
+from enum import Enum
+
+from attrs import frozen
+
+from checker.lang.errors import Location
+
+
+class GapReason(Enum):
+    """Why a spec was not compared, or not completely."""
+
+    ADDED = "added"
+    DELETED = "deleted"
+    MARKED_BROKEN = "marked broken"
+    DOES_NOT_LOAD = "does not load"
+    DID_NOT_LOAD = "did not load"
+    ERROR = "error"
+    LISTED = "listed"
+    UNLISTED = "unlisted"
+    SETTINGS = "settings changed"
+    UNTRACKED = "untracked input"
+    ESCAPED = "unknown input"
+    READ_LATE = "changed input"
+    NOT_REDIRECTED = "input from the working tree"
+
+
+@frozen
+class Gap:
+    """A spec that was not compared.  `detail` is the path, setting or error that the reason refers to."""
+
+    spec: str
+    reason: GapReason
+    detail: str = ""
+    at: Location | None = None

@@ -1,0 +1,334 @@
+"""`quorate diff REVISION` finds every changed spec, and runs the old version with the old revision's files."""
+
+from __future__ import annotations
+
+import importlib
+import json
+import os
+import sys
+import textwrap
+from importlib.util import spec_from_file_location
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from checker.changes.discovery import spec_files
+from checker.cli.app import group
+from tests.changes.test_versions import git
+from tests.library.scenarios import HEADER, HERE, SCENARIOS, link, model, spec, write
+
+UNCHANGED = (0, "no spec has changed\n")
+CONFIGURABLE = spec(fields="limit: int = 2", limit="self.limit")
+
+
+@pytest.fixture(autouse=True)
+def repository(tmp_path, monkeypatch):
+    (tmp_path / "project").mkdir()
+    monkeypatch.chdir(tmp_path / "project")
+    git("init", "--quiet")
+
+
+def commit() -> None:
+    git("add", "--all")
+    git("commit", "--quiet", "--allow-empty", "--message", "Change")
+
+
+def diff(*arguments: str) -> tuple[int, str]:
+    importlib.invalidate_caches()  # as in a new process
+    done = CliRunner().invoke(group, ["diff", *(arguments or ["HEAD"])])
+    return done.exit_code, done.stdout
+
+
+def assert_lost(*arguments: str) -> None:
+    """A property is lost only if the old version kept it, so this also shows that it read the old files."""
+    code, text = diff(*arguments, "--format", "json") if arguments else diff("HEAD", "--format", "json")
+    assert code == 1, text
+    report = json.loads(text)
+    properties = [prop for each in report.get("differences", [report]) for prop in each["properties"]]
+    assert ("small", "lost") in [(prop["name"], prop["outcome"]) for prop in properties]
+
+
+def assert_gap(line: str, *arguments: str) -> None:
+    code, text = diff(*arguments)
+    assert line in text
+    assert code == 3
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("lazy", [False, True], ids=["load", "action"])
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_a_changed_input_changes_the_spec(monkeypatch, name, lazy):
+    scenario = SCENARIOS[name]
+    monkeypatch.setattr(sys, "path", [*map(os.path.abspath, scenario.path), *sys.path])
+    write("s.py", scenario.source(lazy))
+    scenario.set(3)
+    commit()
+    write("unrelated.py", "")
+    if scenario.cached and name != "absolute link":
+        assert diff() == UNCHANGED
+    scenario.set(5)
+    assert_lost()
+
+
+@pytest.mark.parametrize("name", ["neighbour", "data in the current folder"])
+def test_two_revisions_each_read_their_own_files(name):
+    write("s.py", SCENARIOS[name].source(lazy=True))
+    for value in (3, 5):
+        SCENARIOS[name].set(value)
+        commit()
+    assert_lost("HEAD~1:s.py", "s.py")
+    SCENARIOS[name].set(3)
+    assert_lost("HEAD~1:s.py", "HEAD:s.py")
+
+
+def test_a_module_from_an_editable_install(monkeypatch):
+    file = os.path.abspath("src/limits.py")
+
+    class Editable:
+        @staticmethod
+        def find_spec(name, path=None, target=None):
+            return spec_from_file_location(name, file) if name == "limits" else None
+
+    monkeypatch.setattr(sys, "meta_path", [*sys.meta_path, Editable])
+    write("s.py", spec("from limits import L"))
+    write(file, "L = 3")
+    commit()
+    write(file, "L = 5")
+    assert_lost()
+
+
+def test_a_lazy_import_gets_the_module_that_was_loaded_at_the_top():
+    write(
+        "s.py", spec("import limits as first", action="import limits; assert limits is first; L = limits.L")
+    )
+    write("limits.py", "L = 3")
+    commit()
+    write("limits.py", "L = 5")
+    assert_lost()
+
+
+def test_a_property_weakened_through_a_lazy_read_is_not_a_pass():
+    parts = {"invariant": "from limits import L", "bound": "L"}
+    write("s.py", spec(limit=3, **parts))
+    write("limits.py", "L = 3")
+    commit()
+    write("s.py", spec(limit=5, **parts))
+    write("limits.py", "L = 5")
+    assert diff()[0] in (1, 3)
+
+
+def test_specs_in_a_hidden_folder_and_from_a_subfolder(monkeypatch):
+    write(".specs/s.py", spec(limit=3))
+    commit()
+    write(".specs/s.py", spec(limit=5))
+    Path("new").mkdir()
+    monkeypatch.chdir("new")
+    assert_lost()
+
+
+def test_a_spec_behind_a_retargeted_link():
+    for limit in (3, 5):
+        write(f"v{limit}/s.py", spec("from limits import L"))
+        write(f"v{limit}/limits.py", f"L = {limit}")
+    link("s.py", "v3/s.py")
+    commit()
+    link("s.py", "v5/s.py")
+    assert_lost()
+
+
+def test_a_helper_that_two_specs_share():
+    write("a.py", spec("import limits", limit=3))
+    write("b.py", spec("from limits import L"))
+    write("limits.py", "L = 3")
+    commit()
+    write("limits.py", "L = 5")
+    assert_lost()
+
+
+FACTORY = HEADER.format(top="") + f"def make(L):{textwrap.indent(model(), '    ')}    return Counter\n"
+
+
+@pytest.mark.parametrize(
+    ("base", "source"),
+    [
+        (spec("L = 0"), "import base\nfrom base import Counter\nbase.L = {}\n"),
+        (FACTORY, "from base import make\nMine = make({})\n"),
+        (
+            spec(fields="def most(self) -> int: return 3", limit="self.most()"),
+            "import base\nclass Mine(base.Counter):\n    def most(self) -> int: return {}\n",
+        ),
+    ],
+    ids=["configured", "factory", "derived"],
+)
+def test_a_model_from_another_file(base, source):
+    write("base.py", base)
+    write("s.py", source.format(3))
+    commit()
+    write("s.py", source.format(5))
+    assert_lost()
+
+
+def test_scripts_are_not_run():
+    write("s.py", spec(limit=3))
+    write("run.py", "from checker import check\nfrom s import Counter\nresult = check(Counter())\n")
+    write("tables.py", "from django.db import models\nclass User(models.Model): pass\n")
+    write("test_s.py", "import unittest, quorate\nclass Test(unittest.TestCase): pass\n")
+    assert spec_files(Path.cwd(), os.listdir()) == {"s.py"}
+
+
+TWO = spec(limit=3) + model("Other", limit=3)
+
+
+@pytest.mark.parametrize(
+    ("after", "line"),
+    [
+        (spec(limit=3), "s.py:Other was deleted or renamed"),
+        (None, "s.py:Other was deleted or renamed"),
+        ("", "s.py:Counter was deleted or renamed"),
+        (TWO.replace("Other", "Renamed"), "s.py:Other was deleted or renamed"),
+        (TWO.replace("Other", "_Other"), "s.py:Other was deleted or renamed"),
+        (TWO + model("Third", limit=3), "s.py:Third is new"),
+        (
+            spec(limit=3) + model("Other", limit=5, doc="Broken: for now."),
+            's.py:Other is now marked "Broken:"',
+        ),
+        (TWO + "def (", "s.py does not load"),
+        (TWO + "import nowhere", "s.py does not load"),
+        (TWO + "raise SystemExit(0)", "s.py does not load"),
+    ],
+    ids=[
+        "deleted",
+        "file deleted",
+        "emptied",
+        "renamed",
+        "private",
+        "new",
+        "broken",
+        "syntax",
+        "import",
+        "exit",
+    ],
+)
+def test_a_model_that_cannot_be_compared_is_reported(after, line):
+    write("s.py", TWO)
+    commit()
+    Path("s.py").unlink() if after is None else write("s.py", after)
+    assert_gap(line)
+
+
+@pytest.mark.parametrize("form", ["json", "markdown", "sarif", "junit", "github"])
+def test_every_format_reports_a_deleted_model(form):
+    write("s.py", spec(limit=3))
+    commit()
+    Path("s.py").unlink()
+    assert_gap("s.py:Counter was deleted or renamed", "HEAD", "--format", form)
+
+
+def test_a_deleted_helper_is_not_a_pass():
+    write("s.py", spec("from limits import L"))
+    write("limits.py", "L = 3")
+    commit()
+    Path("limits.py").unlink()
+    assert_gap("s.py does not load")
+
+
+def test_a_variant_that_was_already_broken_is_left_out():
+    write("s.py", spec(limit=5, doc="Broken: on purpose."))
+    commit()
+    write("s.py", spec(limit=6, doc="Broken: on purpose."))
+    assert diff() == UNCHANGED
+
+
+OPTIONAL = f"{HERE}\nfile = here / '{{}}'\nL = int(file.read_text()) if file.exists() else 3"
+
+
+@pytest.mark.parametrize("arguments", [("HEAD",), ("HEAD:s.py", "s.py")])
+@pytest.mark.parametrize("file", ["local.txt", "../outside.txt", "linked.txt", "vendor/limit.txt"])
+def test_an_input_that_git_does_not_track(file, arguments):
+    write(".gitignore", "local.txt\n")
+    write("s.py", spec(OPTIONAL.format(file)))
+    link("linked.txt", "../outside.txt")
+    commit()
+    git("update-index", "--add", "--cacheinfo", f"160000,{'1' * 40},vendor")
+    git("commit", "--quiet", "--message", "Add a submodule")
+    write(file, "3")
+    assert_gap("which this repository does not track", *arguments)
+
+
+def test_a_subprocess_is_not_a_pass():
+    write(
+        "s.py",
+        spec(
+            f"import subprocess\nL = int(subprocess.check_output(['cat', {os.path.abspath('limit.txt')!r}]))"
+        ),
+    )
+    write("limit.txt", "3")
+    commit()
+    write("limit.txt", "2")
+    assert_gap("subprocess.Popen")
+
+
+def test_a_read_that_cannot_be_redirected_is_not_a_pass():
+    write(
+        "s.py",
+        spec(f"import io\nwith io.FileIO({os.path.abspath('limit.txt')!r}) as file: L = int(file.read())"),
+    )
+    write("limit.txt", "3")
+    commit()
+    write("limit.txt", "2")
+    assert_gap("reads limit.txt from the working tree")
+
+
+def test_a_model_that_was_not_run_to_the_end_is_compared(monkeypatch):
+    write("s.py", spec(action="from limits import L"))
+    write("limits.py", "L = 3")
+    commit()
+    monkeypatch.setattr("checker.changes.since.MAX_STATES", 2)
+    assert "HEAD:s.py:Counter -> s.py:Counter" in diff()[1]
+
+
+def table(entries: str, common: str = "") -> None:
+    write("pyproject.toml", f"[tool.quorate]\nspecs = [{entries}]\n{common}\n")
+
+
+@pytest.mark.parametrize(
+    ("entries", "common", "line"),
+    [
+        ('"s.py"', "", "raft was removed from [tool.quorate]"),
+        ('"raft"', "", "s.py was removed from [tool.quorate]"),
+        ('"s.py", "raft", "paxos"', "", "paxos was added to [tool.quorate]"),
+        (
+            '"s.py", { spec = "raft", constants = { crashes = 0 } }',
+            "",
+            "raft has other settings in [tool.quorate]: from the defaults to crashes=0",
+        ),
+        ('"s.py", "raft"', "deadlock = false", "s.py has other settings"),
+        ('"s.py", "raft"', "unknown = 1", "pyproject.toml does not load"),
+        ('"s.py", "raft", "missing.py"', "", "missing.py does not load"),
+    ],
+)
+def test_a_change_of_the_project_table(entries, common, line):
+    write("s.py", CONFIGURABLE)
+    table('"s.py", "raft"')
+    commit()
+    table('"./s.py", "raft"', "timeout = 60")
+    assert diff() == UNCHANGED
+    table(entries, common)
+    assert_gap(line)
+
+
+def test_a_changed_constant_of_the_project_is_not_a_pass():
+    write("s.py", CONFIGURABLE)
+    table('"s.py"', "constants = { limit = 3 }")
+    commit()
+    table('"s.py"', "constants = { limit = 5 }")
+    assert_gap("from limit=3 to limit=5")
+
+
+def test_a_spec_is_compared_with_the_constants_of_the_project():
+    write("s.py", CONFIGURABLE)
+    table('"s.py"', "constants = { limit = 3 }")
+    commit()
+    write("s.py", CONFIGURABLE.replace("s.x < self.limit", "s.x <= self.limit"))
+    assert_lost()
