@@ -9,9 +9,12 @@ Invariant: a version from a git revision finds a path of the working tree in its
 from __future__ import annotations
 
 import builtins
+import importlib.util
 import io
 import itertools
 import os
+import pkgutil
+import runpy
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, chdir, contextmanager, nullcontext, suppress
@@ -27,7 +30,7 @@ from checker.library.dependencies import Dependencies, recording
 from checker.library.imports import finder
 from checker.library.interception import IMPORT, IMPORT_MODULE, Call, Handler, Target, intercepting
 from checker.library.owners import Owner, file_of, is_within, location_of, owner_of
-from checker.library.separation import owner_of_module, remove_modules, rename_module, restore_modules
+from checker.library.separation import remove_modules, rename_module, restore_modules
 
 _numbers = itertools.count(1)
 
@@ -111,15 +114,15 @@ class VersionModules:
         """Take this version's modules out of `sys.modules`, and leave them there under unique names."""
         added = {name: sys.modules[name] for name in sys.modules.keys() - before}
         files = {name: location_of(module) for name, module in added.items()}
-        self._files.update(file for file in files.values() if file and owner_of(file) is Owner.USER)
-        names = [
-            name for name in added if not _is_unique(name) and owner_of_module(added[name]) is Owner.USER
-        ]
+        users = {name: file for name, file in files.items() if file and owner_of(file) is Owner.USER}
+        self._files.update(users.values())
+        importers = [added[name] for name in users]
+        names = [name for name in users if not _is_unique(name)]
         for name, module in remove_modules([*names, *self.modules]).items():
             if name not in self.modules:
                 self.modules[name] = module
                 if module.__name__ == name and (file := files[name]):
-                    rename_module(module, f"{self._prefix}.{name}")
+                    rename_module(module, f"{self._prefix}.{name}", importers)
                     if os.path.isfile(file) and self.snapshot is None:
                         self._shared.setdefault(os.path.realpath(file), module)
         for name, module in self._own().items():
@@ -132,16 +135,16 @@ class VersionModules:
         )
 
     @contextmanager
-    def accessing(self, call: Call) -> Iterator[None]:
-        """Redirect a call whose first argument is a path."""
-        keyword = next((name for name in ("path", "file", "database") if name in call.kwargs), "")
-        path = call.argument(0, keyword)
+    def accessing(self, call: Call, index: int) -> Iterator[None]:
+        """Redirect a call whose argument at `index` is a path."""
+        keyword = next((name for name in ("path", "file", "database", "location") if name in call.kwargs), "")
+        path = call.argument(index, keyword)
         if isinstance(path, str | bytes | os.PathLike) and os.path.isabs(path):
             located = self.locate(os.fsdecode(path))
             if located != os.fsdecode(path):
                 moved = os.fsencode(located) if isinstance(path, bytes) else located
-                if call.args:
-                    call.args[0] = moved
+                if index < len(call.args):
+                    call.args[index] = moved
                 else:
                     call.kwargs[keyword] = moved
         with nullcontext() if self in _current else chdir(self._cwd):
@@ -179,13 +182,21 @@ def _handlers(versions: Sequence[VersionModules]) -> Mapping[Target, Handler]:
     functions += [
         (os, name) for name in ("open", "stat", "lstat", "access", "readlink", "listdir", "scandir")
     ]
+    imports = [
+        IMPORT,
+        IMPORT_MODULE,
+        (importlib.util, "find_spec"),
+        (pkgutil, "get_data"),
+        (runpy, "run_module"),
+    ]
     with suppress(ImportError):  # Python can be built without it
         import sqlite3
 
         functions.append((sqlite3, "connect"))
     return {
         **dict.fromkeys(functions, partial(_on_access, versions)),
-        **dict.fromkeys((IMPORT, IMPORT_MODULE), partial(_on_import, versions)),
+        (importlib.util, "spec_from_file_location"): partial(_on_access, versions, index=1),
+        **dict.fromkeys(imports, partial(_on_import, versions)),
     }
 
 
@@ -194,9 +205,11 @@ def _on_import(versions: Sequence[VersionModules], call: Call) -> AbstractContex
     return nullcontext() if version is None or _current else version.active()
 
 
-def _on_access(versions: Sequence[VersionModules], call: Call) -> AbstractContextManager[None]:
+def _on_access(
+    versions: Sequence[VersionModules], call: Call, index: int = 0
+) -> AbstractContextManager[None]:
     version = _version_of(versions, call.frame)
-    return nullcontext() if version is None or version.snapshot is None else version.accessing(call)
+    return nullcontext() if version is None or version.snapshot is None else version.accessing(call, index)
 
 
 def _version_of(versions: Sequence[VersionModules], innermost: FrameType) -> VersionModules | None:

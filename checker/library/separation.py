@@ -76,10 +76,11 @@ def restore_modules(modules: Mapping[str, ModuleType]) -> None:
             setattr(sys.modules[package], tail, module)
 
 
-def rename_module(module: ModuleType, name: str) -> None:
-    """Give a module another name, with all that it defines."""
+def rename_module(module: ModuleType, name: str, importers: Iterable[ModuleType]) -> None:
+    """Rename a module with all that it defines, including the classes that its functions have built for `importers`."""
     before, module.__name__ = module.__name__, name
-    for value in [*vars(module).values()]:
+    values = [value for each in (module, *importers) for value in vars(each).values()]
+    for value in (*values, *(base for cls in values if isinstance(cls, type) for base in cls.__mro__)):
         if getattr(value, "__module__", None) != before:
             continue
         if isinstance(value, type):

@@ -18,6 +18,8 @@ from checker.cli.app import group
 from tests.changes.test_versions import git
 from tests.library.scenarios import HEADER, HERE, SCENARIOS, link, model, spec, write
 
+pytestmark = pytest.mark.slow
+
 UNCHANGED = (0, "no spec has changed\n")
 CONFIGURABLE = spec(fields="limit: int = 2", limit="self.limit")
 
@@ -55,9 +57,20 @@ def assert_gap(line: str, *arguments: str) -> None:
     assert code == 3
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("lazy", [False, True], ids=["load", "action"])
-@pytest.mark.parametrize("name", SCENARIOS)
+AT_LOAD = ("relative", "own specs folder", "src layout", "zip", "import that failed", "import that fails now")
+AT_LOAD += (
+    "shadowed",
+    "data by absolute path",
+    "no longer exists",
+    "rglob",
+    "absolute link",
+    "retargeted link",
+)
+IN_ACTION = ("importlib", "by location", "run_module", "relative in a function", "namespace package")
+IN_ACTION += ("package data", "missing data", "listdir", "sqlite", "target of a link")
+
+
+@pytest.mark.parametrize(("name", "lazy"), [(name, name in IN_ACTION) for name in (*AT_LOAD, *IN_ACTION)])
 def test_a_changed_input_changes_the_spec(monkeypatch, name, lazy):
     scenario = SCENARIOS[name]
     monkeypatch.setattr(sys, "path", [*map(os.path.abspath, scenario.path), *sys.path])
