@@ -156,7 +156,7 @@ class _Comparison:
             found = self._with_larger_bounds(found)
         if self.asked.rolling:
             found = self._rolled(found)
-        if self.asked.assumptions and not same:
+        if self.asked.assumptions and self.old_model != self.new_model:
             found = self._needs(found)
         if found.exit_code != 1 and not same and not found.gained:
             found = self._with_evidence(found)
