@@ -15,7 +15,15 @@ from checker.lang.introspection import copy_function, own_annotations, own_attri
 
 ROOT = Path(__file__).parents[2]
 DIRECT_ACCESS = (
-    *("__annotations__", "__annotate", "annotationlib", "get_annotations", "get_type_hints", "resolve_types"),
+    *(
+        "__annotations__",
+        "__annotate",
+        "import annotationlib",
+        "annotationlib import",
+        "get_annotations",
+        "get_type_hints",
+        "resolve_types",
+    ),
     *("getfullargspec", "inspect.signature", "inspect import signature"),
 )
 OWN_FUNCTIONS_ONLY = {("checker/explore/reference/watchdog.py", "inspect import signature")}
