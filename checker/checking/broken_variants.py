@@ -18,8 +18,8 @@ def flag_unexpected_pass(result: Result, model: Model[Any] | Declaration) -> Res
         return result
     declaration = model if isinstance(model, Declaration) else declare(model)
     checked = {prop.name for prop in result.properties}
-    declared = (*declaration.properties, *declaration.temporal, *declaration.refinements)
-    skipped = [f"`{prop.name}`" for prop in declared if prop.name not in checked]
+    groups = (declaration.properties, declaration.temporal, declaration.refinements)
+    skipped = [f"`{prop.name}`" for group in groups for prop in group if prop.name not in checked]
     marked = f'`{declaration.name}` is marked "Broken:"'
     if skipped:
         note = f"{marked}, and may violate what was not checked: {', '.join(skipped)}."

@@ -282,6 +282,12 @@ def test_what_cannot_be_ruled_out_is_a_warning(monkeypatch: pytest.MonkeyPatch) 
         assert "could not be ruled out" in warned(result)[0]
 
 
+def test_the_local_search_for_clusters_confirms_only_real_loops(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("checker.temporal.cut_loops.CutLoops._only_cluster_bounds", lambda _: True)
+    assert doubted(run(Retry())) == ["arrives"]
+    assert doubted(run(Ticking())) == []
+
+
 @frozen
 class Climbing(Spinning):
     """Every step leads one level deeper, which is where the native engine tries to do without a graph."""
