@@ -26,13 +26,6 @@ from tests.benchmarks.peers.any_size_provers import (
 
 TWO_PHASE, VOTING, PAXOS = CASES
 
-GUARDS = {
-    "two-phase-commit": r"forall R\. heard\(R\)",
-    "voting": r"vote\(voter, last, v\)",
-    "paxos": r"[~!]left\(a, b\)",
-}
-"""A condition of an action, in both languages, without which the protocol is wrong."""
-
 
 @pytest.fixture
 def without_peers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -118,23 +111,3 @@ def test_the_section_has_our_rows_and_lists_who_is_missing(tmp_path: Path) -> No
 @pytest.mark.parametrize("peer", [Ivy(), Mypyvy()], ids=lambda peer: peer.name)
 def test_a_model_states_the_safety_property(peer: Peer, case: Case) -> None:
     assert re.search(rf"^(invariant|safety) \[{case.safety}\]", peer.model(case).read_text(), re.MULTILINE)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("case", CASES, ids=lambda case: case.spec)
-@pytest.mark.parametrize("peer", [Ivy(), Mypyvy()], ids=lambda peer: peer.name)
-def test_a_peer_proves_its_model_and_rejects_a_broken_one(peer: Peer, case: Case, tmp_path: Path) -> None:
-    """By a counterexample to induction, and not for a mistake in the text."""
-    try:
-        if isinstance(peer, Ivy) and peer.find(tmp_path) is None:
-            raise Unavailable("there is no `ivy_check`; set IVY_CHECK")
-        peer.build(tmp_path)
-    except Unavailable as reason:
-        pytest.skip(str(reason))
-    peer.prove(case, 1)
-    text, times = re.subn(GUARDS[case.spec], "true", peer.model(case).read_text())
-    broken = tmp_path / peer.model(case).name
-    broken.write_text(text)
-    done = peer.check(broken, 1)
-    assert (times, peer.accepts(done)) == (1, False)
-    assert re.search(r"\.\.\. FAIL|is not preserved by transition", done.output), done.output

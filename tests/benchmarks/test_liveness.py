@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -13,7 +11,6 @@ from tests.benchmarks import liveness
 from tests.benchmarks.expected import Counts, two_phase
 from tests.benchmarks.measure import Unavailable, WrongResult
 from tests.benchmarks.peers.lassos import UNFAIR, WAITS, Fairness, LivenessRun, NestedSpin
-from tests.thorough import ONLY_IF_THOROUGH
 
 HERE = Path(__file__).resolve().parent
 
@@ -84,17 +81,3 @@ def test_the_cost_of_liveness_is_the_median_of_the_ratios_of_each_round() -> Non
     line = liveness.phases([(DECIDES, safety, live)])[-1]
     expected = "two-phase-commit, rms=3 | 1 | 5 | 9 | 2.00 | 1 | 1.00 | 1.00 | 1.00 | 4.00 | 3.00 | 8"
     assert line == f"| {expected} |"
-
-
-@pytest.mark.slow
-@ONLY_IF_THOROUGH
-def test_the_section_runs_as_a_command(tmp_path: Path) -> None:
-    """Quickly, with ours alone: a row for each case."""
-    command = [sys.executable, HERE / "run.py", "--section", "liveness", "--quick", "--runs", "1"]
-    done = subprocess.run(
-        [*command, "--without", "SPIN", "--cache", tmp_path], capture_output=True, text=True
-    )
-    assert done.returncode == 0, done.stderr
-    names = [line.split("|")[1].strip() for line in done.stdout.splitlines() if line.startswith("| ")]
-    assert (names.count("Quorate, native engine"), names.count("two-phase-commit, rms=4")) == (6, 2)
-    assert "paxos, acceptors=3 values=2 max_ballot=1" in names

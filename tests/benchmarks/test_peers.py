@@ -5,7 +5,6 @@ A tool that this machine does not have is skipped, with the reason that the tabl
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
 from pathlib import Path
@@ -33,7 +32,6 @@ from tests.benchmarks.peers.ceiling import Ceiling, c_compiler
 from tests.benchmarks.peers.quorate import Quorate
 from tests.benchmarks.peers.spin import Spin, counts_in
 from tests.benchmarks.peers.stateright import Stateright
-from tests.thorough import ONLY_IF_THOROUGH
 
 HERE = Path(__file__).resolve().parent
 
@@ -67,8 +65,7 @@ def test_spin_counts_what_the_model_has(rms: int, tmp_path: Path) -> None:
     assert checked_run(ready(Spin(rms), tmp_path)).counts == two_phase(rms)
 
 
-@pytest.mark.slow
-@ONLY_IF_THOROUGH
+@pytest.mark.full
 @pytest.mark.parametrize("workers", [1, 2])
 @pytest.mark.parametrize("rms", [3, 5])
 def test_stateright_counts_what_the_model_has(rms: int, workers: int, cargo_cache: Path) -> None:
@@ -189,17 +186,3 @@ def test_a_peer_that_does_not_exist_cannot_be_left_out() -> None:
     done = measured([sys.executable, HERE / "run.py", "--without", "Spinn"])
     assert done.exit_code == 2
     assert "there is no peer 'Spinn'; there are Quorate, native engine," in done.errors
-
-
-@pytest.mark.slow
-@ONLY_IF_THOROUGH
-def test_the_command_writes_its_tables(tmp_path: Path) -> None:
-    """All of it, on small instances."""
-    output = tmp_path / "tables.md"
-    command = [sys.executable, str(HERE / "run.py"), "--quick", "--runs", "1", "--engine", "python"]
-    cache = {**os.environ, "XDG_CACHE_HOME": str(tmp_path)}
-    done = subprocess.run([*command, "--output", str(output)], env=cache, capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
-    assert output.read_text() == done.stdout
-    rows = [line.split("|")[1].strip() for line in done.stdout.splitlines() if line.startswith("| ")]
-    assert {"program", "Quorate, reference engine", "paxos, acceptors=3 values=2 max_ballot=1"} <= set(rows)

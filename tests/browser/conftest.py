@@ -43,8 +43,6 @@ def chromium() -> Iterator[Any]:
     if path is None:
         pytest.skip("there is no chromium here; on Debian: apt-get install chromium")
     with driver.sync_playwright() as playwright:
-        browser = playwright.chromium.launch(
-            executable_path=path, args=["--no-sandbox", "--disable-dev-shm-usage"]
-        )
+        browser = playwright.chromium.launch(executable_path=path, args=["--disable-dev-shm-usage"])
         yield browser
         browser.close()

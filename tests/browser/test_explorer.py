@@ -20,7 +20,7 @@ AT_ONCE = {"paxos", "raft", "raft-sketch", "two-phase-commit", "two-phase-commit
     [
         LETTERS,
         *(
-            pytest.param(entry.id, marks=[] if entry.id in AT_ONCE else [pytest.mark.library])
+            pytest.param(entry.id, marks=[] if entry.id in AT_ONCE else [pytest.mark.slow])
             for entry in library()[0]
         ),
     ],

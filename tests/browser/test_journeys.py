@@ -93,11 +93,12 @@ def test_a_run_to_a_violation_by_clicks_and_its_link(serve: Serve, opened: Calla
 @pytest.mark.parametrize(
     "spec",
     [
-        pytest.param(entry.id, marks=[] if entry.id == "two-phase-commit" else [pytest.mark.slow])
+        pytest.param(entry.id, marks=[] if entry.id in ("two-phase-commit", "raft") else [pytest.mark.full])
         for entry in library()[0]
+        if entry.variant_of is None
     ],
 )
-def test_twenty_clicks_in_every_spec_and_the_link_of_the_run(
+def test_twenty_clicks_in_every_protocol_and_the_link_of_the_run(
     spec: str, serve: Serve, opened: Callable[..., Page]
 ) -> None:
     """Fewer where nothing more can happen.  The page is the same after it was opened again."""

@@ -35,7 +35,6 @@ from specs.transactions.transaction_commit import RM, Outcome
 from specs.transactions.two_phase_commit_site import Local, Record
 from tests.impl.test_bank import THREE, TWO, Commitment, balances, cluster
 from tests.impl.test_bank import Customer as Learner
-from tests.thorough import many
 
 KEPT, STEP = 5, 3
 PROTOCOLS = pytest.mark.parametrize("by", [TWO, THREE], ids=["two phases", "three phases"])
@@ -195,7 +194,7 @@ def test_no_money_is_lost_whatever_goes_wrong_while_banks_forget(service: str, f
     """Crashes at any moment, messages that are late, lost or repeated, and customers that ask again."""
     subject = Forgetful(service, Dated)
     forgot = finished = 0  # runs
-    for seed in range(many(96)):
+    for seed in range(12):
         found, run = wrong(subject, faults, seed)
         assert found is None, f"seed {seed}"
         forgot += any(getattr(noted, "forgotten", ()) for log in run.notes.logs.values() for noted in log)

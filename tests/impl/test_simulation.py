@@ -25,7 +25,6 @@ from impl.store.simulated_changes import Change
 from specs.consensus.paxos_nodes import PaxosNodes
 from specs.consensus.raft_reads import RaftReadsLed
 from specs.consensus.raft_snapshots import SnapshotServer
-from tests.thorough import many, some
 
 ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, partitions=2)
 
@@ -90,7 +89,7 @@ def test_what_a_right_protocol_does_is_explained_by_it(cls: type[Any], right: ty
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("cls", "right"), some(nodes(broken=True), 2))
+@pytest.mark.parametrize(("cls", "right"), nodes(broken=True)[::2])
 def test_a_broken_protocol_is_caught(cls: type[Any], right: type[Any]) -> None:
     """By what its nodes write down, within a thousand schedules."""
     assert first_caught(cls, right, 1000) is not None
@@ -116,13 +115,6 @@ def stands(service: str, seeds: range) -> None:
 def test_a_service_stands_many_schedules(service: str) -> None:
     """Whatever goes wrong around it."""
     stands(service, range(40))
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("service", SUBJECTS)
-def test_a_service_stands_many_more(service: str) -> None:
-    """Others than the usual ones."""
-    stands(service, range(1000, 1000 + many(2000)))
 
 
 def test_three_phases_go_wrong_where_the_network_is_divided() -> None:

@@ -15,7 +15,7 @@ ENTRIES, _ = library()
 
 def marked(entry: Entry) -> object:
     """Each family has its original in the default run; the variants differ in a method or two."""
-    return pytest.param(entry, id=entry.id, marks=[pytest.mark.library] if entry.variant_of else [])
+    return pytest.param(entry, id=entry.id, marks=[pytest.mark.slow] if entry.variant_of else [])
 
 
 @pytest.mark.parametrize("entry", [marked(entry) for entry in ENTRIES])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from itertools import pairwise
+from random import Random
 from typing import Any
 
 from attrs import frozen
@@ -24,6 +25,7 @@ from checker.temporal.automaton import Automaton, automaton_of
 from checker.temporal.claims import claims_of, model_fairness
 from checker.temporal.explicit_graph import ListedGraph, listed_graph
 from checker.temporal.graph import Constraint, Source
+from tests.programs.values import random_value
 
 Choose = Callable[[Any, Letters], None]
 """Adds letters for a model."""
@@ -102,7 +104,9 @@ def everything(model: Any, letters: Letters) -> None:
 
 
 def _some(kind: Any) -> Sequence[Any]:
-    return [value for value, _ in zip(kind.members(), range(2), strict=False)]
+    """Up to two values of a type.  Drawn, because `members()` builds every value of each field before it yields one."""
+    random = Random(0)
+    return [*dict.fromkeys(random_value(kind, random) for _ in range(8))][:2]
 
 
 def symmetric(model: Any, letters: Letters) -> None:

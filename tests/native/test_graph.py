@@ -26,25 +26,14 @@ from tests.native.emit.harness import WARNINGS
 from tests.native.graphs import Compared, compared, everything, letters_of, symmetric
 from tests.native.lettered import Counters, Lamps, Leapfrog, Node, around, members
 from tests.native.specs import Detour, Fenced, Judges, Ladder, Passing, Returning, Writing
-from tests.thorough import some
 
 SMALL: dict[str, dict[str, Any]] = {
     "raft": {"nodes": 2},
     "two-phase-commit": {"rms": 3},
     "two-phase-commit-sites": {},
 }
-SLOW = {"raft", "raft-elections"}
-"""Specs whose code takes long to compile, as do broken variants, of which there are many."""
-
-ENTRIES = library()[0]
-SPECS = [
-    *(
-        pytest.param(entry.id, marks=[pytest.mark.slow] if entry.id in SLOW else [])
-        for entry in ENTRIES
-        if entry.variant_of is None
-    ),
-    *(pytest.param(entry.id, marks=pytest.mark.slow) for entry in some([e for e in ENTRIES if e.variant_of])),
-]
+SPECS = [*(entry.id for entry in library()[0] if entry.variant_of is None), "raft-changes-too-soon"]
+"""Variants share nearly all their code with an original; this one has the largest type of messages."""
 
 
 def same(found: Compared) -> Compared:

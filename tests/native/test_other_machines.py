@@ -41,7 +41,7 @@ def test_clang_takes_generated_code(
     assert complaints(source, machine) == ""
 
 
-@pytest.mark.library
+@pytest.mark.full
 @pytest.mark.parametrize("spec", [entry.id for entry in library()[0] if not entry.variant_of])
 def test_clang_takes_the_library_on_a_mac(spec: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every protocol, with its default constants."""

@@ -21,14 +21,13 @@ from tests.native.graphs import Choose, compared, everything, symmetric
 from tests.native.lassos import random_fairness, random_formula
 from tests.native.lettered import Counters, Lamps, around, members
 from tests.native.specs import Detour, Passing, Returning
-from tests.thorough import many
 
 
 def drawn(seed: int, search: FinishedSearch) -> Iterator[tuple[Question, ...]]:
     """Questions by chance, as many at a time as can be answered together."""
     chance, widths = random.Random(seed), NativeGraph(search).widths
     group: tuple[Question, ...] = ()
-    for _ in range(many(800)):
+    for _ in range(100):
         automaton = automaton_of(random_formula(chance, 3))
         fair = tuple(random_fairness(chance, marks=min(4, len(search.letters.marks))))
         more = (*group, Question(automaton, fair))

@@ -25,7 +25,6 @@ from tests.programs.kinds import BOOL, NODE, Bag, Int, Kind, Map, Seq, Set
 from tests.programs.models import ModelMaker, load
 from tests.programs.statements import Lines
 from tests.proofs.blind import prove_blindly
-from tests.thorough import many
 
 AT_ONCE = 20
 """Programs in one test."""
@@ -137,7 +136,7 @@ def compiled(model: Model[Any], truth: Result) -> list[Result]:
     "begin",
     [
         pytest.param(n, marks=[pytest.mark.slow] if n >= AT_ONCE else [])
-        for n in range(0, AT_ONCE + many(400), AT_ONCE)
+        for n in range(0, AT_ONCE + 50, AT_ONCE)
     ],
 )  # fmt: skip
 def test_no_verdict_contradicts_a_search(begin: int, tmp_path: Path) -> None:

@@ -1,6 +1,7 @@
 """The library gives what its manifest says: verdicts, counts, and the shortest counterexamples."""
 
 import tomllib
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +13,6 @@ from checker.lang.declarations import declare
 from checker.library.finding import Entry, library
 from checker.result.result import Result
 from checker.result.trace import Trace
-from tests.thorough import some
 
 MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
@@ -44,27 +44,18 @@ def name_of(entry: dict[str, Any]) -> str:
     return " ".join([entry["spec"], *[f"{k}={v}" for k, v in entry["constants"].items()], *orbits])
 
 
-def is_slow(engine: Engine, entry: dict[str, Any]) -> bool:
-    """Whether it takes long in Python, or is left to native code; and violated models, which are quick in Python."""
-    if engine == "python":
-        return bool(entry.get("slow"))
-    return entry["verdict"] == "violated" or entry.get("engine") == "native"
+def cases() -> Iterator[Any]:
+    """Every entry on the cheapest engine that can check it, and what holds on both where Python is fast enough.
 
-
-def instances(*engines: Engine, **wanted: Any) -> list[Any]:
-    """Engines and entries of the manifest as test parameters, those that are slow in Python marked."""
-    return [
-        pytest.param(
-            engine,
-            entry,
-            id=f"{engine} {name_of(entry)}",
-            marks=[pytest.mark.slow] if is_slow(engine, entry) else [],
-        )
-        for engine in engines
-        for entry in MODELS
-        if entry.get("engine", engine) == engine
-        and all(entry.get(key, False) == value for key, value in wanted.items())
-    ]
+    The pages under docs/protocols run the native engine on most broken variants.
+    """
+    for entry in MODELS:
+        large = entry.get("slow") or entry.get("engine") == "native"
+        if not large:
+            yield pytest.param("python", entry, id=f"python {name_of(entry)}")
+        if large or entry["verdict"] != "violated":
+            marks = [pytest.mark.full] if large and entry["constants"] != {} else []
+            yield pytest.param("native", entry, id=f"native {name_of(entry)}", marks=marks)
 
 
 def run(engine: Engine, entry: dict[str, Any], *, symmetry: bool) -> Result:
@@ -84,15 +75,8 @@ def assert_shape(entry: dict[str, Any], trace: Trace) -> None:
         assert entry["steps"] == len(trace.steps) - 1
 
 
-EVERYWHERE = instances("python", "native")
-QUICK = [instance for instance in EVERYWHERE if not instance.marks]
-SLOW = [instance for instance in EVERYWHERE if instance.marks]
-RIGHT = [instance for instance in SLOW if instance.values[1]["verdict"] != "violated"]
-WRONG = [instance for instance in SLOW if instance.values[1]["verdict"] == "violated"]
-"""The pages show the counterexamples of these as well, so that a part of them is enough here."""
-
-
-@pytest.mark.parametrize(("engine", "entry"), [*QUICK, *RIGHT, *some(WRONG)])
+@pytest.mark.slow
+@pytest.mark.parametrize(("engine", "entry"), [*cases()])
 def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, Any]) -> None:
     """The verdict, TLC's three numbers, or the violated property with the length of its trace."""
     result = run(engine, entry, symmetry=entry.get("symmetry", False))
@@ -111,14 +95,14 @@ def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, A
         assert not result.violated
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("engine", "entry"), some(instances("native", symmetry=False)))
-def test_symmetry_changes_no_verdict(engine: Engine, entry: dict[str, Any]) -> None:
+@pytest.mark.full
+@pytest.mark.parametrize("entry", [entry for entry in MODELS if not entry.get("symmetry")][::8], ids=name_of)
+def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
     """The same verdict, as many states in all, the same depth, and counterexamples as short.
 
     The states in all are `represented`; `distinct` where symmetry had to be left out, which is remarked.
     """
-    result = run(engine, entry, symmetry=True)
+    result = run("native", entry, symmetry=True)
     assert entry["verdict"] == str(result.verdict)
     if entry["verdict"] == "violated":
         (violated,) = result.violated

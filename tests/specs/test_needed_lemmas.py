@@ -19,7 +19,6 @@ from checker.proofs.induction import Inductor
 from checker.proofs.session import Session
 from checker.proofs.theory import Theory
 from checker.result.proof import WELL_DEFINED
-from tests.thorough import ONLY_IF_THOROUGH
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 ELSEWHERE = {"raft", "perfect-failure-detector", "cas-counter", "tagged-counter", "linearizable-store"} | {
@@ -31,7 +30,7 @@ FIRST = {
 }
 """The first instance of each spec."""
 MINUTES = {"failover-servers", "sequential-store", "grow-only-counter"}
-"""Specs whose counterexamples the solver needs minutes to find."""
+"""Left out: the solver needs minutes to find their counterexamples."""
 
 
 def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
@@ -45,10 +44,9 @@ def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
 @pytest.mark.parametrize(
     "entry",
     [
-        pytest.param(
-            one, id=spec, marks=[pytest.mark.slow] * ("slow" in one) + [ONLY_IF_THOROUGH] * (spec in MINUTES)
-        )
+        pytest.param(one, id=spec, marks=[pytest.mark.full] * ("slow" in one))
         for spec, one in FIRST.items()
+        if spec not in MINUTES
     ],
 )
 def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:

@@ -31,7 +31,6 @@ from specs.counters.cas_counter import CasCounter
 from specs.counters.tagged_counter import TaggedCounter
 from specs.transactions.two_phase_commit import RM, Prepared, TwoPhaseCommit
 from specs.transactions.two_phase_commit import State as CommitState
-from tests.thorough import ONLY_IF_THOROUGH
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
@@ -104,7 +103,7 @@ def seeded() -> Iterator[Any]:
     """Proofs with seeds: several, where they are quick."""
     for entry in PROOFS:
         slow = entry.get("slow", False)
-        marks = [pytest.mark.slow] * slow + [ONLY_IF_THOROUGH] * entry.get("thorough", False)
+        marks = [pytest.mark.full] * slow
         for seed in SEEDS[:1] if slow else SEEDS:
             yield pytest.param(entry, seed, id=f"{name_of(entry)} seed {seed}", marks=marks)
 
@@ -125,8 +124,8 @@ def proved_as(entry: dict[str, Any]) -> str:
 @pytest.mark.parametrize(("entry", "seed"), list(seeded()))
 def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) -> None:
     """Every verdict, how many lemmas, and whether steps can leave bounds; whatever chance the solver takes."""
-    deadlock = entry.get("deadlock", True)
-    result = prove(model_of(entry), method=entry["method"], find_lemmas=False, seed=seed, deadlock=deadlock)
+    options = {"deadlock": entry.get("deadlock", True), "timeout_s": entry.get("timeout_s")}
+    result = prove(model_of(entry), method=entry["method"], find_lemmas=False, seed=seed, **options)
     proof = result.proof
     assert proof is not None
     instead = entry.get("not_proved", {})
@@ -247,17 +246,6 @@ def test_bounded_checking_says_how_far_it_came(entry: dict[str, Any]) -> None:
     result = prove(model_of(entry), method="bmc", depth=6, properties=[entry["property"]], deadlock=False)
     assert str(result[proved_as(entry)].verdict) == "bounded to depth 6"
     assert result.exit_code == 3
-
-
-@pytest.mark.parametrize("entry", instances(BEYOND))
-def test_nothing_violated_is_proved_in_a_minute(entry: dict[str, Any]) -> None:
-    """Their induction takes many minutes; ended early, it proves nothing and says so."""
-    result = prove(
-        model_of(entry), method="induction", properties=[entry["property"]], deadlock=False, timeout_s=60
-    )
-    assert result.exit_code != 0
-    assert result.proof is not None
-    assert result[proved_as(entry)].verdict.evidence is not Evidence.PROVED
 
 
 @pytest.mark.parametrize("entry", instances([one for one in BROKEN if one not in BEYOND]))

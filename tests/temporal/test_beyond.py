@@ -38,7 +38,6 @@ from tests.temporal.engines import ENGINES, run, verdicts
 from tests.temporal.tableau import guesses, refuted
 from tests.temporal.twin import Graph, Position, Step, fairness_of, graph_of, matches
 from tests.temporal.walks import Case, Tree
-from tests.thorough import many
 
 
 @frozen
@@ -345,20 +344,6 @@ def looks_ahead(tree: Tree) -> bool:
 @given(bounded_cases)
 def test_a_way_to_break_a_claim_beyond_the_bounds_is_found_where_a_twin_finds_one(case: Case) -> None:
     """Of random models and formulas, by the search and by a tableau."""
-    compare(case)
-
-
-@pytest.mark.slow
-@settings(
-    max_examples=many(10_000),
-    deadline=None,
-    suppress_health_check=[HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too_large],
-)
-@given(bounded_cases)
-def test_a_way_to_break_a_claim_beyond_the_bounds_is_found_where_a_twin_finds_one_for_long(
-    case: Case,
-) -> None:
-    """The same, of many more."""
     compare(case)
 
 

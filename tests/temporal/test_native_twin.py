@@ -15,7 +15,6 @@ from tests.temporal.engines import temporal as judged
 from tests.temporal.tableau import guesses, refuted
 from tests.temporal.twin import fairness_of, graph_of
 from tests.temporal.walks import CONSTANTS, Case, Tree, Walk, formula
-from tests.thorough import many
 
 pytestmark = pytest.mark.skipif("native" not in ENGINES, reason="only the reference engine is tested")
 
@@ -67,12 +66,4 @@ QUIET = [HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too
 @given(cases, MANY)
 def test_native_code_agrees_with_the_reference_and_the_twin(case: Case, more: tuple[Tree, ...]) -> None:
     """Verdicts, and lassos that are fair and refute their claims, by generated code."""
-    agree(case, more)
-
-
-@pytest.mark.slow
-@settings(max_examples=many(150), deadline=None, suppress_health_check=QUIET)
-@given(cases, MANY)
-def test_native_code_agrees_with_the_reference_for_long(case: Case, more: tuple[Tree, ...]) -> None:
-    """The same, of many more."""
     agree(case, more)

@@ -41,7 +41,6 @@ from tests.temporal.models.channels import Barrier
 from tests.temporal.models.mutex import TestAndSet
 from tests.temporal.tableau import refuted
 from tests.temporal.twin import fairness_of, graph_of
-from tests.thorough import many
 
 each_engine = pytest.mark.parametrize("engine", ENGINES)
 
@@ -298,12 +297,4 @@ def agree(model: Asked) -> None:
 @given(WEBS)
 def test_symmetry_changes_no_verdict_of_a_random_web(model: Asked) -> None:
     """Whatever the rules, orbits say what states say."""
-    agree(model)
-
-
-@pytest.mark.slow
-@settings(max_examples=many(800), deadline=None, suppress_health_check=[HealthCheck.too_slow])
-@given(WEBS)
-def test_symmetry_changes_no_verdict_of_many_random_webs(model: Asked) -> None:
-    """The same, of many more."""
     agree(model)

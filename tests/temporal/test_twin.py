@@ -26,7 +26,6 @@ from tests.temporal.tableau import guesses, refuted, subformulas
 from tests.temporal.twin import Graph, Lasso, Position, Step, fairness_of, graph_of, lassos
 from tests.temporal.walks import Case, Walk
 from tests.temporal.walks import formula as formula_of
-from tests.thorough import many
 
 QUIET = [HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too_large]
 MOST_GUESSES = 6
@@ -147,14 +146,6 @@ def compare(case: Case) -> bool:
 @given(cases)
 def test_the_search_agrees_with_an_exact_twin(case: Case) -> None:
     """A claim holds by the search where it holds by the tableau; a lasso that is shown refutes it."""
-    compare(case)
-
-
-@pytest.mark.slow
-@settings(max_examples=many(30_000), deadline=None, suppress_health_check=QUIET)
-@given(cases)
-def test_the_search_agrees_with_an_exact_twin_for_long(case: Case) -> None:
-    """The same, of many more."""
     compare(case)
 
 

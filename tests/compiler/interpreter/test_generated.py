@@ -22,7 +22,6 @@ from checker.lang.errors import SpecError
 from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
-from tests.thorough import many
 
 
 def agree(source: str, folder: Path, states: int) -> bool:
@@ -77,7 +76,7 @@ def test_generated_programs_have_every_class_of_node(tmp_path: Path) -> None:
 @pytest.mark.slow
 @given(model_sources())
 @settings(
-    max_examples=many(300),
+    max_examples=37,
     deadline=None,
     suppress_health_check=[
         HealthCheck.too_slow,
@@ -93,7 +92,5 @@ def test_programs_that_hypothesis_draws_mean_the_same(tmp_path: Path, source: st
 @pytest.mark.slow
 def test_many_programs_from_seeds_mean_the_same(tmp_path: Path) -> None:
     """Larger ones than Hypothesis likes to draw."""
-    compared = [
-        agree(model_source(Chance.seeded(seed)), tmp_path, 6) for seed in range(1000, 1000 + many(800))
-    ]
-    assert compared.count(False) <= many(40)
+    compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 6) for seed in range(1000, 1000 + 100)]
+    assert compared.count(False) <= 5

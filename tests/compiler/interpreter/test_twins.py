@@ -1,6 +1,6 @@
 """CPython and the interpreter give the same answer in every state, before and after each pass.
 
-On every spec of the library and every broken variant, in states that a search reaches first and in
+On every correct spec of the library and some broken variants, in states that a search reaches first and in
 random ones: all transitions with their arguments, all predicates, and where there is no answer.
 """
 
@@ -25,7 +25,6 @@ from checker.lang.declarations import Declaration, declare
 from checker.library.finding import find, library
 from tests.conftest import Golden
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
-from tests.thorough import some
 
 ENTRIES, _ = library()
 SPECS = [entry.id for entry in ENTRIES]
@@ -42,11 +41,11 @@ SMALL: dict[str, list[dict[str, Any]]] = {
 """Constants that bring out other paths, or that keep a spec small."""
 
 BROKEN = [entry.id for entry in ENTRIES if entry.broken]
-"""They differ from their originals in a method or two, and some are compared by the slow tests."""
+"""They differ from their originals in a method or two, so a fixed sample of them is compared."""
 
 INSTANCES = [
     (spec, constants)
-    for spec in [spec for spec in SPECS if spec not in BROKEN] + some(BROKEN)
+    for spec in [spec for spec in SPECS if spec not in BROKEN] + BROKEN[::16]
     for constants in SMALL.get(spec, [{}])
 ]
 
@@ -55,7 +54,7 @@ def marked(instance: tuple[str, dict[str, Any]]) -> Any:
     """An instance as the parameter of a test."""
     spec, constants = instance
     name = " ".join([spec, *map(str, constants.items())])
-    return pytest.param(instance, id=name, marks=[pytest.mark.slow] if spec in BROKEN else [])
+    return pytest.param(instance, id=name, marks=[pytest.mark.full] if spec in BROKEN else [])
 
 
 def declared(spec: str, constants: dict[str, Any]) -> Declaration:

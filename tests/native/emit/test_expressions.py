@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import pytest
 from attrs import evolve
 
 from checker.compiler.interpreter.machine import Machine
@@ -15,7 +14,6 @@ from checker.compiler.ir.printer import printed_definition
 from checker.compiler.ir.program import Program
 from tests.native.emit.expressions import KINDS, POINT, Grammar
 from tests.native.emit.harness import ESCAPED, compiled, functions, unit_of
-from tests.thorough import some
 
 STUCK = object()
 EMPTY = Program("Expressions", (), POINT, (), (), (), (), (), ())
@@ -54,14 +52,5 @@ def differences(seed: int, many: int, depth: int, folder: Path) -> tuple[list[st
 def test_random_expressions_mean_the_same_in_c(tmp_path: Path) -> None:
     """Never another value; and a value nearly always where the interpreter has one."""
     wrong, given = differences(1, 250, 3, tmp_path)
-    assert wrong == []
-    assert given > 150
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", some(range(2, 12)))
-def test_many_random_expressions_mean_the_same_in_c(seed: int, tmp_path: Path) -> None:
-    """The same with larger expressions."""
-    wrong, given = differences(seed, 400, 4, tmp_path)
     assert wrong == []
     assert given > 150

@@ -1,6 +1,6 @@
 """What generated code does in a state is what CPython does in it: every transition, every predicate.
 
-For every spec of the library and every broken variant, in states that a search reaches first and in
+For every correct spec of the library and some broken variants, in states that a search reaches first and in
 random ones.  Where CPython raises, generated code leaves the action to the host; it may do so elsewhere,
 but in these specs it never needs to.
 """

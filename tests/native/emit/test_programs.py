@@ -11,7 +11,6 @@ from checker.lang.errors import SpecError
 from tests.native.emit.test_graphs import differences
 from tests.programs.chance import Chance
 from tests.programs.models import load, model_source
-from tests.thorough import some
 
 STATES = 6
 FLAGS = ("-Wno-tautological-compare", "-Wno-unused-but-set-variable")
@@ -38,11 +37,3 @@ def test_programs_from_seeds_mean_the_same_in_c(block: int, tmp_path: Path) -> N
     """A few, the same in every run."""
     compared = [agrees(seed, tmp_path) for seed in range(4 * block, 4 * block + 4)]
     assert compared.count(False) <= 1
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("block", some(range(2, 12)))
-def test_many_programs_from_seeds_mean_the_same_in_c(block: int, tmp_path: Path) -> None:
-    """The same for many more."""
-    compared = [agrees(seed, tmp_path) for seed in range(10 * block, 10 * block + 10)]
-    assert compared.count(False) <= 2

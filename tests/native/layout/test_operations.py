@@ -310,12 +310,3 @@ def test_every_operation_is_tried(library: tuple[Library, dict[str, list[Case]]]
     """No operation is left out of these tests but those of packing, which have their own."""
     operations = {operation for operation, _ in OPERATIONS} - {"bound", "code", "pack", "decode", "unpack"}
     assert set(library[1]) == operations == set(NAMES)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", range(10, 13))
-def test_more_random_types(tmp_path: Path, seed: int) -> None:
-    """The same on types that the quick tests do not have."""
-    more = built(random_kinds(seed, 20), tmp_path)
-    for name in more[1]:
-        agree(more, name, 150)

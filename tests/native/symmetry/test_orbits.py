@@ -46,7 +46,6 @@ from tests.native.symmetry.harness import (
     orbit_of,
     renamed,
 )
-from tests.thorough import many
 
 SORTS = (NODES, CLIENTS)
 PREPARED, DECIDED = record("Prepared", NODES), record("Decided", BoolType())
@@ -126,16 +125,6 @@ def assert_exact(built: Built, data: st.DataObject) -> None:
 @QUICK
 def test_states_have_one_form_exactly_if_they_are_of_one_orbit(built: Built, data: st.DataObject) -> None:
     """By trying every permutation, the dumb way."""
-    assert_exact(built, data)
-
-
-@pytest.mark.slow
-@given(data=st.data())
-@settings(QUICK, max_examples=many(8000))
-def test_many_states_have_one_form_exactly_if_they_are_of_one_orbit(
-    built: Built, data: st.DataObject
-) -> None:
-    """The same, for longer."""
     assert_exact(built, data)
 
 

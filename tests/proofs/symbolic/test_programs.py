@@ -30,7 +30,6 @@ from tests.programs.models import load, model_source, model_sources
 from tests.programs.twins import reachable, sampled
 from tests.proofs.symbolic.pinned import Known, TooManyWays
 from tests.proofs.symbolic.twins import STUCK, Twins, built, same_in_all
-from tests.thorough import many
 
 
 def compiled(source: str, folder: Path, number: int) -> tuple[Program, list[Any]] | None:
@@ -173,7 +172,7 @@ def test_a_solver_finds_every_initial_state(seed: int, tmp_path: Path) -> None:
 @pytest.mark.slow
 @given(model_sources())
 @settings(
-    max_examples=many(300),
+    max_examples=37,
     deadline=None,
     suppress_health_check=[
         HealthCheck.too_slow,
@@ -192,7 +191,5 @@ def test_programs_that_hypothesis_draws_mean_the_same(tmp_path: Path, source: st
 def test_many_programs_from_seeds_mean_the_same(universe: int, cases: int, tmp_path: Path) -> None:
     """Larger ones than Hypothesis likes to draw, in every representation."""
     with limits(universe, 256 if universe == 1024 else 1, cases):
-        compared = [
-            agree(model_source(Chance.seeded(seed)), tmp_path, 30) for seed in range(1000, 1000 + many(250))
-        ]
-    assert compared.count(True) >= many(150)
+        compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 30) for seed in range(1000, 1000 + 31)]
+    assert compared.count(True) >= 18

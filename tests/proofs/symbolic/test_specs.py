@@ -86,8 +86,8 @@ def test_a_spec_means_the_same_as_a_formula_with_other_constants(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("spec", [spec for spec in SPECS if spec.startswith("raft-")])
-def test_a_broken_raft_means_the_same_as_a_formula(spec: str) -> None:
+@pytest.mark.parametrize("spec", ["raft-elections", "raft-snapshots", "raft-membership"])
+def test_an_extension_of_raft_means_the_same_as_a_formula(spec: str) -> None:
     """Each with the constants it has by default."""
     agree(spec, {}, 20)
 

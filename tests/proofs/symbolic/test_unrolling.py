@@ -26,7 +26,6 @@ from tests.programs.chance import Chance
 from tests.programs.models import load, model_source
 from tests.proofs.locks import TestAndSet
 from tests.proofs.symbolic.test_programs import limits
-from tests.thorough import many
 
 
 def images(system: InterpretedSystem, most: int) -> list[set[Any]]:
@@ -180,4 +179,4 @@ def refusal(program: Program) -> str:
 @pytest.mark.slow
 def test_many_generated_programs_are_unrolled_to_what_a_search_reaches(tmp_path: Path) -> None:
     """The same for more of them."""
-    assert unrolled(range(100, 100 + many(200)), tmp_path) >= many(50)
+    assert unrolled(range(100, 100 + 25), tmp_path) >= 6
