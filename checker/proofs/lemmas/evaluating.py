@@ -81,12 +81,16 @@ class Evaluator:
     def _answers(self, atom: Atom, states: Sequence[Any]) -> bool:
         """Whether an atom answers in some of the states, within its time."""
         some = scattered(states)[: PILOT_STATES * 4]
-        began = time.monotonic()
         try:
-            asked = sum(len(cells) for cells in self.cells([atom], some))
+            # CPU time and a second trial, so that neither a busy machine nor a garbage collection drops an atom.
+            return any(self._cpu_seconds_per_call(atom, some) <= SLOWEST_S for _ in range(2))
         except Exception:
             return False
-        return time.monotonic() - began <= SLOWEST_S * asked
+
+    def _cpu_seconds_per_call(self, atom: Atom, states: Sequence[Any]) -> float:
+        began = time.thread_time()
+        calls = sum(len(cells) for cells in self.cells([atom], states))
+        return (time.thread_time() - began) / calls
 
     def cells(self, part: Sequence[Atom], states: Sequence[Any]) -> list[Cells]:
         """For each state, the truth of atoms that all use the same variables."""
