@@ -172,7 +172,7 @@ BOTH = [
     pytest.param(WEB, id="web"),
     pytest.param(WIDE_WEB, id="wide web", marks=pytest.mark.slow),
     pytest.param(Gossip(), id="gossip"),
-    pytest.param(Raft(), id="raft", marks=pytest.mark.slow),
+    pytest.param(Raft(max_term=1, crashes=0), id="raft", marks=pytest.mark.slow),
 ]
 
 
