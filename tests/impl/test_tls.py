@@ -80,7 +80,10 @@ def test_nodes_that_cannot_talk_say_why_once(
     other, says, hears = CASES[case]
     rests: dict[str, list[float]] = {"n1": [], "n2": []}
 
+    all_open = asyncio.Event()  # a node that is not listening yet, or any more, would be a second reason
+
     async def rest(self: Reconnection, seconds: float) -> None:
+        await all_open.wait()
         rests["n1" if self._name == "n2" else "n2"].append(seconds)
         await asyncio.sleep(0.001)
 
@@ -92,9 +95,11 @@ def test_nodes_that_cannot_talk_say_why_once(
         nodes = [Listener("n1", peers, first)] + ([Listener("n2", peers, second)] if second else [])
         for node in nodes:
             await node.links.open(peers[node.links.me])
+        all_open.set()
         try:
             await until(lambda: all(len(rests[node.links.me]) >= ROUNDS for node in nodes))
         finally:
+            all_open.clear()
             for node in nodes:
                 await node.links.close()
         for node, expected in zip(nodes, (says, hears), strict=False):
