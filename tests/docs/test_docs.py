@@ -42,6 +42,7 @@ SLOW = {
 PAGES_TO_RUN = [
     pytest.param(page, id=str(page.relative_to(ROOT)), marks=[pytest.mark.slow] if page in SLOW else [])
     for page in PAGES
+    if page.name != "what-sketches-get-wrong.zh.md"  # test_sketches.py: it has the blocks of the English page
 ]
 EXIT = re.compile(r"#\s*exit (\d+)\s*$")
 SECONDS = re.compile(r"\d+(\.\d+)? s\b|(?<=[✓✗?] )\d+\.\d\d")

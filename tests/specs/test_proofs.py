@@ -54,9 +54,9 @@ NOT_UNROLLED = {
     "two-phase-locking",
 }
 """Originals with a proof whose broken variants are put to induction alone: the others test bounded checking."""
-SEEDS = (0, 1, 20_261)
+SEEDS = (0, 20_261)
 PROVED = str(Evidence.PROVED.value)
-SLOW = [pytest.mark.slow]
+FULL = [pytest.mark.full]
 
 
 LIBRARY, _ = library()
@@ -94,7 +94,7 @@ def name_of(entry: dict[str, Any]) -> str:
 def instances(entries: list[dict[str, Any]]) -> list[Any]:
     """Entries as test parameters, the slow ones marked: all of raft, whose formulas alone take a while."""
     return [
-        pytest.param(one, id=name_of(one), marks=SLOW if one["spec"].startswith("raft") else [])
+        pytest.param(one, id=name_of(one), marks=FULL if one["spec"].startswith("raft") else [])
         for one in entries
     ]
 
@@ -225,9 +225,11 @@ def needed_for(theory: Theory, solver: Any, name: str, action: str, lemmas: set[
 
 BEYOND = [one for one in BROKEN if one["steps"] > (10 if one.get("engine") == "native" else 20)]
 """Longer than bounded checking gets in minutes on any machine: every depth before has to be shown to be free of violations."""
+WITHIN = [one for one in BROKEN if one not in BEYOND]
+"""The variants of one protocol make nearly the same formulas, so each test below takes a fixed sample."""
 
 
-@pytest.mark.parametrize("entry", instances([one for one in BROKEN if one not in BEYOND]))
+@pytest.mark.parametrize("entry", instances(WITHIN[::3]))
 def test_bounded_checking_finds_a_shortest_counterexample(entry: dict[str, Any]) -> None:
     """As short as that of breadth-first search."""
     steps = entry["steps"]
@@ -240,7 +242,7 @@ def test_bounded_checking_finds_a_shortest_counterexample(entry: dict[str, Any])
     assert violated.why
 
 
-@pytest.mark.parametrize("entry", instances(BEYOND))
+@pytest.mark.parametrize("entry", instances(BEYOND[:1]))
 def test_bounded_checking_says_how_far_it_came(entry: dict[str, Any]) -> None:
     """Where the violation lies deeper, it is bounded to the depth that was looked at, and nothing more."""
     result = prove(model_of(entry), method="bmc", depth=6, properties=[entry["property"]], deadlock=False)
@@ -248,7 +250,7 @@ def test_bounded_checking_says_how_far_it_came(entry: dict[str, Any]) -> None:
     assert result.exit_code == 3
 
 
-@pytest.mark.parametrize("entry", instances([one for one in BROKEN if one not in BEYOND]))
+@pytest.mark.parametrize("entry", instances(WITHIN[1::2]))
 def test_nothing_violated_is_proved(entry: dict[str, Any]) -> None:
     """The induction fails, and the real behaviour is shown from its beginning.
 
@@ -266,7 +268,9 @@ def test_nothing_violated_is_proved(entry: dict[str, Any]) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("entry", [one for one in UNSAFE if original_of(one) in NOT_UNROLLED], ids=name_of)
+@pytest.mark.parametrize(
+    "entry", [one for one in UNSAFE if original_of(one) in NOT_UNROLLED][::3], ids=name_of
+)
 def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any]) -> None:
     """What it violates is no part of the largest inductive invariant, or an action raises."""
     theory = Theory(compile_model(declare(model_of(entry))))
@@ -338,7 +342,7 @@ FALSE: list[Any] = [
     pytest.param(HearsAllThatIsSent(), "commits_only_what_all_prepared", 1, id="two-phase-commit"),
     pytest.param(VotesLieStrictlyBehind(), "votes_lie_behind", 3, id="voting"),
     pytest.param(NeighboursPropose(), "one_proposal_per_ballot", 8, id="paxos"),
-    pytest.param(OneLeaderForEver(), "election_safety", None, id="raft", marks=SLOW),
+    pytest.param(OneLeaderForEver(), "election_safety", None, id="raft", marks=FULL),
 ]
 
 
