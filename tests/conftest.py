@@ -17,7 +17,7 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 os.environ["QUORATE_NO_CACHE"] = "1"  # a test of a check needs a check
-os.environ.setdefault("CFLAGS", "-O0")  # hundreds of models are compiled, and most are tiny
+os.environ.setdefault("CFLAGS", "-Og")  # hundreds of models are compiled, and most are small
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # hundreds of commands import the same modules
 sys.dont_write_bytecode = False  # pytest takes as long to rewrite assertions as to collect all tests
 

@@ -127,9 +127,11 @@ def test_every_command_of_a_page_does_what_the_page_says(
                 elif not SETS_UP.search(line):
                     printed, shown_at = run(line, tmp_path, env), block.end()
         elif kind == "text" and printed is not None and text[shown_at : block.start()].strip() == "":
+            shown, actual = SECONDS.sub("… s", body), SECONDS.sub("… s", printed)
             if not request.config.getoption("--rewrite"):
-                assert SECONDS.sub("… s", body) == SECONDS.sub("… s", printed)
-            rewritten.append((block.span(2), printed))
+                assert shown == actual
+            elif shown != actual:
+                rewritten.append((block.span(2), printed))
             printed = None
     if request.config.getoption("--rewrite"):
         for (start, end), output in reversed(rewritten):
