@@ -56,7 +56,7 @@ ALLOWED = {
     "checker.surveys": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",
                         "checker.installation", "checker.temporal", "checker.lang", "attrs", "ray"},
     # What a change to a protocol does.
-    "checker.changes": {"checker.api", "checker.checking", "checker.compiler", "checker.explore", "checker.library",
+    "checker.changes": {"checker.api", "checker.checking", "checker.compiler", "checker.explore", "checker.files", "checker.library",
                         "checker.native", "checker.result", "checker.surveys", "checker.temporal", "checker.lang", "attrs"},
     # A page on which a reader takes the steps of a model; the server is the only module that needs one.
     "checker.browser": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",

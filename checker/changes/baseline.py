@@ -19,13 +19,13 @@ Reasons may hold with some constants only. Then the file says with which a spec 
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
 from attrs import evolve, frozen
 
+from checker.files.toml import read_toml
 from checker.lang.errors import CallError, Location
 from checker.result.mutation import SURVIVES, Tried
 
@@ -76,7 +76,7 @@ def constants_reviewed(file: Path, spec: str) -> tuple[str, ...]:
 def _read(file: Path) -> tuple[list[Any], dict[str, Any]]:
     """What a file accepts, and the constants of each spec."""
     try:
-        found = tomllib.loads(file.read_text(encoding="utf-8"))
+        found = read_toml(file)
     except (OSError, ValueError) as error:
         raise _unreadable(file, f"{getattr(error, 'strerror', None) or error}") from error
     accepted, constants = found.get("accepted", []), found.get("constants", {})

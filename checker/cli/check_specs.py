@@ -16,6 +16,7 @@ import click
 
 from checker.cli.output import Destination, stricter, wants_colour, width_of
 from checker.lang.errors import CallError, QuorateError
+from checker.lang.escaping import escape
 from checker.library.dependencies import Dependencies, recording
 from checker.library.separation import separate_modules
 
@@ -86,13 +87,13 @@ def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) 
     except QuorateError as error:
         colour = wants_colour(sys.stderr)
         text = render_error(error, colour=colour, width=width_of(sys.stderr))
-        click.echo(f"{spec}\n{text}", err=True, nl=False, color=colour)
+        click.echo(f"{escape(spec)}\n{text}", err=True, nl=False, color=colour)
         unfinished = error.problem.code == "run/unfinished"
         return NotChecked(spec, error, 3 if unfinished else 2), False
     destination.write_counterexample(result)
     judged = destination.judged(result)
     if judged.exit_code != result.exit_code:
-        click.echo(f"{result.spec}: {stricter(judged.exit_code)}", err=True)
+        click.echo(f"{escape(result.spec)}: {stricter(judged.exit_code)}", err=True)
     return judged, pressed
 
 

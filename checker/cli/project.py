@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import os
 import re
-import tomllib
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
@@ -22,6 +21,7 @@ import click
 from attrs import frozen
 from click.core import ParameterSource
 
+from checker.files.toml import read_toml
 from checker.lang.errors import CallError, Location, suggestion
 
 FILE = "pyproject.toml"
@@ -117,8 +117,8 @@ class _Project:
 
     def _table(self) -> Mapping[str, Any] | None:
         try:
-            tool = tomllib.loads(self.file.read_text(encoding="utf-8")).get("tool", {})
-        except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError) as error:
+            tool = read_toml(self.file).get("tool", {})
+        except (OSError, ValueError) as error:
             line = re.search(r"at line (\d+)", str(error))
             raise CallError(
                 "project/unreadable",
@@ -203,7 +203,7 @@ class _Project:
 
     def _at(self, key: str, spec: str | None = None) -> Location:
         """The first line below the heading of the table that has this key; with `spec`, the first from there on."""
-        lines = self.file.read_text(encoding="utf-8").splitlines()
+        lines = self.file.read_text(encoding="utf-8", errors="replace").split("\n")
         heading = next((n for n, line in enumerate(lines) if re.match(r"\s*\[+\s*tool\b.*quorate", line)), 0)
         word = re.compile(rf"(?<![\w-]){re.escape(key)}(?![\w-])")
         if spec is not None:

@@ -40,7 +40,7 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Where,
 )
-from checker.compiler.ir.typing import options, same
+from checker.compiler.ir.typing import options
 from checker.compiler.iteration import Domain, collected, comprehended, domain, is_lazy, items_of, over
 from checker.compiler.keys import key_type
 from checker.compiler.operators import concatenated
@@ -84,7 +84,8 @@ def fill(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) ->
     kind = MapType(key_type(body, hint, here.item, here.qualifiers, node), value.type)
     at = body.at(node)
     whole = isinstance(keys, Every | Keys) or isinstance(keys.type, MapType)
-    if whole and same(here.item.type, kind.key):
+    # Equal types may still differ in the constants that their bounds name, which only their text shows.
+    if whole and here.item.type == kind.key and str(here.item.type) == str(kind.key):
         return Fill(value, type=kind, at=at)
     key = body.fitted(here.item, scope, kind.key, at)
 

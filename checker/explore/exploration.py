@@ -161,3 +161,16 @@ class Exploration:
     complete_depth: int = 0
     stuttering: Stuttering | None = None
     saved_in: str = ""
+
+
+class VacuityWarning(str):
+    """The text of a warning that nothing tests a property; `name` is that of the property."""
+
+    name: str
+
+    @classmethod
+    def about(cls, name: str, text: str) -> VacuityWarning:
+        """The warning about one property."""
+        warning = cls(text)
+        warning.name = name
+        return warning

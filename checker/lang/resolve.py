@@ -126,7 +126,7 @@ class Resolver:
                     instead="Exchange the bounds, or widen them.",
                     at=place.where(),
                 )
-            return IntType(low, high, ", ".join(_written(mark) for mark in bounds if _written(mark)))
+            return IntType(low, high, _written(bounds))
         if bounded:
             raise SpecError(
                 "type/unbounded-int",
@@ -282,11 +282,11 @@ class Resolver:
         )
 
 
-def _written(mark: Between) -> str:
-    """How a spec wrote a bound that names constants; nothing for plain numbers."""
-    if isinstance(mark.low, int) and isinstance(mark.high, int):
+def _written(marks: list[Between]) -> str:
+    """How a spec wrote the bounds of an integer, if any of them names a constant.  Proofs for any size need them all."""
+    if all(isinstance(mark.low, int) and isinstance(mark.high, int) for mark in marks):
         return ""
-    return f"{mark.low} .. {mark.high}"
+    return ", ".join(f"{mark.low} .. {mark.high}" for mark in marks)
 
 
 _BOUNDS = (Between, MaxLen, Capacity, MaxCount)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from checker.lang.escaping import escape
 from checker.report.findings import Finding
 
 
@@ -26,7 +27,7 @@ def _command(finding: Finding) -> str:
 
 def _data(text: str) -> str:
     """A message, in which a line break would end the command."""
-    return text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A")
+    return escape(text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A"))
 
 
 def _property(text: str) -> str:

@@ -10,6 +10,7 @@ import re
 from collections.abc import Sequence
 
 from checker.lang.errors import counted
+from checker.lang.escaping import escape, escape_lines
 from checker.report.findings import Finding, Level
 
 MOST = 65_000
@@ -81,7 +82,7 @@ def _short(text: str) -> str:
 
 def _folded(finding: Finding) -> str:
     """Details behind a triangle, in a block whose fence is longer than any in the text."""
-    text = finding.details.strip("\n")
+    text = escape_lines(finding.details.strip("\n"))
     fence = "`" * max(3, 1 + max(map(len, re.findall("`+", text)), default=0))
     title = escaped(_short(f"{finding.subject}: {finding.title} ({finding.verdict})"))
     return f"\n<details><summary>{title}</summary>\n\n{fence}text\n{text}\n{fence}\n\n</details>\n"
@@ -92,7 +93,7 @@ def escaped(text: str) -> str:
 
     GitHub looks for mentions and links after it has read the entities, so a space without width stands in their way.
     """
-    line = " ".join(text.split())
+    line = escape(" ".join(text.split()))
     special = r"[&<>|\\`*~\[\]$!]|(?<![A-Za-z0-9])_+|_+(?![A-Za-z0-9])"
     plain = re.sub(special, lambda found: "".join(f"&#{ord(one)};" for one in found[0]), line)
     return re.sub(r"(@|#|://|www\.|GH-)(?=\w)", "\\1\u200b", plain.replace("&#", "\0")).replace("\0", "&#")

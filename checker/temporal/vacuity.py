@@ -11,6 +11,7 @@ from collections.abc import Sequence
 
 from attrs import frozen
 
+from checker.explore.exploration import VacuityWarning
 from checker.lang.temporal import Always, Eventually, Implication, LeadsTo, Now
 from checker.temporal.alphabet import Letters
 from checker.temporal.claims import Claim
@@ -76,7 +77,8 @@ def remarks(claims: Sequence[Claim], untested: Sequence[Untested]) -> tuple[str,
         key = one.reasons[1], _part(one.claim, claims, values=False)
         alike.setdefault(key, []).append(one)
     every = len(untested) == len(claims)
-    return tuple(_remark(claims, own, every) for own in alike.values())
+    texts = [_remark(claims, own, every) for own in alike.values()]
+    return tuple(VacuityWarning.about(claims[0].name, text) if every else text for text in texts)
 
 
 def _remark(claims: Sequence[Claim], alike: Sequence[Untested], every: bool) -> str:

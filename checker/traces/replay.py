@@ -20,7 +20,7 @@ from checker.explore.system import Arguments, State
 from checker.lang.changes import Change, changes
 from checker.lang.declarations import Declaration
 from checker.lang.errors import CallError, nearest
-from checker.result.codec import decode
+from checker.result.codec import decode, within
 from checker.result.why.refused import available_instead, explain_refused
 from checker.traces.conclusion import conclusion
 from checker.traces.recorded import RESULT_SCHEMA as RESULT_SCHEMA
@@ -89,13 +89,14 @@ class _Run:
 
     def run(self) -> Replay:
         for number, step in enumerate(self.recorded.steps):
-            state = (
-                decode(step["state"], self.declaration.state, f"steps[{number}].state")
-                if "state" in step
-                else None
-            )
+            # A counterexample may end in a state that is out of bounds, if the spec itself gets there.
+            is_end = number == len(self.recorded.steps) - 1 and self.recorded.loop is None
+            kind, path = self.declaration.state, f"steps[{number}].state"
+            state = decode(step["state"], kind, path, bounded=not is_end) if "state" in step else None
             divergence = self._first(state) if number == 0 else self._next(number, step, state)
             if divergence is not None:
+                if state is not None:
+                    within(state, kind, path)
                 return self._end(divergence)
             if number == self.recorded.loop:
                 self.loop = len(self.behaviour) - 1
@@ -177,7 +178,8 @@ class _Run:
             raise faults.wrong_type(self.declaration, action, successor, before, arguments)
         if state is None:
             fault = self.system.fault(successor, before)
-            if fault is not None:
+            ends_counterexample = number == len(self.recorded.steps) - 1 and self.recorded.property
+            if fault is not None and not (fault.bound and ends_counterexample):
                 what = f"{self.system.describe(index, arguments)} would leave the bounds of a type"
                 return Divergence(number, what, (f"{fault.path}: {fault.bound or fault.expected}",))
             state = successor

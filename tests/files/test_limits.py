@@ -144,6 +144,22 @@ def test_toml_has_limits(content: str, limit: str, tmp_path: Path) -> None:
         read_toml(tmp_path / "file")
 
 
+@pytest.mark.parametrize(
+    ("file", "command"),
+    [
+        ("pyproject.toml", ["check"]),
+        ("baseline.toml", ["mutate", "two-phase-commit", "--baseline", "baseline.toml"]),
+    ],
+)
+def test_commands_apply_the_limits_of_toml(
+    file: str, command: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path(file).write_text("a = " + nested(5000))
+    result = CliRunner().invoke(group, command)
+    assert (result.exit_code, "100 levels" in result.stderr) == (2, True)
+
+
 def zipped(method: int) -> Callable[[bytes], bytes]:
     def pack(content: bytes) -> bytes:
         archive = BytesIO()

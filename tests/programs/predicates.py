@@ -34,6 +34,7 @@ class Color(Enum):
 Small = Annotated[int, Between(0, 2)]
 Round = Annotated[int, Between(0, "top")]
 Padded = Annotated[int, Between(0, "max(2, nodes)")]
+Capped = Annotated[Round, Between(0, 2)]
 Positive = Annotated[Round, Between(1, 9)]
 
 

@@ -18,6 +18,7 @@ from copy import deepcopy
 from functools import lru_cache
 from types import CodeType, FunctionType
 
+from checker.explore.exploration import VacuityWarning
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
 from checker.lang import source
@@ -43,7 +44,10 @@ def untested_properties(
             if conclusion is not None:
                 where = "state" if prop.kind == "always" else "step"
                 found.append(
-                    f"`{conclusion}` is asked of no reachable {where}, so nothing tests `{prop.name}`."
+                    VacuityWarning.about(
+                        prop.name,
+                        f"`{conclusion}` is asked of no reachable {where}, so nothing tests `{prop.name}`.",
+                    )
                 )
     return tuple(found)
 

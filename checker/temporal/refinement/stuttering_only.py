@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from checker.explore.exploration import VacuityWarning
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Predicate, State
 from checker.temporal.refinement.mapping import Mapping
@@ -19,7 +20,10 @@ def unmoved(system: ReferenceSystem, steps: Sequence[Predicate], states: Sequenc
         mapping = getattr(predicate.holds, "__self__", None)
         if isinstance(mapping, Mapping) and not _moves(system, mapping, states):
             found.append(
-                f"every step is mapped to none of {mapping.abstract.name}, so nothing tests `{predicate.name}`."
+                VacuityWarning.about(
+                    predicate.name,
+                    f"every step is mapped to none of {mapping.abstract.name}, so nothing tests `{predicate.name}`.",
+                )
             )
     return tuple(found)
 

@@ -131,6 +131,7 @@ EXACT = (
     "len(frozenset(s.votes[n] for n in s.up)) >= 2",
     "len([x for x in {s.round, 1}]) == 2",
     # Partial operations.
+    "s.slots == Map.fill(self.every(Round), s.flag)",
     "s.slots[s.round]",
     "self.number(s.promised) > 0",
     "max(m.round for m in s.sent if isinstance(m, Ping) or s.flag) > 0 if s.sent and s.flag else False",
@@ -147,6 +148,7 @@ REFUSED = (
     # The bounds are more than their text says.
     "s.round in self.every(Padded)",
     "s.round in self.every(Positive)",
+    "s.round in self.every(Capped)",
     # The same choices as a known sequence and as a range of unknown length.
     "sum(1 for x in {2, s.round} for y in range(1, x)) >= 2",
     # The members of a set have no order.
