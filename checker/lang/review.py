@@ -32,7 +32,7 @@ def review(
     """
     if cls not in _known:
         values = classes_of([state, *types])
-        check_stray_marks(cls, [state, *types])
+        mixin_notes = check_stray_marks(cls, [state, *types])
         check_node_protocol(cls)
         check_extensions(cls)
         check_names(cls, marked)
@@ -41,6 +41,7 @@ def review(
         check_purity(marked, _methods(cls, values))
         files = [file for module in modules_of(cls) if (file := getattr(module, "__file__", None))]
         _known[cls] = (
+            *mixin_notes,
             *unread(cls, state.cls, marked),
             *value_notes(values),
             *(note for file in files for note in hidden(file)),

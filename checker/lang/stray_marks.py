@@ -23,8 +23,11 @@ from checker.lang.types import EnumType, FiniteType, RecordType, SortType
 from checker.lang.wrappers import inside
 
 
-def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> None:
-    """Raise SpecError for a mark in the classes of a model's values, or in its files, that no model picks up."""
+def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[str]:
+    """Raise SpecError for a mark in the classes of a model's values, or in its files, that no model picks up.
+
+    Returns a note for each marked mixin that no model in the file uses, since a model in another file may.
+    """
     values = [kind.cls for kind in all_parts(*types) if isinstance(kind, RecordType | EnumType | SortType)]
     values += sorted(records_in_type_arguments(cls), key=lambda record: record.__qualname__)
     modules = modules_of(cls)
@@ -35,12 +38,20 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> None:
     for owner in dict.fromkeys(base for value in values for base in spec_classes(value)):
         if not issubclass(owner, Universe):
             _check_class(cls, owner, attached if owner in cls.__mro__ else set(), is_value=True)
+    notes = []
     for owner in classes:
-        # A mixin in the file of a base class may be an option for other variants.
-        if owner.__module__ == cls.__module__ and owner not in model_bases:
+        if owner.__module__ != cls.__module__ or owner in model_bases:
+            continue
+        if owner.__qualname__ != owner.__name__:
             _check_class(cls, owner, attached, is_value=False)
+        elif names := [name for name, value in vars(owner).items() if role_of(value) is not None]:
+            notes.append(
+                f"`{owner.__name__}` is no base class of `{cls.__name__}`, so this check ignores its marked methods "
+                f"({', '.join(names)}): add it to the bases if it belongs to this model"
+            )
     for module in modules:
         _check_module(cls, module, attached)
+    return notes
 
 
 def _with_nested(values: Iterable[Any]) -> list[type[Any]]:
@@ -70,8 +81,7 @@ def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_val
             why=_WHY,
             instead=f"{move}: {_header(kind, name)}. It may call an unmarked method of `{owner.__name__}`."
             if is_value
-            else f"{move}, or add `{owner.__name__}` to the bases of `{cls.__name__}`. If `{owner.__name__}` is a "
-            "mixin for models in other files, derive it from Model.",
+            else f"{move}, or make `{owner.__name__}` a base class of `{cls.__name__}`.",
             at=source.at_function(inside(value)) or source.at_class(owner),
         )
 

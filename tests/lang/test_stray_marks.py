@@ -51,7 +51,6 @@ def test_a_mark_in_a_type_of_a_node_protocol(tmp_path: Path, line: str) -> None:
 @pytest.mark.parametrize(
     ("text", "at"),
     [
-        (COUNTER + "class Invariants:\n" + method("always") + MADE, "low"),
         (counter("class Invariants:\n" + method("always")), "low"),
         (COUNTER + "@always\ndef low(s: State) -> bool:\n    return False\n" + MADE, "low"),
         (COUNTER + "@always\ndef x(s: State) -> bool:\n    return False\n" + MADE, "x"),
@@ -66,7 +65,6 @@ def test_a_mark_in_a_type_of_a_node_protocol(tmp_path: Path, line: str) -> None:
         (COUNTER.replace(FIELD, FIELD + "    low = always(lambda s: False)\n") + MADE, "State"),
     ],
     ids=[
-        "unused mixin",
         "nested class",
         "function",
         "named like a field",
@@ -78,6 +76,12 @@ def test_a_mark_in_a_type_of_a_node_protocol(tmp_path: Path, line: str) -> None:
 )
 def test_a_mark_beside_the_model(tmp_path: Path, text: str, at: str) -> None:
     assert mistake(tmp_path, text) == (STRAY, at)
+
+
+def test_an_unused_mixin_gets_a_note(tmp_path: Path) -> None:
+    """It is no error, because a model in another file may use it."""
+    model = declared(tmp_path, COUNTER + "class Invariants:\n" + method("always") + MADE).model
+    assert any("ignores its marked methods (low)" in note for note in check(model, engine="python").notes)
 
 
 @pytest.mark.parametrize("mark", ["always", "sometimes"])
