@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 ALLOWED = {
     # The ground floor: what a spec imports.
-    "checker.lang": {"attrs", "typing_extensions"},
+    "checker.lang": {"annotationlib", "attrs", "typing_extensions"},
     "specs": {"checker.lang"},
     # The real world.  What a node does is the spec's: `impl.node` has nothing but the language.
     "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "attrs", "cattrs", "cryptography", "httptools", "httpx", "immutables", "msgpack",
