@@ -38,7 +38,9 @@ def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tupl
         GapReason.UNTRACKED: [path for each in snapshots for path in _untracked(inputs, each, snapshots)],
         # Code with the same text is taken to do the same, which does not hold if it reads different files.
         GapReason.READ_LATE: [path for each in snapshots for path in _differing(late.inputs, each, other)],
-        GapReason.NOT_REDIRECTED: [path for version in versions for path in _from_working_tree(version)],
+        GapReason.NOT_REDIRECTED: [
+            path for version in versions for path in _from_working_tree(version, versions)
+        ],
     }
     for reason, details in found.items():
         if details:
@@ -46,14 +48,24 @@ def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tupl
             yield reason, ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")
 
 
-def _from_working_tree(version: VersionModules) -> Iterator[str]:
-    if version.snapshot is not None:
-        inputs = [
-            source
-            for source in _paths(version.loaded.inputs)
-            if source.aspect is not Aspect.MODULE and version.locate(source.subject) != source.subject
-        ]
-        yield from _differing(inputs, version.snapshot, version.snapshot.repository)
+def _from_working_tree(version: VersionModules, versions: Iterable[VersionModules]) -> Iterator[str]:
+    """The changed files that a revision has read from the working tree, or got from an installed package that had."""
+    snapshot, read = version.snapshot, version.loaded.inputs
+    if snapshot is None:
+        return
+    direct = [
+        source
+        for source in _paths(read)
+        if source.aspect is not Aspect.MODULE and version.locate(source.subject) != source.subject
+    ]
+    reopened = {snapshot.relative(source.subject) for source in version.loaded.opened_by_packages}
+    kept = [
+        source
+        for other in versions
+        for source in other.loaded.opened_by_packages
+        if snapshot.relative(source.subject) not in reopened
+    ]
+    yield from _differing([*direct, *kept], snapshot, snapshot.repository)
 
 
 def _paths(inputs: Iterable[Input]) -> Iterator[Input]:

@@ -30,6 +30,7 @@ from checker.lang.declarations import declare
 from checker.lang.errors import Location, QuorateError, SpecError
 from checker.lang.model import Model
 from checker.library.constants import instantiate, left_free, name_in
+from checker.library.dependencies import Dependencies
 from checker.library.finding import file_and_name, is_broken, is_concrete, is_path, load_file, model_in
 from checker.library.inputs import Aspect
 from checker.library.owners import Owner, is_within, location_of, owner_of
@@ -85,8 +86,8 @@ def changed_specs(
         files |= spec_files(root, sources)
     with _unloaded(snapshot.repository):
         for file in sorted(files):
-            with separate_modules():
-                survey.add_file(file)
+            with separate_modules() as dependencies:
+                survey.add_file(file, dependencies)
     survey.add_listings()
     return survey.pairs, survey.gaps
 
@@ -117,13 +118,14 @@ class _Survey:
     pairs: list[Pair] = field(factory=list)
     gaps: list[Gap] = field(factory=list)
 
-    def add_file(self, file: str) -> None:
+    def add_file(self, file: str, dependencies: Dependencies) -> None:
         """Add the pairs and gaps of one file, given relative to the root."""
         path = self.snapshot.repository / file
         shown, top = os.path.relpath(path), Location(str(path), 1)
         entries = [entry for entry in self.listed if file_and_name(entry.spec)[0] == file]
         version = VersionModules(None, {})
-        version.loaded.add(Aspect.CONTENT, path)  # it may be a link
+        version.loaded = dependencies
+        dependencies.add(Aspect.CONTENT, path)  # it may be a link
         try:
             with version.loading():
                 module = load_file(Path(shown)) if path.exists() or entries else ModuleType("deleted")

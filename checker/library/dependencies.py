@@ -32,7 +32,7 @@ from checker.library.interception import (
     intercepting,
     spec_frame,
 )
-from checker.library.owners import Owner, adopt, is_spec_code, location_of, owner_of
+from checker.library.owners import Owner, adopt, file_of, is_spec_code, location_of, owner_of
 from checker.library.spec_imports import neighbour_folders
 
 OBSERVABLE = {
@@ -75,6 +75,8 @@ class Dependencies:
     """Modules and functions whose results cannot be reproduced, such as `random`."""
     searched: set[str] = field(factory=set)
     """The modules that spec code asked for and that were not loaded yet."""
+    opened_by_packages: set[Input] = field(factory=set)
+    """The files that installed packages have opened.  A package may keep their content for the next spec."""
     _imported: set[str] = field(factory=set)
     _system_names: set[str] = field(factory=set)
     _stamps: dict[str, object] = field(factory=dict)
@@ -109,7 +111,7 @@ class Dependencies:
         else:
             self.escapes.add("a file descriptor")
 
-    def add_search(self, name: str, folders: Sequence[str]) -> None:
+    def add_search(self, name: str, folders: Sequence[object]) -> None:
         """Record where a module may be, so that a file which appears there later counts as a change."""
         for folder in folders:
             if isinstance(folder, str) and owner_of(folder) not in (Owner.PYTHON, Owner.QUORATE):
@@ -195,6 +197,12 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
     match event, args:
         case "open", (path, _, flags):
             _record_open(dependencies, path, flags)
+            if (
+                frame is not None
+                and owner_of(file_of(frame)) is Owner.INSTALLED
+                and not isinstance(path, int)
+            ):
+                dependencies.opened_by_packages.add(Input(Aspect.CONTENT, os.path.abspath(os.fsdecode(path))))
         case (("os.listdir" | "os.scandir"), (path,)):
             if not importing:  # `add_search` is more precise than the whole listing
                 dependencies.add_path(Aspect.LISTING, "." if path is None else path)

@@ -293,6 +293,19 @@ def test_a_read_that_cannot_be_redirected_is_not_a_pass():
     assert_gap("reads limit.txt from the working tree")
 
 
+def test_an_installed_package_that_reads_the_project(monkeypatch, request):
+    monkeypatch.syspath_prepend(os.path.abspath("../site-packages"))
+    request.addfinalizer(lambda: sys.modules.pop("settings", None))
+    write("../site-packages/settings.py", "import pathlib\nL = int(pathlib.Path('limit.txt').read_text())")
+    write("a.py", spec("from settings import L"))
+    write("b.py", spec("from settings import L"))
+    write("limit.txt", "3")
+    commit()
+    assert diff() == UNCHANGED
+    write("limit.txt", "2")
+    assert_gap("reads limit.txt from the working tree")
+
+
 def test_a_model_that_was_not_run_to_the_end_is_compared(monkeypatch):
     write("s.py", spec(action="from limits import L"))
     write("limits.py", "L = 3")
