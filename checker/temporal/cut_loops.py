@@ -3,7 +3,8 @@
 The lasso search takes no step beyond a bound.  So when a claim holds and a bound was reached:
 
 1. If the claim is settled on every path before the path leaves the bounds, nothing beyond them matters.
-2. Otherwise the model is unrolled beyond its bounds, and a fair lasso that refutes the claim there gives a warning.
+2. Otherwise the model is unrolled beyond its bounds, and a fair lasso that refutes the claim there gives a warning.  If
+   there is none, it is unrolled again with a lookahead, for what changes only some way beyond the bounds.
 3. If the model is too large to unroll, or is undefined beyond its bounds, nothing is known, which gives a warning too.
 
 Nearly every cluster fills its network or uses up its requests, so step 3 would warn about all large ones.  If no other
@@ -64,8 +65,10 @@ class CutLoops:
             return None
         if self._unrolled is not None:
             warning = self._refuted(claim, self._unrolled)
-            if warning is not None or self._unrolled.is_complete:
+            if warning is not None:
                 return warning
+            if self._unrolled.is_complete:
+                return self._refuted(claim, self._unrolled_further)
         return self._unknown(claim, unsettled)
 
     def _only_cluster_bounds(self) -> bool:
@@ -74,11 +77,15 @@ class CutLoops:
 
     @cached_property
     def _unrolled(self) -> Unrolling | None:
-        if self.graph.states > MAX_STATES:
-            return None
-        return Unrolling(
-            self.source, (), map(self.graph.state, range(self.graph.states)), MAX_STEPS, self.fair
-        )
+        return self._unroll(lookahead=False) if self.graph.states <= MAX_STATES else None
+
+    @cached_property
+    def _unrolled_further(self) -> Unrolling:
+        return self._unroll(lookahead=True)
+
+    def _unroll(self, *, lookahead: bool) -> Unrolling:
+        states = map(self.graph.state, range(self.graph.states))
+        return Unrolling(self.source, (), states, MAX_STEPS, self.fair, lookahead=lookahead)
 
     def _unroll_around(self, lasso: Path) -> Unrolling:
         states = [self.graph.state(number) for number in lasso.states]

@@ -27,6 +27,12 @@ from checker.temporal.steps import Step
 COMPARISONS_PER_STEP = 20
 """Number of state comparisons that count as one step of the budget."""
 
+LOOKAHEAD_STATES = 200
+"""Maximum number of states that a lookahead explores although they could be folded."""
+
+LOOKAHEAD_GROWTH = 50
+"""Maximum amount by which their magnitude exceeds that of the states within the bounds.  A log may double at each step."""
+
 
 class _Incomplete(Exception):
     """The budget ran out, or the spec is not defined for a state out of bounds."""
@@ -45,11 +51,19 @@ class Unrolling:
     """The graph of some states within the bounds, and of what follows them beyond the bounds.
 
     Exploration starts at `roots`; the states of `stem` are only included.  `is_complete` is false if it ended early.
-    `fair` has a bit for each mark that fairness is assumed of.
+    `fair` has a bit for each mark that fairness is assumed of.  With `lookahead`, the states nearest to the bounds are
+    not folded, which exposes a guard that changes only further out, such as `tries < 10` with a bound of 3.
     """
 
     def __init__(
-        self, source: Source, stem: Iterable[State], roots: Iterable[State], max_steps: int, fair: int
+        self,
+        source: Source,
+        stem: Iterable[State],
+        roots: Iterable[State],
+        max_steps: int,
+        fair: int,
+        *,
+        lookahead: bool = False,
     ) -> None:
         self._fair = fair
         self._source = source
@@ -60,7 +74,7 @@ class Unrolling:
         """By atoms and enabled marks: the magnitude and number of each node."""
         self.is_complete = True
         try:
-            self._explore(list(stem), list(roots))
+            self._explore(list(stem), list(roots), LOOKAHEAD_STATES if lookahead else 0)
         except _Incomplete:
             self.is_complete = False
         self.graph = self._graph()
@@ -87,16 +101,19 @@ class Unrolling:
             path.marks[position],
         )
 
-    def _explore(self, stem: list[State], roots: list[State]) -> None:
+    def _explore(self, stem: list[State], roots: list[State], lookahead: int) -> None:
         for state in dict.fromkeys([*stem, *roots]):
             self._add(self._expand(state, inside=True))
         queue = deque(step for state in roots for step in self._nodes[self._numbers[state]].steps)
+        horizon = LOOKAHEAD_GROWTH + max(map(magnitude, roots), default=0) if lookahead else 0
         while queue:
             step = queue.popleft()
             if step.after in self._numbers:
                 continue
             node = self._expand(step.after, inside=step.inside)
             earlier = None if step.inside else self._grown_from(node)
+            if earlier is not None and lookahead and magnitude(node.state) <= horizon:
+                earlier, lookahead = None, lookahead - 1
             if earlier is None:
                 self._add(node)
                 queue.extend(node.steps)

@@ -272,6 +272,18 @@ def test_a_loop_that_fairness_ends_is_no_warning() -> None:
     assert doubted(run(GivingUp())) == []
 
 
+@frozen
+class GivingUpEarly(GivingUp):
+    """The way out closes only after more tries than the bound allows."""
+
+    def give_up(self, s: Round) -> Round | None:
+        return super().give_up(s) if s.tries < 10 else None
+
+
+def test_a_loop_whose_exit_closes_well_beyond_the_bound_is_named() -> None:
+    assert doubted(run(GivingUpEarly())) == ["finishes", "settles"]
+
+
 def test_what_cannot_be_ruled_out_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     """`moves` is settled before any bound is reached."""
     undefined = run(UndefinedBeyond())
