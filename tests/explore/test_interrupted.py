@@ -421,6 +421,15 @@ def starts_late() -> None:
     stays(0)
 
 
+Ballot = Annotated[int, Between(0, 1)]
+Vote = bool | None
+
+
+def names_types() -> None:
+    while Ballot is not Vote:
+        pass
+
+
 def reads_the_clock() -> None:
     end = time.monotonic() + HOUR
     while time.monotonic() < end:
@@ -469,7 +478,8 @@ def filters() -> list[None]:
 
 @in_any_thread
 @pytest.mark.parametrize(
-    "function", [turns, waits, waits_within, spins, discards_the_result, scans, sleeps, starts_late]
+    "function",
+    [turns, waits, waits_within, spins, discards_the_result, scans, sleeps, starts_late, names_types],
 )
 def test_a_loop_that_repeats_its_state_never_ends(function: Callable[[], None], run: Any) -> None:
     with pytest.raises(SpecError) as caught:

@@ -15,12 +15,13 @@ from collections.abc import Mapping
 from enum import Enum
 from functools import cache
 from types import BuiltinFunctionType, CodeType, FrameType, FunctionType, MethodType, ModuleType
-from typing import Any
+from typing import Any, get_origin
 
 import attrs
 from attrs import define, frozen
 
 from checker.lang.errors import Location
+from checker.lang.hints import is_alias
 from checker.lang.model import Model
 from checker.lang.spec_files import is_spec_file
 from checker.lang.values import Bag, Map, Sort
@@ -190,6 +191,8 @@ class _Snapshot:
             return self._copy_object(value)
         if cls is type(_names):  # functools.cache; on a miss the function itself is traced
             return self._copy(value.__wrapped__)
+        if get_origin(value) is not None or is_alias(value):  # a type, as in `self.every(Ballot)`
+            return cls, value
         raise _Opaque
 
     def _copy_builtin(self, function: BuiltinFunctionType) -> object:
