@@ -10,6 +10,8 @@ from __future__ import annotations
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING
 
+from attrs import evolve
+
 from checker.checking.task import Explored, Task, symmetry_of
 from checker.explore.budget import GIB
 from checker.explore.reference.system import ReferenceSystem
@@ -34,6 +36,11 @@ NOT_READY = (
     "run finds the code in the cache."
 )
 
+RESTARTED = (
+    "the search in {folder} was started again from the initial states: the version of Quorate that saved it did not check "
+    "invariants on states out of bounds."
+)
+
 
 def search_by_native_code(task: Task) -> Explored:
     """Search, or walk random behaviours, by generated code.
@@ -45,6 +52,11 @@ def search_by_native_code(task: Task) -> Explored:
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
     model = _compiled_in_time(task, reduction)
+    if task.shelter is not None and task.shelter.resume:
+        from checker.native.parts.folder import discard_outdated
+
+        if fresh := discard_outdated(task.shelter, identify(type(task.declaration.model))):
+            task, notes = evolve(task, shelter=fresh), (*notes, RESTARTED.format(folder=fresh.folder))
     try:
         with _search(task, model, system, checks, reduction) as search:
             found = search.run()

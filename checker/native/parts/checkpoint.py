@@ -19,7 +19,10 @@ from checker.lang.errors import CallError
 from checker.native.library import Words
 
 NAME = "search.json"
-FORMAT, VERSION = "quorate.search", 1
+FORMAT, VERSION = "quorate.search", 2
+
+OUTDATED = 1
+"""Searches of this version did not check invariants on states out of bounds, so they can only be started again."""
 
 
 @define
@@ -88,6 +91,7 @@ class Checkpoint:
     settled: bytes = b""
     offered: list[tuple[int, Words, Words]] = Factory(list)
     left_to_python: dict[str, int] = Factory(dict)
+    version: int = VERSION
 
     @property
     def states(self) -> int:
@@ -117,7 +121,7 @@ def no_parcels(parts: int) -> list[Parcel]:
 
 def write(folder: Path, checkpoint: Checkpoint) -> None:
     """Replace what the folder says."""
-    content = {"format": FORMAT, "version": VERSION, **asdict(checkpoint)}
+    content = {"format": FORMAT, "version": checkpoint.version, **asdict(checkpoint)}
     for name in ("counted", "settled"):
         content[name] = b64encode(content[name]).decode("ascii")
     content["digest"] = _digest(content)
@@ -161,17 +165,17 @@ def read(folder: Path) -> Checkpoint:
     if not isinstance(content, dict) or content.pop("format", None) != FORMAT:
         raise damaged(path, f"it is no {FORMAT}")
     version = content.pop("version", None)
-    if version != VERSION:
+    if version not in (OUTDATED, VERSION):
         raise CallError(
             "disk/version",
             f"{folder} has a search in version {version} of its format",
             why=f"This version of Quorate reads version {VERSION}.",
             instead="Go on with the version that has begun the search, or begin again in another folder.",
         )
-    if content.pop("digest", None) != _digest({"format": FORMAT, "version": VERSION, **content}):
+    if content.pop("digest", None) != _digest({"format": FORMAT, "version": version, **content}):
         raise damaged(path, "its content has changed")
     try:
-        return _checkpoint(content)
+        return _checkpoint({**content, "version": version})
     except (TypeError, KeyError, ValueError, AttributeError) as error:
         raise damaged(path, f"{type(error).__name__}: {error}") from error
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from attrs import evolve
+
 from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError
 from checker.native.compiled_model import NativeModel
@@ -35,6 +37,19 @@ def claimed(shelter: DiskOptions, model: NativeModel, spec: str, options: Option
         finally:
             if not checkpoint.exists(folder):
                 part_files.remove(folder, made=saved.made_folder)
+
+
+def discard_outdated(shelter: DiskOptions, spec: str) -> DiskOptions | None:
+    """Remove an outdated search of this spec, and return the options that start it again; None for any other search."""
+    if checkpoint.read(shelter.folder).version != checkpoint.OUTDATED:
+        return None
+    with part_files.alone(shelter.folder):
+        saved = checkpoint.read(shelter.folder)  # again, now that nobody else writes there
+        if saved.version != checkpoint.OUTDATED or saved.spec != spec:
+            return None
+        (shelter.folder / checkpoint.NAME).unlink()  # first, so that a crash leaves no damaged search
+        part_files.remove(shelter.folder, made=saved.made_folder)
+    return evolve(shelter, resume=False, keep=shelter.keep or saved.kept, arguments=saved.arguments)
 
 
 def _checkpoint_of(shelter: DiskOptions, model: NativeModel, spec: str, options: Options) -> Checkpoint:

@@ -398,3 +398,22 @@ def test_a_search_that_has_lost_a_part_of_its_tally_gives_no_verdict(
     monkeypatch.setattr(Turns, "_give", lambda turns: None)
     with pytest.raises(InternalError, match="has stored 8,832 states, but its tally has 8,831"):
         native(MODELS["two-phase commit"], symmetry=False, disk=tmp_path / "states")
+
+
+@pytest.mark.slow
+def test_an_outdated_search_is_started_again_with_a_note(tmp_path: Path) -> None:
+    model, folder = MODELS["two-phase commit"], tmp_path / "states"
+    assert native(model, max_depth=3, disk=DiskOptions(folder, parts=2)).stopped
+    saved = checkpoint.read(folder)
+    saved.version, saved.identity = checkpoint.OUTDATED, "of another runtime"
+    checkpoint.write(folder, saved)
+
+    with pytest.raises(CallError) as caught:
+        native(MODELS["a violation"], disk=DiskOptions(folder, resume=True))
+    assert caught.value.problem.code == "disk/another-spec"
+    assert checkpoint.read(folder) == saved
+
+    result = native(model, disk=DiskOptions(folder, resume=True))
+    assert told(result) == told(native(model))
+    assert any("started again" in note for note in result.notes)
+    assert not folder.exists()
