@@ -4,18 +4,21 @@ from __future__ import annotations
 
 from typing import Annotated
 
+import attrs
 import pytest
 
 from checker.api import prove
+from checker.compiler.compile_model import compile_model
 from checker.compiler.ir import nodes
 from checker.lang import Between, Map, Model, Provided, Size, action, always, evolve, frozen, initial
 from checker.lang.declarations import declare
-from checker.lang.errors import InternalError
+from checker.lang.errors import InternalError, SpecError
 from checker.library.finding import find
 from checker.proofs.first_order import rows
 from checker.proofs.first_order.free_constants import free_constants
 from checker.proofs.first_order.instances import larger_instances
 from checker.proofs.first_order.logic import TRUE
+from checker.proofs.first_order.uniform import require_uniform
 from tests.proofs.first_order.small_truths import BoundaryRaises, Node
 from tests.proofs.first_order.test_careless import Adding, Vote
 from tests.proofs.first_order.test_soundness import Party
@@ -253,3 +256,41 @@ def test_an_encoding_that_overlooks_an_exception_is_an_internal_error(
     monkeypatch.setitem(rows.ROWS, nodes.Less, lambda *_: TRUE)
     with pytest.raises(InternalError, match="nothing raises, but with nodes=3"):
         prove(BoundaryRaises(), any_size=True)
+
+
+@frozen
+class Tolerant(Party):
+    """`faults` is 0 in every instance that the cross-check searches, and 1 from nine guests on."""
+
+    faults: int = attrs.Factory(lambda self: self.guests // 9, takes_self=True)
+
+
+@frozen
+class TolerantAfterInit(Party):
+    faults: int = 0
+
+    def __attrs_post_init__(self) -> None:
+        object.__setattr__(self, "faults", self.guests // 9)
+
+
+@pytest.mark.parametrize("model", [Tolerant(), TolerantAfterInit()])
+def test_a_constant_that_is_computed_from_a_free_one_is_refused(model: Party) -> None:
+    with pytest.raises(SpecError, match="may depend on guests") as caught:
+        prove(model, any_size=True, deadlock=False)
+    assert caught.value.problem.code == "prove/any-size"
+
+
+@frozen
+class Patient(Party):
+    tries: int = 2
+    patience: int = attrs.Factory(lambda self: max(self.tries, 3), takes_self=True)
+
+    def __attrs_post_init__(self) -> None:
+        assert self.guests > 0
+
+
+def test_a_constant_that_is_computed_from_fixed_ones_is_kept() -> None:
+    declaration = declare(Patient())
+    free = free_constants(declaration)
+    require_uniform(declaration, compile_model(declaration), free)
+    assert "patience" not in free

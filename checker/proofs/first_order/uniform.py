@@ -7,14 +7,17 @@ a proof for any size.
 
 from __future__ import annotations
 
+import builtins
 from typing import Any, cast
 
 import attrs
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
+from checker.lang import source
 from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import QuorateError, SpecError
+from checker.lang.reading import names_in
 from checker.lang.types import SortType
 from checker.proofs.first_order.free_constants import FreeConstants, named_in
 from checker.proofs.first_order.outside import CODE, INSTEAD
@@ -28,6 +31,7 @@ BOUNDS = ("low", "high", "limit", "capacity", "max_count")
 
 def require_uniform(declaration: Declaration, program: Program, free: FreeConstants) -> None:
     """Raise SpecError where the program depends on the values of free constants."""
+    _require_independent_constants(type(declaration.model), free)
     other = _other_instance(declaration, free)
     again = compile_model(other)
     for part in ("state", "initial", "actions", "properties", "final", "boundary", "functions"):
@@ -40,6 +44,38 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
                 why="A proof for any size is about one text for all of them.",
                 instead=INSTEAD,
             )
+
+
+def _require_independent_constants(cls: type[Any], free: FreeConstants) -> None:
+    """Raise SpecError if the constructor may compute a constant from free ones: the proof would keep its one value."""
+    fixed = [one for one in attrs.fields(cls) if one.name not in free]
+    harmless = {*(one.name for one in fixed), *vars(builtins)} - {"getattr", "vars", *free.names}
+    computed = [
+        f"the default of `{one.name}`"
+        for one in fixed
+        if getattr(one.default, "takes_self", False) and not _names(one.default.factory) <= harmless
+    ]
+    hooks = [
+        vars(owner)["__attrs_post_init__"] for owner in cls.__mro__ if "__attrs_post_init__" in vars(owner)
+    ]
+    computed += [
+        "a constant that `__attrs_post_init__` sets" for hook in hooks if "__setattr__" in _names(hook)
+    ]
+    if computed:
+        raise SpecError(
+            CODE,
+            f"{computed[0]} may depend on {', '.join(free.names)}",
+            why="A proof for any size keeps the value of every other constant, so it would not cover the larger instances.",
+            instead="Compute the value in a method, or make it a constant with a condition: "
+            'Annotated[int, Provided("2 * quorum > nodes")].',
+            at=source.at_class(cls),
+        )
+
+
+def _names(function: Any) -> set[str]:
+    """The names that a function uses; a callable without code could be setting or reading anything."""
+    code = getattr(function, "__code__", None)
+    return {"__setattr__"} if code is None else {*names_in(code), *code.co_freevars}
 
 
 def _first_difference(one: Any, two: Any, free: FreeConstants) -> str:
