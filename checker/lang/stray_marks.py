@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import ast
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -26,7 +26,7 @@ from checker.lang.wrappers import inside
 def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[str]:
     """Raise SpecError for a mark in the classes of a model's values, or in its files, that no model picks up.
 
-    Returns a note for each marked mixin that no model in the file uses, since a model in another file may.
+    Returns a note for each marked mixin and named formula that no model in the file uses, since one in another file may.
     """
     values = [kind.cls for kind in all_parts(*types) if isinstance(kind, RecordType | EnumType | SortType)]
     values += sorted(records_in_type_arguments(cls), key=lambda record: record.__qualname__)
@@ -50,7 +50,7 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[str]:
                 f"({', '.join(names)}): add it to the bases if it belongs to this model"
             )
     for module in modules:
-        _check_module(cls, module, attached)
+        notes += _check_module(cls, module, attached)
     return notes
 
 
@@ -86,15 +86,21 @@ def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_val
         )
 
 
-def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> None:
+def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> list[str]:
+    notes = []
     for name, value in list(vars(module).items()):
         role = role_of(value) if isinstance(inside(value), FunctionType) else None
         if role is not None and id(inside(value)) not in attached and _is_marked_at_top(name, inside(value)):
             kind, function = role.kind, inside(value)
-        elif (function := _unused_invariant(module, name, value)) is not None:
-            kind = "always"
-        else:
+        elif (function := _unused_invariant(cls, value)) is None:
             continue
+        elif function.__name__ != name:  # `name = always(...)`, and no decorator
+            notes.append(
+                f"`{name}` is a formula that `{cls.__name__}` does not check: return it from a @temporal method"
+            )
+            continue
+        else:
+            kind = "always"
         raise SpecError(
             "model/stray-mark",
             f"`{name}` is marked @{kind} outside of any model",
@@ -102,6 +108,7 @@ def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> Non
             instead=f"Move `{name}` into `{cls.__name__}`: {_header(kind, name)}.",
             at=source.at_function(function) or source.at_class(cls),
         )
+    return notes
 
 
 def _is_marked_at_top(name: str, function: FunctionType) -> bool:
@@ -116,7 +123,7 @@ def _is_marked_at_top(name: str, function: FunctionType) -> bool:
     return any(isinstance(target, ast.Name) and target.id == name for target in targets)
 
 
-def _unused_invariant(module: ModuleType, name: str, value: Any) -> FunctionType | None:
+def _unused_invariant(cls: type[Any], value: Any) -> FunctionType | None:
     """The predicate of `always(...)` at the top of a file, unless some code uses the formula.
 
     Outside a class `@always` is the temporal operator, so it returns a formula and leaves no mark.
@@ -126,19 +133,26 @@ def _unused_invariant(module: ModuleType, name: str, value: Any) -> FunctionType
     function = inside(value.operand.predicate)
     if not isinstance(function, FunctionType):
         return None
-    home = sys.modules.get(function.__module__, module)
-    is_used = name in _loaded_names(module) or (vars(home).get(name) is value and name in _loaded_names(home))
+    modules = {*modules_of(cls), sys.modules.get(function.__module__)}
+    is_used = any(each is value for module in modules if module for each in _loaded_values(module))
     return None if is_used else function
 
 
-def _loaded_names(module: ModuleType) -> Iterator[str]:
-    """The variables that the source of a module reads; without a source, any of them may be read."""
+def _loaded_values(module: ModuleType) -> Iterable[Any]:
+    """The globals that the source of a module reads, also those of other modules; without a source, all of its own."""
     tree = source.module_tree(getattr(module, "__file__", None) or "")
-    if tree is None:
-        return iter(vars(module))
-    return (
-        node.id for node in ast.walk(tree) if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)
-    )
+    return vars(module).values() if tree is None else (_global_value(module, node) for node in ast.walk(tree))
+
+
+def _global_value(module: ModuleType, node: ast.AST) -> Any:
+    match node:
+        case ast.Name(id=name, ctx=ast.Load()):
+            return vars(module).get(name)
+        case ast.Attribute(value=inner, attr=name) if isinstance(
+            owner := _global_value(module, inner), ModuleType
+        ):
+            return vars(owner).get(name)
+    return None
 
 
 _WHY = "Actions and properties are looked up on the model only, so this one would never run."

@@ -84,6 +84,28 @@ def test_an_unused_mixin_gets_a_note(tmp_path: Path) -> None:
     assert any("ignores its marked methods (low)" in note for note in check(model, engine="python").notes)
 
 
+def test_an_unused_named_formula_gets_a_note(tmp_path: Path) -> None:
+    model = declared(tmp_path, COUNTER + "stays = always(lambda s: s.x <= 2)\n" + MADE).model
+    assert any("`stays` is a formula that" in note for note in check(model, engine="python").notes)
+
+
+@pytest.mark.parametrize(
+    ("module", "imports", "formula"),
+    [
+        ("stray_a", "import stray_a", "stray_a.stays"),
+        ("stray_b", "from stray_b import stays as kept", "kept"),
+    ],
+)
+def test_a_formula_that_only_another_file_uses_is_checked(
+    tmp_path: Path, module: str, imports: str, formula: str
+) -> None:
+    base = "from checker.lang import *\n@always\ndef stays(s) -> bool:\n    return s.x <= 2\nclass Mixin:\n    pass\n"
+    (tmp_path / f"{module}.py").write_text(base)
+    made = f"@frozen\nclass Made(Mixin, Up):\n    @temporal\n    def low(self) -> Formula[State]:\n        return {formula}"
+    text = f"{imports}\nfrom {module} import Mixin\n{COUNTER}{made}"
+    assert not check(declared(tmp_path, text).model, engine="python")["low"].holds
+
+
 @pytest.mark.parametrize("mark", ["always", "sometimes"])
 def test_a_mark_on_a_local_function(tmp_path: Path, mark: str) -> None:
     body = f"def helper(self) -> bool:\n    @{mark}\n    def low(s: State) -> bool:\n        return False\n    return True"
