@@ -128,6 +128,7 @@ def is_library(name: str) -> bool:
     return name.partition(".")[0] in sys.stdlib_module_names
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("package", ALLOWED)
 def test_a_package_imports_what_the_design_allows(package: str) -> None:
     """An import that the table does not have is an arrow that the design does not have."""
@@ -142,6 +143,7 @@ def test_a_package_imports_what_the_design_allows(package: str) -> None:
     assert wrong == []
 
 
+@pytest.mark.slow
 def test_nothing_imports_the_roof() -> None:
     """The command line imports the rest, never the other way round."""
     wrong = [
@@ -171,6 +173,7 @@ def test_reports_do_not_know_how_a_result_was_found() -> None:
             assert [i for i in imports(path, for_types=True) if any(within(i, u) for u in unknown)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("package", ["specs", "checker.lang.cluster", "checker.lang.protocol"])
 def test_a_spec_knows_no_clock_no_chance_no_socket_and_no_file(package: str) -> None:
     """Neither imports nor built-in functions reach the world outside the model."""
@@ -188,6 +191,7 @@ def test_a_spec_knows_no_clock_no_chance_no_socket_and_no_file(package: str) -> 
     assert wrong == []
 
 
+@pytest.mark.slow
 def test_hypothesis_and_pytest_are_imported_for_tests_only() -> None:
     """Who does not write tests needs neither of them installed."""
     wrong = [
@@ -215,6 +219,7 @@ LIGHT = [
 ]
 
 
+@pytest.mark.slow
 def test_importing_the_language_or_a_spec_loads_nothing_heavy() -> None:
     """No solver, no terminal library, no test library; of Quorate, the language alone."""
     loaded = loaded_by("\n".join(line for line in LIGHT if "plugin" not in line))

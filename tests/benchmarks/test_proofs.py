@@ -75,6 +75,7 @@ def test_a_row_has_the_largest_memory_and_the_median_of_time() -> None:
     assert line == expected
 
 
+@pytest.mark.slow
 def test_a_proof_runs_as_a_command(tmp_path: Path) -> None:
     """And is measured as a whole process."""
     run = EARLY.run(1, tmp_path)

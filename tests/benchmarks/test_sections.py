@@ -30,6 +30,7 @@ def test_a_search_that_runs_out_of_memory_is_no_row(tmp_path: Path) -> None:
         large.Way("too small", 1, ("--memory", "0.001")).run(7, tmp_path)
 
 
+@pytest.mark.slow
 def test_a_command_with_another_exit_code_is_no_row() -> None:
     with pytest.raises(WrongResult, match="exit 2"):
         changes.Command("diff no-such-spec", 1).run()

@@ -86,6 +86,7 @@ def test_without_node_the_site_stays_as_it_is(
     assert archives == {name: (tmp_path / "site" / name).read_bytes() for name in archives}
 
 
+@pytest.mark.slow
 def test_the_page_unpacks_what_was_packed(chromium: Any, tmp_path: Path) -> None:
     """In the browser, which has no other way to the library."""
     files = {"a/long.py": b"x = 1\n" * 9000, "a/empty.py": b"", "ä.txt": "ü".encode()}

@@ -10,17 +10,19 @@ from checker.browser.links import Run, read, written
 from checker.lang.errors import CallError
 from checker.library.finding import library
 from tests.browser.walks import LETTERS, explorer_of, offered, possible, step, walk
+from tests.tiers import tier_of
 
 AT_ONCE = {"paxos", "raft", "raft-sketch", "two-phase-commit", "two-phase-commit-sites", "zab", "consensus"}
 """Specs of each kind, which are looked at in every run of the tests."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec",
     [
         LETTERS,
         *(
-            pytest.param(entry.id, marks=[] if entry.id in AT_ONCE else [pytest.mark.slow])
+            pytest.param(entry.id, marks=[] if entry.id in AT_ONCE else tier_of(entry.id))
             for entry in library()[0]
         ),
     ],

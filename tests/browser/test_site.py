@@ -27,6 +27,8 @@ from checker.exercises.site_page import files_of_course
 from checker.library.finding import library
 from checker.library.imports import ROOT
 
+pytestmark = pytest.mark.slow
+
 IN_BROWSER = """
 import json, sys, sysconfig, threading
 sysconfig.get_paths()                      # which needs to know the real platform once

@@ -114,7 +114,7 @@ def test_a_student_breaks_a_protocol_sees_the_run_and_mends_it(page: Any, addres
     page.locator(".hunt .answer").wait_for()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_an_exercise_is_judged_beside_its_run(page: Any, address: str) -> None:
     page.goto(address)
     page.get_by_role("link", name="Exercises of the course").click()

@@ -112,6 +112,7 @@ def test_a_change_that_does_nothing_here_is_no_pass(tmp_path: Path) -> None:
     assert (found.exit_code, found.same_steps, found.differs) == (3, False, False)
 
 
+@pytest.mark.slow
 def test_a_condition_that_no_property_misses_is_no_pass(tmp_path: Path) -> None:
     """Only deadlock freedom is checked, and it holds with and without the added condition."""
     change = (SERVES, "if s.served >= s.given or (s.served == 0 and s.given == 1):")
@@ -134,6 +135,7 @@ def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_another_value_of_a_constant_is_a_change(tmp_path: Path) -> None:
     """Of one that the protocol uses; a larger bound is none, and both versions are searched with it."""
     found = difference(tmp_path, ("Between(1, 9)] = 1", "Between(1, 9)] = 2"))
@@ -170,6 +172,7 @@ def test_other_final_states_are_asked_for_again(tmp_path: Path) -> None:
     assert (found.exit_code, outcomes(found)) == (1, {"deadlock_freedom": "lost"})
 
 
+@pytest.mark.slow
 def test_a_removed_property_is_asked_all_the_same(tmp_path: Path) -> None:
     """Where it still holds, nobody will notice once it does not: that is no pass.  Where it fails, it is lost."""
     found = difference(tmp_path, ("@always", "# @always"))
@@ -179,6 +182,7 @@ def test_a_removed_property_is_asked_all_the_same(tmp_path: Path) -> None:
     assert (found.exit_code, outcomes(found)["nobody_is_served_without_a_ticket"]) == (1, "lost")
 
 
+@pytest.mark.slow
 def test_a_weaker_property_hides_no_loss(tmp_path: Path) -> None:
     """The old words are asked of the new version too."""
     weaker = TICKETS.replace("return s.served <= s.given", "return s.served <= self.most")
@@ -237,6 +241,7 @@ def test_reports_name_the_changed_line(tmp_path: Path, monkeypatch: pytest.Monke
     assert "nobody_is_served_without_a_ticket" in Path("out.md").read_text()
 
 
+@pytest.mark.slow
 def test_the_worst_of_several_counts(tmp_path: Path) -> None:
     """Something lost before something open."""
     lost = difference(tmp_path, (SERVES, "if s.served >= self.most:"))

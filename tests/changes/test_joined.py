@@ -19,6 +19,8 @@ from specs.consensus.paxos_nodes import PaxosNodes
 from specs.counters.grow_only_counter import GrowOnlyCounter
 from specs.transactions.three_phase_commit import ThreePhaseCommit
 
+pytestmark = pytest.mark.slow
+
 TURNS = load_file(Path(__file__).parent / "turns.py").CarefulTurns
 MUTANTS = dict(enumerate(mutants_of(TURNS), 1))
 

@@ -12,6 +12,7 @@ from checker.changes.property_parts import weigh
 from checker.library.constants import instantiate
 from checker.library.finding import find, library
 from checker.result.mutation import Mutation
+from tests.tiers import tiered
 
 DONE = [
     "two-phase-commit", "paxos", "raft",
@@ -34,7 +35,14 @@ ELSEWHERE = [
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
 
-NEEDED = ["two-phase-commit", "paxos", "raft"]
+SMALL = [
+    "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",
+    "grow-only-counter", "versioned-counter", "plus-minus-counter", "heartbeat-nodes", "failure-detector",
+    "majority-vote", "retry", "optimistic-lock", "forgotten-outcomes",
+]  # fmt: skip
+"""The specs whose mutants take seconds.  Others take up to 20 minutes each: run `quorate mutate ID` after changing one."""
+
+NEEDED = ["two-phase-commit", "paxos"]
 """The specs of which each part of each property matters."""
 
 
@@ -64,8 +72,7 @@ def test_constants_are_those_of_specs() -> None:
         assert instantiate(find(spec), constants_reviewed(LIBRARY_BASELINE, spec))
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("spec", DONE)
+@pytest.mark.parametrize("spec", tiered(SMALL))
 def test_every_change_is_noticed_or_explained(spec: str) -> None:
     """So that a condition that is lost by mistake has a property that fails."""
     assert_explained(mutate(MutationRequest(spec)))

@@ -22,6 +22,8 @@ from checker.lang.model import constants_of
 from checker.library.finding import load_file
 from checker.native.compiled_model import compiled
 
+pytestmark = pytest.mark.slow
+
 BALLOTS = load_file(Path(__file__).parent / "ballots.py")
 OLD, NEW, RELUCTANT = BALLOTS.Ballots, BALLOTS.NextTerm, BALLOTS.Reluctant
 NODES = tuple(BALLOTS.Node(number) for number in (1, 2, 3))
@@ -41,7 +43,6 @@ def joined(new: type[Any], methods: tuple[str, ...] = ()) -> Mixtures:
     return found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_one_model_is_every_mixture(engine: str) -> None:
     """With the states, steps and verdicts of a model that was written for it."""
@@ -50,7 +51,6 @@ def test_one_model_is_every_mixture(engine: str) -> None:
         assert seen(together.of(old), engine) == seen(apart(**{OLD_NODES: frozenset(old)}))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_one_model_is_every_release(engine: str) -> None:
     """Also those that are unsafe: a node that marks terms as the new version does, and reads them as the old one."""
@@ -64,7 +64,6 @@ def test_one_model_is_every_release(engine: str) -> None:
     assert verdicts == {True, False}
 
 
-@pytest.mark.slow
 def test_one_library_serves_for_all_mixtures() -> None:
     """It is compiled once, and loaded once."""
     together = joined(NEW, CHANGED)
@@ -72,7 +71,6 @@ def test_one_library_serves_for_all_mixtures() -> None:
     assert len({id(compiled(declare(model)).library) for model in models}) == 1
 
 
-@pytest.mark.slow
 def test_an_upgrade_reads_what_the_old_version_has_written() -> None:
     """A durable field whose meaning has changed lets a node vote twice; both engines see as many states until then."""
     found = [check(upgrading(OLD, NEW)(), engine=engine, deadlock=False) for engine in ("python", "native")]
@@ -80,7 +78,6 @@ def test_an_upgrade_reads_what_the_old_version_has_written() -> None:
     assert found[0].states == found[1].states
 
 
-@pytest.mark.slow
 def test_volatile_fields_are_lost_in_an_upgrade() -> None:
     """A node that was upgraded has no votes of the time before, and keeps its mark."""
     found = check(upgrading(OLD, NEW)(), deadlock=False, engine="native")
@@ -96,7 +93,6 @@ def test_volatile_fields_are_lost_in_an_upgrade() -> None:
     assert after.nodes[node].votes == frozenset()
 
 
-@pytest.mark.slow
 def test_all_fixed_mixtures_are_safe_and_an_upgrade_is_not() -> None:
     """The search goes on from the ones to the other, and says where it has found the violation."""
     found = rolling(NEW).mixture()
@@ -104,7 +100,6 @@ def test_all_fixed_mixtures_are_safe_and_an_upgrade_is_not() -> None:
     assert (found.refuted.name, found.upgraded, found.old_nodes) == ("one_is_elected", True, NODES)
 
 
-@pytest.mark.slow
 def test_a_safe_change_can_be_rolled_out() -> None:
     """Nothing is left open."""
     found = rolling(RELUCTANT).mixture()
@@ -140,7 +135,6 @@ GREETS = (
 """What a version with one more message says instead."""
 
 
-@pytest.mark.slow
 def test_a_message_that_only_one_version_knows_is_no_fault_of_a_spec(tmp_path: Path) -> None:
     """An old node fails on it, so all nodes have to know it before one sends it."""
     plain = (Path(__file__).parent / "ballots.py").read_text().partition("@frozen\nclass NextTerm")[0]

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
+import pytest
+
 from checker import check
 from checker.lang import Between, Model, action, always, evolve, frozen, initial
 from checker.result.trace import Decisive
@@ -134,6 +136,7 @@ def test_nothing_is_said_without_a_correct_protocol_that_would_have_done_otherwi
     assert decisive(Promises(), "is_rich") is None
 
 
+@pytest.mark.slow
 def test_a_run_of_a_node_protocol_tells_the_first_difference() -> None:
     from specs.consensus.raft import RaftFirstVoteLeads
 

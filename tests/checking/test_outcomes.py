@@ -181,6 +181,7 @@ def test_bounds_are_counted_by_field_and_not_by_key(path: str, general: str) -> 
 # -- budgets --
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("budget", "reason"),
     [
@@ -232,6 +233,7 @@ def test_a_violation_counts_even_where_a_budget_ran_out() -> None:
     assert result.exit_code == 1
 
 
+@pytest.mark.slow
 def test_progress_is_reported_while_searching() -> None:
     """The sink sees growing numbers, memory among them."""
     seen: list[Any] = []

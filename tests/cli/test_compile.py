@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 
 def test_the_ir_reads_like_the_spec(quorate):
     """The action's name, its guard, its update."""
@@ -26,6 +28,7 @@ def test_the_c_is_that_of_a_check(quorate):
     assert "#define SYMMETRY 0" in plain
 
 
+@pytest.mark.slow
 def test_the_summary_says_how_states_are_packed(quorate):
     """Bits, words, the bounds, and the library."""
     text = quorate("compile", "paxos").stdout

@@ -16,6 +16,7 @@ TURNS = f"{Path(__file__).parent.parent / 'changes' / 'turns.py'}:Turns"
 Quorate = Callable[..., Any]
 
 
+@pytest.mark.slow
 def test_what_survives_has_an_exit_code_of_its_own(quorate: Quorate, tmp_path: Path) -> None:
     """Until a baseline explains it."""
     done = quorate("mutate", TURNS, "--jobs", 1, "--format", "json")
@@ -36,6 +37,7 @@ def test_what_survives_has_an_exit_code_of_its_own(quorate: Quorate, tmp_path: P
     assert quorate("mutate", TURNS, "--jobs", 1, "--baseline", baseline).exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [

@@ -74,6 +74,7 @@ def test_the_status_says_that_there_is_no_majority(silent: int, said: list[str])
     assert without_majority(rows) == said
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("command", ["leader", "add n4", "remove n1"])
 def test_a_command_says_soon_that_no_node_runs(
     command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

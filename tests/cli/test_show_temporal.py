@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 SPEC = '''
 from checker.lang import Formula, Model, Size, Sort, action, eventually, frozen, initial, refines, temporal
 
@@ -82,6 +84,7 @@ def test_a_model_without_them_shows_none_of_these_sections(quorate, specs):
     assert [word for word in ("temporal", "fair", "refines") if word in text] == []
 
 
+@pytest.mark.slow
 def test_the_list_names_refinements_among_the_properties(quorate):
     words = " ".join(quorate("list").stdout.split())
     assert "refinement as_consensus" in words

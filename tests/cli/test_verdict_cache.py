@@ -33,6 +33,7 @@ def entries(folder: Path) -> list[Path]:
     return list((folder / "cache" / "verdicts").glob("*"))
 
 
+@pytest.mark.slow
 def test_the_same_question_is_answered_once(check, quorate):
     first = quorate("check", "spec.py", "--format", "json").stdout
     again = quorate("check", "spec.py", "--format", "json").stdout
@@ -52,6 +53,7 @@ def test_a_violation_comes_back_with_its_counterexample(check, quorate):
     assert Path("trace.json").read_text() == Path("fresh.json").read_text()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -69,6 +71,7 @@ def test_a_change_asks_again(check, change, monkeypatch):
     assert check()[0] is False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [("-c", "most=4"), ("--property", "one"), ("--no-deadlock",), ("--search", "dfs"), ("--seed", 1)],
@@ -85,6 +88,7 @@ def test_what_is_unknown_is_never_kept(check, tmp_path):
     assert entries(tmp_path) == []
 
 
+@pytest.mark.slow
 def test_a_damaged_or_exchanged_entry_is_ignored(check, tmp_path):
     assert check() == (False, 0)
     (good,) = entries(tmp_path)

@@ -416,6 +416,7 @@ def test_branches_one_after_the_other_cost_their_sum(tmp_path: Path) -> None:
     assert len(program.functions) <= 21
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("function", STATEMENTS.values(), ids=STATEMENTS)
 def test_statements_mean_what_cpython_makes_of_them(function: str, tmp_path: Path) -> None:
     """The compiled function gives the same results, and is stuck where CPython raises."""

@@ -7,7 +7,7 @@ after a mark, without a unit).  `pytest --rewrite` brings
 such a block up to date.  Commands that set up an environment or run tests are run by `.ci/run`, not here.
 
 A table of assumptions stands under a comment `<!-- quorate assumptions ... -->`, which is the command.  These, and the
-pages with the longest commands, are run by the slow tests: `pytest -m slow tests/docs --rewrite`.
+pages with the longest commands, are in the full tier: `pytest -m "" tests/docs --rewrite -k PAGE`.
 """
 
 import os
@@ -27,20 +27,18 @@ from checker.cli.app import group as quorate
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-SLOW = {
-    ROOT / "README.md",
-    ROOT / "docs" / "commands.md",
-    ROOT / "docs" / "operating.md",
-    ROOT / "docs" / "running.md",
+FULL = {
+    ROOT / "README.md",  # every job of CI runs it
+    ROOT / "docs" / "large-models.md",
     ROOT / "docs" / "performance.md",
-    ROOT / "docs" / "proofs.md",
-    ROOT / "docs" / "changes.md",
-    *(ROOT / "docs").glob("what-sketches-get-wrong*.md"),
+    ROOT / "docs" / "running.md",
+    ROOT / "docs" / "what-sketches-get-wrong.md",
     *(ROOT / "docs" / "protocols").glob("*.md"),
-    *(ROOT / "docs" / "course").glob("*.md"),
 }
 PAGES_TO_RUN = [
-    pytest.param(page, id=str(page.relative_to(ROOT)), marks=[pytest.mark.slow] if page in SLOW else [])
+    pytest.param(
+        page, id=str(page.relative_to(ROOT)), marks=pytest.mark.full if page in FULL else pytest.mark.slow
+    )
     for page in PAGES
     if page.name != "what-sketches-get-wrong.zh.md"  # test_sketches.py: it has the blocks of the English page
 ]
@@ -139,7 +137,7 @@ def test_every_command_of_a_page_does_what_the_page_says(
         page.write_text(text)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("page", "command"), TABLES, ids=[command for _, command in TABLES])
 def test_every_table_of_assumptions_is_what_is_computed(
     page: Path, command: str, tmp_path: Path, request: pytest.FixtureRequest
@@ -202,6 +200,7 @@ def test_every_page_is_in_the_table_of_the_readme() -> None:
     assert [page for page in pages if f"({page})" not in text] == []
 
 
+@pytest.mark.slow
 def test_every_python_file_of_the_docs_passes_the_strict_type_checker(tmp_path: Path) -> None:
     """What the pages teach is what a type checker accepts."""
     for page in PAGES:

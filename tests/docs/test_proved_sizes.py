@@ -141,6 +141,7 @@ def shown(kind: str) -> set[str]:
     return {found[3] for page in PAGES for found in PARAGRAPH.finditer(page.read_text()) if found[2] == kind}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_a_page_says_for_which_sizes_promises_are_proved(page: Path, request: pytest.FixtureRequest) -> None:
     text = page.read_text()
@@ -157,6 +158,7 @@ def test_every_proof_and_every_obstacle_stands_on_a_page() -> None:
     assert shown("not proved") == OBSTACLES.keys()
 
 
+@pytest.mark.slow
 def test_whatever_promises_something_has_a_proof_or_an_obstacle() -> None:
     """Never both.  A new spec fails here until the manifest says which."""
     proved = PROOFS.keys() | {one["spec"] for one in OF_ONE_SIZE}

@@ -32,6 +32,7 @@ def answer(exercise: Exercise, text: str, folder: Path) -> str:
     return text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", COURSE)
 def test_the_solution_is_right_and_wrong_answers_are_not(name: str, tmp_path: Path) -> None:
     exercise = COURSE[name]
@@ -53,6 +54,7 @@ def test_every_lecture_has_each_kind_that_it_needs() -> None:
     assert all({"predict", "reach", "too late", "mend"} <= found for found in kinds.values())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "given", "said"),
     [
@@ -173,6 +175,7 @@ def quorate(*arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.slow
 def test_the_command_lists_shows_and_judges(tmp_path: Path) -> None:
     listed = quorate()
     assert all(name in listed.stdout for name in COURSE)

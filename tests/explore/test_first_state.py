@@ -13,6 +13,8 @@ from checker.lang.declarations import Declaration, declare
 from checker.result.result import Result
 from specs.transactions.two_phase_commit import Phase, TwoPhaseCommit, TwoPhaseCommitDecidesEarly
 
+pytestmark = pytest.mark.slow
+
 ENGINES = [("python", True), ("python", False), ("native", True), ("native", False)]
 
 

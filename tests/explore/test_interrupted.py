@@ -216,6 +216,7 @@ def test_a_function_that_may_return_one_day_is_named_where_time_runs_out(engine:
     assert result["comes_to_two"].verdict.evidence is Evidence.BOUNDED
 
 
+@pytest.mark.slow
 def test_simulations_end_too() -> None:
     result = simulate(Grows(), timeout_s=HOUR)
     assert "in `ticks`" in (result.stopped or "")
@@ -288,6 +289,7 @@ class Explains(Breaks):
         return s.now < 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [Draws, Tells, Shows, Labels, Explains], ids=lambda model: model.__name__)
 def test_a_violation_is_reported_though_its_explanation_does_not_end(model: type[Model[Any]]) -> None:
     result = check(model(), timeout_s=HOUR)
@@ -593,6 +595,7 @@ def test_what_runs_out_elsewhere_has_its_own_reason() -> None:
         Watchdog(10).run(spends)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
 def test_a_violation_stays_though_its_behaviour_cannot_be_found_again(
     engine: Any, monkeypatch: pytest.MonkeyPatch

@@ -6,6 +6,7 @@ import json
 from contextlib import suppress
 from typing import Any
 
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -58,6 +59,7 @@ def in_edn(value: Any) -> str:
     return "{" + ", ".join(f":{name} {written(item)}" for name, item in value.items()) + "}"
 
 
+@pytest.mark.slow
 @quickly
 @given(EVENTS, st.sampled_from([None, 1]))
 def test_events_in_json_are_read_back(events: list[dict[str, Any]], indent: int | None) -> None:
@@ -67,6 +69,7 @@ def test_events_in_json_are_read_back(events: list[dict[str, Any]], indent: int 
     assert read(json.dumps({"history": events}, indent=indent)) == expected
 
 
+@pytest.mark.slow
 @quickly
 @given(EVENTS, st.sampled_from(["\n", " ", ",", " ; remark\n", " #_ :gone ", " ^{:a 1} "]))
 def test_events_in_edn_are_read_back(events: list[dict[str, Any]], between: str) -> None:
@@ -77,6 +80,7 @@ def test_events_in_edn_are_read_back(events: list[dict[str, Any]], between: str)
     assert read(f"{{:history [{between.join(texts)}]}}") == expected
 
 
+@pytest.mark.slow
 @quickly
 @given(EVENTS, st.sampled_from(["", "INFO  jepsen.util - ", "x{GMT}\tINFO\t[jepsen worker 0] jepsen.util: "]))
 def test_printed_events_are_read_back(events: list[dict[str, Any]], before: str) -> None:
@@ -94,6 +98,7 @@ PIECES = st.sampled_from([
 ])  # fmt: skip
 
 
+@pytest.mark.slow
 @settings(quickly, max_examples=200)
 @given(st.lists(PIECES | st.text(max_size=3), max_size=12).map("".join))
 @example("[" * 100_000)

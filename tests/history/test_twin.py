@@ -13,6 +13,8 @@ from checker.history import Verdict, judge
 from tests.history import brute
 from tests.history.random_histories import history, steps
 
+pytestmark = pytest.mark.slow
+
 LOCAL = ("linearizable", "sequential", "serialisable")
 CASES = [*((name, model) for name in brute.START for model in LOCAL), ("bank", "strict-serialisable")]
 INITIAL = {"bank": {"a": 2, "b": 1}}

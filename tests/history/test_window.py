@@ -18,6 +18,7 @@ from tests.history import brute
 from tests.history.random_histories import history
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "thing", "versions"),
     [

@@ -89,6 +89,7 @@ def test_a_follower_that_may_get_a_probe_is_not_spare():
     assert spare_followers(ONE, leader, Configuration(nodes(1, 2, 3), nodes())) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", [b"", bytes(MAX_BYTES // 20)], ids=["short", "long"])
 def test_no_follower_compacts_what_the_spare_one_was_not_sent(tmp_path, monkeypatch, value):
     """If the leader failed then, nothing would be committed until the spare follower had a whole snapshot."""
@@ -240,6 +241,7 @@ class Twin(StoreServer):
     """The same rules.  As a subclass it takes no short cut where a follower hears its leader again."""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_a_follower_takes_the_steps_of_the_spec(seed):
     """Also while members come and go."""

@@ -95,6 +95,7 @@ def test_whoever_votes_alone_writes_what_it_commits() -> None:
     assert early_steps(batch) == ()
 
 
+@pytest.mark.slow
 def test_a_journal_explains_what_a_leader_has_sent_and_lost(tmp_path: Path) -> None:
     """The leader crashes before its disk has the new entry, and the others go on with that."""
 

@@ -6,6 +6,8 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from impl.addresses import Address
 from impl.cluster.creation import free_ports
 from impl.disk import SQLiteDisk
@@ -31,6 +33,7 @@ def host_of(number: int, disk: SQLiteDisk, folder: Path) -> Host:
     )
 
 
+@pytest.mark.slow
 def test_what_waits_for_a_slow_node_is_limited_in_bytes(tmp_path: Path) -> None:
     """It takes nothing out of its inbox, as while its disk hangs.  Once it does, it hears more."""
 

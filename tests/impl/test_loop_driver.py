@@ -145,6 +145,7 @@ def test_to_stand_in_takes_no_file_descriptor(drive):
     assert drive(main())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_jobs_keep_their_order_and_one_thread_runs_the_loop(drive, monkeypatch, seed):
     """The thread that watches is as eager as can be."""

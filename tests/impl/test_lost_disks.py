@@ -28,6 +28,7 @@ NODES = ("n1", "n2", "n3")
 LOST = Faults(lost_disks=1)
 
 
+@pytest.mark.slow
 def test_nothing_is_lost_with_a_disk() -> None:
     """The others do not hear the node, and the clients go on or wait."""
     subject, wrong = judge("store")
@@ -35,6 +36,7 @@ def test_nothing_is_lost_with_a_disk() -> None:
         assert wrong(play(subject, schedule(subject, seed, LOST, 4))) is None, f"seed {seed}"
 
 
+@pytest.mark.slow
 def test_a_write_is_lost_if_nobody_minds(monkeypatch: pytest.MonkeyPatch) -> None:
     """And with the same faults nothing is lost, if the others mind."""
     subject, wrong = judge("store")

@@ -60,7 +60,7 @@ def members(folder: Path) -> dict[str, bool]:
         return {label: member["votes"] for label, member in operator.standing().members.items()}
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
     """One node loses its disk and is replaced, two join, two leave, one of which may lead."""
     with cluster_in(tmp_path / "cluster") as folder:
@@ -163,7 +163,7 @@ def test_an_interrupted_change_goes_on(tmp_path: Path) -> None:
         assert "n4: removed. 3 nodes, 2 are a majority" in run(folder, "remove n4")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None:
     """The learner starts late, and then it alone has to tell what the store holds."""
     with cluster_in(tmp_path / "cluster", journal=False) as folder, StoreClient(folder) as store:

@@ -110,17 +110,20 @@ def is_alone(store: StoreClient, name: str) -> None:
     assert store.delete(name).is_success
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ODD, ids=[ascii(name)[:20] for name in ODD])
 def test_an_odd_name_is_a_name(store: StoreClient, name: str) -> None:
     is_alone(store, name)
 
 
+@pytest.mark.slow
 @settings(max_examples=25, deadline=None, derandomize=True, database=None)
 @given(some.text(min_size=1, max_size=20))
 def test_any_text_is_a_name(store: StoreClient, name: str) -> None:
     is_alone(store, name)
 
 
+@pytest.mark.slow
 @settings(max_examples=10, deadline=None, derandomize=True, database=None)
 @given(some.text(min_size=1, max_size=20))
 def test_counters_and_locks_have_names_of_the_same_kind(store: StoreClient, name: str) -> None:

@@ -138,6 +138,7 @@ def shown(folder: Path, name: str) -> str:
     return ssl.get_server_certificate((address.host, address.port))
 
 
+@pytest.mark.slow
 def test_a_running_node_shows_its_new_certificate(cluster: Path) -> None:
     """Within seconds, or at once upon SIGHUP, which ends no node."""
     pid, before = local.running(cluster, "n1"), shown(cluster, "n1")
@@ -152,6 +153,7 @@ def test_a_running_node_shows_its_new_certificate(cluster: Path) -> None:
         assert client.status("n1")["role"] in {"leader", "follower"}
 
 
+@pytest.mark.slow
 def test_the_last_node_alone_raises_the_alert(cluster: Path) -> None:
     """Also if it led: then it steps down.  With the others, all is well again."""
     with StoreClient(cluster) as client:

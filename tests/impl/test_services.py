@@ -18,6 +18,8 @@ from impl.cluster.status import survey
 from impl.journal import FILE
 from impl.store.client import StoreClient
 
+pytestmark = pytest.mark.slow
+
 NODES = ("n1", "n2", "n3")
 
 
@@ -177,7 +179,7 @@ def test_a_journal_with_one_event_altered_is_not_explained(tmp_path: Path) -> No
     assert text.startswith(f"{folder}/n")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_torture_for_a_while(tmp_path: Path) -> None:
     """By the command: faults of every kind, then both judgements."""
     from click.testing import CliRunner

@@ -82,13 +82,14 @@ def first_caught(cls: type[Any], right: type[Model[Any]], seeds: int) -> int | N
     return None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("cls", "right"), nodes(broken=False))
 def test_what_a_right_protocol_does_is_explained_by_it(cls: type[Any], right: type[Any]) -> None:
     """Whatever goes wrong around it."""
     assert first_caught(cls, right, 4) is None
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("cls", "right"), nodes(broken=True)[::2])
 def test_a_broken_protocol_is_caught(cls: type[Any], right: type[Any]) -> None:
     """By what its nodes write down, within a thousand schedules."""
@@ -111,12 +112,14 @@ def stands(service: str, seeds: range) -> None:
     assert finished > len(seeds) / 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("service", SUBJECTS)
 def test_a_service_stands_many_schedules(service: str) -> None:
     """Whatever goes wrong around it."""
     stands(service, range(40))
 
 
+@pytest.mark.slow
 def test_three_phases_go_wrong_where_the_network_is_divided() -> None:
     """Some decide one thing, some another, and money comes from nowhere."""
     subject, wrong = judge("three-phase-bank")
@@ -166,6 +169,7 @@ class CommitsAlone(SnapshotServer):
         return True
 
 
+@pytest.mark.slow
 def test_clients_notice_what_is_not_committed() -> None:
     """A state machine that applies entries too early; the schedule that shows it is made small."""
     store = SimulatedStore(CommitsAlone)

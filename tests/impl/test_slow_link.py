@@ -34,7 +34,7 @@ def until(condition: Any) -> None:
         time.sleep(0.1)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_snapshot_that_takes_long_deposes_no_leader(tmp_path: Path) -> None:
     """It takes several times as long as servers wait for a leader."""
     folder = tmp_path / "cluster"

@@ -46,6 +46,7 @@ def tortured(folder: Path) -> Iterator[subprocess.Popen[str]]:
             process.kill()
 
 
+@pytest.mark.slow
 def test_nodes_do_not_outlive_a_torture_that_is_killed(tmp_path: Path) -> None:
     """It had no time to stop them."""
     with tortured(tmp_path / "torture") as process:
@@ -69,7 +70,7 @@ def test_a_torture_that_is_interrupted_is_judged(tmp_path: Path) -> None:
     assert (tmp_path / "torture" / "kv.jsonl").read_text()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_node_that_has_joined_suffers_like_the_first_ones(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -117,7 +118,7 @@ def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) ->
     nemesis.wipes("n2")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("fault", "why"),
     [

@@ -218,6 +218,7 @@ def half_done(state: machine.State, asked: op.Transact) -> machine.Outcome:
     return after, answer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wrong", [without_conditions, half_done])
 def test_clients_see_a_wrong_transaction(
     wrong: Callable[[machine.State, op.Transact], machine.Outcome], monkeypatch: pytest.MonkeyPatch

@@ -39,6 +39,7 @@ def alone(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     local.stop(folder, ["n1"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "command"),
     [
@@ -62,6 +63,7 @@ def test_a_file_that_is_missing_is_named(file: str, command: str, tmp_path: Path
     assert (code, f"{file}` cannot be read" in text) == (2, True), text
 
 
+@pytest.mark.slow
 def test_a_node_in_the_foreground_says_what_is_missing(tmp_path: Path) -> None:
     """In its log, which is all that whoever looks after it can see."""
     make(tmp_path / "cluster", ["n1"], "store")
@@ -112,6 +114,7 @@ class Hangs(BaseRequestHandler):
         self.request.recv(1 << 16)
 
 
+@pytest.mark.slow
 def test_without_a_session_nothing_is_sent(tmp_path: Path) -> None:
     """Nobody knows whether the session was opened; but what was to be asked in it was not done."""
     folder = tmp_path / "cluster"
@@ -129,6 +132,7 @@ def test_without_a_session_nothing_is_sent(tmp_path: Path) -> None:
     assert (opening.value.done, unanswered.value.done) == (None, False)
 
 
+@pytest.mark.slow
 def test_who_does_not_run_is_not_said_to_be_stopped(tmp_path: Path) -> None:
     """It may run on another machine."""
     folder = tmp_path / "cluster"
@@ -143,6 +147,7 @@ def test_who_does_not_run_is_not_said_to_be_stopped(tmp_path: Path) -> None:
         local.stop(folder, ["n1"])
 
 
+@pytest.mark.slow
 def test_a_node_ends_when_its_cluster_is_deleted(tmp_path: Path) -> None:
     """It could go on to write, in vain."""
     folder = tmp_path / "cluster"

@@ -49,6 +49,7 @@ def test_what_nobody_could_count_has_a_magnitude() -> None:
     assert magnitude(IntType(0, None)) == inf
 
 
+@pytest.mark.slow
 def test_every_state_of_the_library_has_one() -> None:
     """Whatever types it is made of."""
     for entry in library()[0]:

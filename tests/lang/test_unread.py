@@ -185,6 +185,7 @@ def test_messages_without_a_handler_are_noted(tmp_path: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_the_library_has_no_note() -> None:
     """Every spec of it: a note makes a result doubtful, so a false one is a fault."""
     entries, _ = library()

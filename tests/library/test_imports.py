@@ -89,6 +89,7 @@ def python(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PROJECTS)
 def test_the_command_finds_the_library_and_the_users_own_modules(name: str, tmp_path: Path) -> None:
     """By the name that no folder of the user's has."""
@@ -96,6 +97,7 @@ def test_the_command_finds_the_library_and_the_users_own_modules(name: str, tmp_
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["prepend", "importlib"])
 @pytest.mark.parametrize("name", PROJECTS)
 def test_pytest_finds_both(name: str, mode: str, tmp_path: Path) -> None:
@@ -128,6 +130,7 @@ def test_two_files_of_one_name_are_refused(tmp_path: Path) -> None:
     assert f"Rename {place / 'raft.py'}" in done.stderr
 
 
+@pytest.mark.slow
 def test_quorate_is_another_name_of_checker(tmp_path: Path) -> None:
     """With the same functions and classes."""
     code = (

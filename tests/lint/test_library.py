@@ -18,6 +18,7 @@ def marked(entry: Entry) -> object:
     return pytest.param(entry, id=entry.id, marks=[pytest.mark.slow] if entry.variant_of else [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("entry", [marked(entry) for entry in ENTRIES])
 def test_a_spec_of_the_library_is_clean(entry: Entry) -> None:
     """Neither a warning nor an error; and no fault of the lint itself, which `lint` would keep to itself."""

@@ -11,6 +11,7 @@ from checker.native.flags import quickly
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 
 
+@pytest.mark.slow
 def test_quick_libraries_are_libraries_of_their_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A search finds the same with both, and nobody is given a slow library who did not ask for one."""
     monkeypatch.setenv("QUORATE_CACHE", str(tmp_path))

@@ -18,6 +18,8 @@ from tests.native.other_machines import MACHINES, c_of, complaints
 from tests.native.runtime.harness import MODELS
 from tests.native.specs import Ladder
 
+pytestmark = pytest.mark.slow
+
 CYCLES = RUNTIME.parent / "cycles"
 
 ARM = ["-static", "-std=gnu11", "-O1", "-w", "-pthread", f"-I{RUNTIME}"]
@@ -65,14 +67,12 @@ def on_arm(source: Path, program: Path) -> list[str]:
     return done.stdout.splitlines()
 
 
-@pytest.mark.slow
 def test_escapes_land_where_they_should_on_arm(tmp_path: Path) -> None:
     """Searches of every order over a graph with escapes; the program compares one thread with several."""
     printed = on_arm(MODELS / "driver.c", tmp_path / "driver")
     assert [line.split(":")[0] for line in printed] == ["breadth first", "stopped at a violation", "compact"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [TwoPhaseCommit(), Paxos()], ids=lambda m: type(m).__name__)
 def test_arm_finds_what_python_finds(model: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """All states, with one thread and with four."""

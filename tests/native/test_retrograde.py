@@ -69,6 +69,7 @@ FORWARDS: dict[str, tuple[Callable[[], Any], Choose, bool]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", FORWARDS)
 @pytest.mark.parametrize("workers", [1, 3])
 def test_answers_are_those_of_the_graph(case: str, workers: int) -> None:
@@ -79,6 +80,7 @@ def test_answers_are_those_of_the_graph(case: str, workers: int) -> None:
     assert 10 < shares[0] < 95
 
 
+@pytest.mark.slow
 def test_a_part_of_the_states_is_left_to_the_graph() -> None:
     """Where a budget has ended the search, a state that the next level lacks may be an earlier one."""
 
@@ -95,6 +97,7 @@ def anything(model: Any, letters: Letters) -> None:
     letters.mark(taken(where=lambda s, after: s != after))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "choose"),
     [
@@ -118,6 +121,7 @@ def test_where_steps_lead_back_there_is_a_graph(model: Any, choose: Choose) -> N
     compared(model, choose, work=work)
 
 
+@pytest.mark.slow
 def test_what_is_refuted_is_shown_by_a_graph() -> None:
     """The answer is there at once, the lasso once it is asked for."""
 

@@ -41,6 +41,7 @@ NATIVE = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(("model", "states", "orbits"), BOTH)
 def test_both_engines_count_as_tlc_does(
@@ -50,7 +51,7 @@ def test_both_engines_count_as_tlc_does(
     _compare(model, states, orbits, engine)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("model", "states", "orbits"), NATIVE)
 def test_the_native_engine_counts_as_tlc_does(
     model: Model[Any], states: tuple[int, int, int], orbits: tuple[int, int, int]

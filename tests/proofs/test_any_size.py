@@ -25,6 +25,7 @@ from tests.proofs.first_order.test_soundness import Party
 from tests.proofs.locks import TestAndSet
 
 
+@pytest.mark.slow
 def test_two_phase_commit_is_proved_for_any_number() -> None:
     result = prove(find("two-phase-commit")(), properties=["no_disagreement"], any_size=True)
     assert (str(result.verdict), result.exit_code) == ("proved for any size", 0)
@@ -45,6 +46,7 @@ def test_a_counterexample_comes_from_the_size_that_shows_it() -> None:
     assert result["no_two_hold"].trace is not None
 
 
+@pytest.mark.slow
 def test_lemmas_are_found_at_one_size_and_proved_for_any() -> None:
     """Without them nothing is proved; a lemma that is found is one of a proof for any size, or is left out."""
     assert prove(TestAndSet(), any_size=True, deadlock=False).exit_code == 3

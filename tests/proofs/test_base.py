@@ -108,6 +108,7 @@ def proved_without_search(model: Line, k: int, *, guess: bool = False) -> set[st
     return set(prover.run().proved)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("k", [2, 3, 4])
 def test_what_the_first_states_violate_is_not_proved(k: int) -> None:
     """Each is violated within k states that nothing else leads to, some before and some after another."""

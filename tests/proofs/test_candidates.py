@@ -80,6 +80,7 @@ def texts(found: list[Candidate]) -> set[str]:
 # -- enough for a proof ---------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "model", [TwoPhaseCommit(rms=2), TestAndSet(), FencedLease(), Peterson(), TicketLock()], ids=repr
 )
@@ -94,6 +95,7 @@ def test_what_is_not_inductive_alone_is_with_candidates(model: Model[Any]) -> No
     assert [number for number in numbers if number in left] == numbers
 
 
+@pytest.mark.slow
 def test_no_candidates_save_a_broken_protocol() -> None:
     """What is violated does not survive, whatever is guessed beside it."""
     model = TwoPhaseCommitUnilateralAbort(rms=2)
@@ -107,6 +109,7 @@ def test_no_candidates_save_a_broken_protocol() -> None:
 # -- what candidates are --------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS, ids=repr)
 def test_candidates_hold_in_the_states_and_no_part_of_them_does(model: Model[Any]) -> None:
     """Each clause holds in every given state, by the IR, and fails in some without any of its literals."""
@@ -123,6 +126,7 @@ def test_candidates_hold_in_the_states_and_no_part_of_them_does(model: Model[Any
                 assert not all(part(each) for each in instance.states), candidate.text
 
 
+@pytest.mark.slow
 def test_two_phase_commit_in_its_own_words() -> None:
     """The lemmas that its proof needs are among the candidates, and a false one is not."""
     found = texts(guessed(TwoPhaseCommit()))
@@ -137,6 +141,7 @@ def test_two_phase_commit_in_its_own_words() -> None:
     assert f"all(Prepared(a) not in s.sent or a in s.heard {every})" not in found
 
 
+@pytest.mark.slow
 def test_what_types_say_already_is_no_candidate() -> None:
     """Neither a decision that is one of three, nor that a set without members lacks each of them."""
     found = texts(guessed(TwoPhaseCommit()))
@@ -160,6 +165,7 @@ def test_variables_exchanged_make_no_second_candidate() -> None:
     ] == []
 
 
+@pytest.mark.slow
 def test_the_simplest_come_first_and_always_the_same() -> None:
     """The order is by cost, a limit keeps the cheapest, and two runs agree."""
     found = guessed(TwoPhaseCommit())
@@ -215,6 +221,7 @@ def pasted(model: Model[Any], found: list[Candidate], folder: Path) -> tuple[Pat
     return file, loaded.Pasted(**{a.name: getattr(model, a.name) for a in attrs.fields(type(model))})
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     "model",
     [*MODELS, Voting(), Paxos(), pytest.param(Raft(), marks=pytest.mark.slow)],
@@ -243,6 +250,7 @@ def test_the_source_compiles_to_the_predicate(model: Model[Any], tmp_path: Path)
         assert given == [(answer, answer) for answer, _ in given], one.doc
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [TwoPhaseCommit(), FencedLease(), Voting()], ids=repr)
 def test_the_source_is_as_the_formatter_would_have_it(model: Model[Any], tmp_path: Path) -> None:
     """A user who pastes lemmas has nothing to tidy up."""
@@ -263,6 +271,7 @@ def test_the_source_is_as_the_formatter_would_have_it(model: Model[Any], tmp_pat
     assert linted.stdout.strip() == "All checks passed!"
 
 
+@pytest.mark.slow
 def test_candidates_of_a_small_instance_are_for_a_larger_program() -> None:
     """What is guessed from three resource managers is well typed for five, and true of the first states of it."""
     declaration, program = compiled(TwoPhaseCommit(rms=5))
@@ -285,6 +294,7 @@ def words(model: Model[Any]) -> set[str]:
     return {atom.source for atom in vocabulary(scope_of(program, declaration))}
 
 
+@pytest.mark.slow
 def test_the_vocabulary_of_a_spec() -> None:
     """Fields, messages, functions, and what holds for all: one of each kind."""
     assert {
@@ -346,6 +356,7 @@ def test_generated_code_enumerates_what_cpython_does() -> None:
 # -- minimal clauses ------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @given(
     st.integers(1, 5).flatmap(lambda n: st.tuples(st.just(n), st.sets(st.integers(0, 2**n - 1), min_size=1)))
 )

@@ -171,6 +171,7 @@ def test_an_action_that_the_invariant_rules_out_is_named() -> None:
     assert prove(NeverCools(power=10), properties=["even"]).warnings == ()
 
 
+@pytest.mark.slow
 def test_lemmas_that_time_ran_out_for_are_not_called_too_few(monkeypatch: pytest.MonkeyPatch) -> None:
     """What was not tried to its end is not counted as tried, and the reason is given."""
     ran_out = "the time budget of 5 s ran out"

@@ -47,6 +47,7 @@ def proved(model: Model[Any], lemmas: list[Candidate]) -> bool:
     return set(goals(model)) <= set(done.invariant)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "model", [Peterson(), TicketLock(), FencedLease(), ReadWriteLock(), Optimistic()], ids=repr
 )
@@ -61,6 +62,7 @@ def test_no_found_lemma_can_be_left_out(model: Model[Any]) -> None:
     ] == []
 
 
+@pytest.mark.slow
 def test_a_count_is_compared_with_a_size() -> None:
     """The one lemma that the lock needs."""
     theory, found = guessed(ReadWriteLock())
@@ -70,6 +72,7 @@ def test_a_count_is_compared_with_a_size() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_what_may_be_missing_is_looked_into() -> None:
     """What a thread has read is said of those that have read."""
     model = Optimistic()
@@ -82,12 +85,14 @@ def test_what_may_be_missing_is_looked_into() -> None:
     assert twice == []
 
 
+@pytest.mark.slow
 def test_a_count_that_is_wrong_is_not_proved() -> None:
     """The same words do not save a lock that miscounts."""
     result = prove_blindly(ReadWriteLockForgetful(), "induction", find_lemmas=True)
     assert result["a_writer_is_alone"].verdict.evidence is Evidence.UNKNOWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "model", [TwoPhaseCommit(rms=2), FencedLease(), Optimistic(top=3), Voting()], ids=repr
 )
@@ -133,6 +138,7 @@ def test_nothing_is_found_without_time() -> None:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("model", [TwoPhaseCommit(), FencedLease(), Optimistic(), Voting()], ids=repr)
 def test_every_name_is_made_of_words(model: Model[Any]) -> None:
     """However long the clause, its name is short, and no bare number."""

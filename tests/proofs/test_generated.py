@@ -26,6 +26,8 @@ from tests.programs.models import ModelMaker, load
 from tests.programs.statements import Lines
 from tests.proofs.blind import prove_blindly
 
+pytestmark = pytest.mark.slow
+
 AT_ONCE = 20
 """Programs in one test."""
 

@@ -25,15 +25,17 @@ from checker.proofs.theory import INITIAL
 from checker.result.proof import WELL_DEFINED
 from checker.temporal.refinement.step_property import proving
 
+pytestmark = pytest.mark.slow
+
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 PROOFS: list[dict[str, Any]] = MANIFEST["any_size"]
 SEEDS = (1, 2)
 
 
 def specs(*, quick: bool = True) -> list[Any]:
-    """Entries as parameters; the dear ones, or all, are marked slow."""
+    """Entries as parameters; the expensive ones, or all, are in the full tier."""
     return [
-        pytest.param(one, id=one["spec"], marks=[] if quick and not one.get("slow") else [pytest.mark.slow])
+        pytest.param(one, id=one["spec"], marks=[] if quick and not one.get("slow") else [pytest.mark.full])
         for one in PROOFS
     ]
 
@@ -76,6 +78,7 @@ def goals_of(claims: Claims, names: tuple[str, ...]) -> list[str]:
     return [one for one in names if one not in claims.predicates or claims.predicates[one].kind != "lemma"]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("entry", specs(quick=False))
 def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
     """With the efforts of `quorate prove`, which bound the steps of each question."""
@@ -89,6 +92,7 @@ def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
 # -- lemmas are needed ------------------------------------------------------------------------------
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("entry", specs(quick=False))
 def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) -> None:
     """Of the lemmas that the proof rests on."""

@@ -17,6 +17,8 @@ from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
 from tests.specs.extensions.compaction import Compacted, RaftCompacts, RaftCompactsTooMuch
 from tests.specs.extensions.reading import RaftWithBoth
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).resolve().parents[2]
 
 
@@ -44,7 +46,6 @@ def test_a_strict_type_checker_accepts_extensions() -> None:
     assert "type: ignore" not in "".join(Path(file).read_text() for file in files)
 
 
-@pytest.mark.slow
 def test_an_extension_keeps_the_promises_of_raft() -> None:
     """Its own are added to those that it inherits."""
     found = check(RaftCompacts(max_term=1), engine="native")
@@ -55,13 +56,11 @@ def test_an_extension_keeps_the_promises_of_raft() -> None:
     assert found["a_laggard_gets_a_snapshot"].holds
 
 
-@pytest.mark.slow
 def test_a_mistake_in_an_extension_is_found() -> None:
     """A snapshot of what is not committed."""
     assert check(RaftCompactsTooMuch())["snapshots_hold_what_is_committed"].holds is False
 
 
-@pytest.mark.slow
 def test_the_engines_agree_on_two_extensions_of_one_server() -> None:
     """As many states and steps."""
     python, native = (

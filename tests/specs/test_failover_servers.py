@@ -82,7 +82,7 @@ def test_a_primary_that_misses_a_member_calls_for_the_next_epoch() -> None:
     assert (calls.epoch, calls.members, calls.asked) == (2, frozenset({A}), False)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_it_holds_with_two_messages_under_way() -> None:
     """An old primary may then hear a late answer when clients have heard from the new one."""
     found = check(FailoverServers(max_in_flight=2, crashes=0), engine="native", deadlock=False)

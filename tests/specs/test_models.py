@@ -13,6 +13,7 @@ from checker.lang.declarations import declare
 from checker.library.finding import Entry, library
 from checker.result.result import Result
 from checker.result.trace import Trace
+from tests.tiers import tier_of
 
 MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
@@ -52,9 +53,10 @@ def cases() -> Iterator[Any]:
     for entry in MODELS:
         large = entry.get("slow") or entry.get("engine") == "native"
         if not large:
-            yield pytest.param("python", entry, id=f"python {name_of(entry)}")
+            marks = [pytest.mark.full] if entry["spec"].startswith(("raft-", "zab")) else []
+            yield pytest.param("python", entry, id=f"python {name_of(entry)}", marks=marks)
         if large or entry["verdict"] != "violated":
-            marks = [pytest.mark.full] if large and entry["constants"] != {} else []
+            marks = [pytest.mark.full] if large else tier_of(entry["spec"])
             yield pytest.param("native", entry, id=f"native {name_of(entry)}", marks=marks)
 
 
@@ -121,6 +123,7 @@ def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
             assert (entry["distinct"], entry["generated"]) == (states.distinct, states.generated)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(("spec", "prop"), TOLD_APART.items())
 def test_a_property_of_every_single_member_is_what_rules_symmetry_out(spec: str, prop: str) -> None:
     """Without it, members are exchanged, and all states are represented."""

@@ -41,6 +41,7 @@ def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
         return solver.check([*rest, *claim.context, claim.wrong]).status == "sat"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "entry",
     [

@@ -21,7 +21,7 @@ MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "model
 OBSTACLES: list[dict[str, Any]] = MANIFEST["no_proof"]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     "entry", [one for one in OBSTACLES if "like" not in one], ids=lambda one: one["spec"]
 )

@@ -26,11 +26,13 @@ from checker.result.result import Evidence
 from specs.availability.failure_detector import PerfectFailureDetector
 from specs.consensus.consensus import Consensus, ConsensusState, Voting, VotingState
 from specs.consensus.paxos import Paxos, PaxosState, TwoA
-from specs.consensus.raft import Raft, State
 from specs.counters.cas_counter import CasCounter
 from specs.counters.tagged_counter import TaggedCounter
 from specs.transactions.two_phase_commit import RM, Prepared, TwoPhaseCommit
 from specs.transactions.two_phase_commit import State as CommitState
+from tests.tiers import tier_of
+
+pytestmark = pytest.mark.slow
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
@@ -56,7 +58,6 @@ NOT_UNROLLED = {
 """Originals with a proof whose broken variants are put to induction alone: the others test bounded checking."""
 SEEDS = (0, 20_261)
 PROVED = str(Evidence.PROVED.value)
-FULL = [pytest.mark.full]
 
 
 LIBRARY, _ = library()
@@ -92,10 +93,11 @@ def name_of(entry: dict[str, Any]) -> str:
 
 
 def instances(entries: list[dict[str, Any]]) -> list[Any]:
-    """Entries as test parameters, the slow ones marked: all of raft, whose formulas alone take a while."""
+    """Entries as test parameters.  Raft's take minutes each and are left to tests/proofs/test_frames.py."""
     return [
-        pytest.param(one, id=name_of(one), marks=FULL if one["spec"].startswith("raft") else [])
+        pytest.param(one, id=name_of(one), marks=tier_of(one["spec"]))
         for one in entries
+        if not one["spec"].startswith("raft")
     ]
 
 
@@ -103,7 +105,7 @@ def seeded() -> Iterator[Any]:
     """Proofs with seeds: several, where they are quick."""
     for entry in PROOFS:
         slow = entry.get("slow", False)
-        marks = [pytest.mark.full] * slow
+        marks = [pytest.mark.full] if slow else tier_of(entry["spec"])
         for seed in SEEDS[:1] if slow else SEEDS:
             yield pytest.param(entry, seed, id=f"{name_of(entry)} seed {seed}", marks=marks)
 
@@ -192,34 +194,6 @@ def test_without_any_one_lemma_the_proof_fails(model: Model[Any]) -> None:
     assert follows == FOLLOWS[type(model).__name__]
 
 
-@pytest.mark.slow
-def test_without_any_one_lemma_the_proof_of_raft_fails() -> None:
-    """For each lemma there is a conjunct that some action does not preserve without it."""
-    theory = Theory(compile_model(declare(Raft())))
-    kinds = {name: part.kind for name, part in theory.invariants.items()}
-    unneeded = {name for name, kind in kinds.items() if kind == "lemma"}
-    for action in theory.actions:
-        with Session().solver(theory.circuit) as solver:
-            for name in [*theory.invariants, *theory.of_steps, WELL_DEFINED]:
-                unneeded -= needed_for(theory, solver, name, action, unneeded)
-    assert unneeded == set()
-
-
-def needed_for(theory: Theory, solver: Any, name: str, action: str, lemmas: set[str]) -> set[str]:
-    """Which of some lemmas a claim does not follow without."""
-    claim = theory.preserved(name, action)
-    here = {other: theory.here(other) for other in theory.invariants}
-    asked = (*claim.context, claim.wrong)
-    core = solver.check([*here.values(), *asked]).core
-    found = set()
-    for lemma in lemmas - {name}:
-        if here[lemma] in core:
-            rest = [lit for other, lit in here.items() if other != lemma]
-            if solver.check([*rest, *asked]).status == "sat":
-                found.add(lemma)
-    return found
-
-
 # -- what is broken -------------------------------------------------------------------------------
 
 
@@ -227,6 +201,9 @@ BEYOND = [one for one in BROKEN if one["steps"] > (10 if one.get("engine") == "n
 """Longer than bounded checking gets in minutes on any machine: every depth before has to be shown to be free of violations."""
 WITHIN = [one for one in BROKEN if one not in BEYOND]
 """The variants of one protocol make nearly the same formulas, so each test below takes a fixed sample."""
+BY_INDUCTION = [one for one in UNSAFE if original_of(one) in NOT_UNROLLED][::3]
+MINUTES = {"two-phase-commit-sites-lose-patience", "causal-store-against-all"}
+"""Left out: the solver needs minutes to find their counterexamples."""
 
 
 @pytest.mark.parametrize("entry", instances(WITHIN[::3]))
@@ -242,7 +219,7 @@ def test_bounded_checking_finds_a_shortest_counterexample(entry: dict[str, Any])
     assert violated.why
 
 
-@pytest.mark.parametrize("entry", instances(BEYOND[:1]))
+@pytest.mark.parametrize("entry", instances(BEYOND)[:1])
 def test_bounded_checking_says_how_far_it_came(entry: dict[str, Any]) -> None:
     """Where the violation lies deeper, it is bounded to the depth that was looked at, and nothing more."""
     result = prove(model_of(entry), method="bmc", depth=6, properties=[entry["property"]], deadlock=False)
@@ -267,10 +244,8 @@ def test_nothing_violated_is_proved(entry: dict[str, Any]) -> None:
     assert len(prop.trace.steps) - 1 == entry["steps"]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "entry", [one for one in UNSAFE if original_of(one) in NOT_UNROLLED][::3], ids=name_of
-)
+@pytest.mark.full
+@pytest.mark.parametrize("entry", [one for one in BY_INDUCTION if one["spec"] not in MINUTES], ids=name_of)
 def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any]) -> None:
     """What it violates is no part of the largest inductive invariant, or an action raises."""
     theory = Theory(compile_model(declare(model_of(entry))))
@@ -326,36 +301,24 @@ class NeighboursPropose(Paxos):
         )
 
 
-@frozen
-class OneLeaderForEver(Raft):
-    """Leaders of different terms are taken for one."""
-
-    max_log: int = 1
-
-    @always
-    def election_safety(self, w: State) -> bool:
-        return all(x.leader == y.leader for x in w.history.elections for y in w.history.elections)
-
-
 FALSE: list[Any] = [
     pytest.param(ConsensusOnNothing(), "agreement", 1, id="consensus"),
     pytest.param(HearsAllThatIsSent(), "commits_only_what_all_prepared", 1, id="two-phase-commit"),
     pytest.param(VotesLieStrictlyBehind(), "votes_lie_behind", 3, id="voting"),
     pytest.param(NeighboursPropose(), "one_proposal_per_ballot", 8, id="paxos"),
-    pytest.param(OneLeaderForEver(), "election_safety", None, id="raft", marks=FULL),
 ]
 
 
 @pytest.mark.parametrize(("model", "name", "steps"), FALSE)
 def test_what_is_subtly_false_is_refuted_by_a_real_behaviour(
-    model: Model[Any], name: str, steps: int | None
+    model: Model[Any], name: str, steps: int
 ) -> None:
     """Never proved, and the counterexample to induction is one that can happen."""
     result = prove(model, method="induction")
     assert result[name].verdict.evidence is Evidence.VIOLATED
     trace = result[name].trace
     assert trace is not None
-    assert steps is None or len(trace.steps) - 1 == steps
+    assert len(trace.steps) - 1 == steps
     assert result.proof is not None
     assert name not in result.proof.invariant
     (failure,) = [each for each in result.proof.failures if each.conjunct == name]

@@ -24,6 +24,7 @@ ONE, TWO = RM(1), RM(2)
 START = State(Map({ONE: Phase.WORKING, TWO: Phase.WORKING}), None, frozenset(), frozenset())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rms", "distinct", "generated", "depth"),
     [
@@ -44,6 +45,7 @@ def test_the_counts_are_those_of_tlc(rms: int, distinct: int, generated: int, de
     assert result.exit_code == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rms", [1, 2, 3, 4, 5])
 def test_the_closed_form(rms: int) -> None:
     """6^n + 4^n + 2^n states, in 3n + 2 levels."""

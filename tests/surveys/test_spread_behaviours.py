@@ -32,6 +32,7 @@ def asked(spec: str, behaviours: int = 100, **options: Any) -> SimulationRequest
     return SimulationRequest(spec, (), Walks(behaviours, 30, seed=3), **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "violated"),
     [("two-phase-commit", []), ("two-phase-commit-decides-early", ["commits_only_what_all_prepared"])],
@@ -55,6 +56,7 @@ def test_each_behaviour_is_walked_once() -> None:
     assert len(shares(asked("paxos", 5), 12)) == 5
 
 
+@pytest.mark.slow
 def test_what_is_cut_off_says_so() -> None:
     """A budget that is over, and a user who has had enough."""
     late = simulate_on_cluster(asked("two-phase-commit", 10**8, deadline=1.0))

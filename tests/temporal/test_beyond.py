@@ -120,6 +120,7 @@ def warned(result: Result) -> list[str]:
     return [one for one in result.warnings if "a bound ends" in one]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     ("model", "bound"), [(Retry(), "`tries: 0..3 (0 .. most)`"), (RetryWithin(), "the declared boundary")]
@@ -174,6 +175,7 @@ class Ticking(Model[Clock]):
         return infinitely_often(~enabled(self.answer))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_bound_that_hides_nothing_is_no_warning(engine: str) -> None:
     """Beyond the bound somebody would be answered as before, for fairness still asks for it."""
@@ -348,6 +350,7 @@ def looks_ahead(tree: Tree) -> bool:
     )
 
 
+@pytest.mark.slow
 @settings(
     max_examples=250,
     deadline=None,

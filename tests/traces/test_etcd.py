@@ -37,6 +37,7 @@ def validated(*logs: list[Event]) -> Validation:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["example", "elections"])
 def test_a_trace_of_the_library_is_explained(name: str) -> None:
     trace = events(name)
@@ -93,6 +94,7 @@ ALTERED = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what", ALTERED)
 def test_what_was_altered_is_refused_at_its_line(what: str) -> None:
     name, line, change, guard = ALTERED[what]

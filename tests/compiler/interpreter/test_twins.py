@@ -25,6 +25,7 @@ from checker.lang.declarations import Declaration, declare
 from checker.library.finding import find, library
 from tests.conftest import Golden
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
+from tests.tiers import tier_of
 
 ENTRIES, _ = library()
 SPECS = [entry.id for entry in ENTRIES]
@@ -54,7 +55,7 @@ def marked(instance: tuple[str, dict[str, Any]]) -> Any:
     """An instance as the parameter of a test."""
     spec, constants = instance
     name = " ".join([spec, *map(str, constants.items())])
-    return pytest.param(instance, id=name, marks=[pytest.mark.full] if spec in BROKEN else [])
+    return pytest.param(instance, id=name, marks=tier_of(spec))
 
 
 def declared(spec: str, constants: dict[str, Any]) -> Declaration:
@@ -90,6 +91,7 @@ def test_specs_mean_the_same_to_cpython_and_to_the_interpreter(instance: tuple[s
             assert (name, by_interpreter(system, declaration, pair)) == (name, outcomes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("instance", [
     ("two-phase-commit", {"rms": 2}), ("consensus", {}), ("voting", {"acceptors": 2}),
     ("paxos", {"acceptors": 2, "values": 1}),

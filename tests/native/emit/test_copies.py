@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Annotated
 
+import pytest
+
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimised
 from checker.lang import Bag, Between, Capacity, Model, Size, Sort, action, evolve, frozen, initial, subset_of
@@ -99,6 +101,7 @@ class Writing(Model[Desk]):
         return evolve(taken, last=min(3, taken.last + len(some)))
 
 
+@pytest.mark.slow
 def test_successors_are_those_of_cpython(tmp_path: Path) -> None:
     """In states that are reached, and in others by chance."""
     wrong, left = differences(declare(Writing()), tmp_path, 60)

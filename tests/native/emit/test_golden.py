@@ -14,6 +14,8 @@ from checker.library.finding import find
 from checker.native.generate import generated
 from tests.conftest import Golden
 
+pytestmark = pytest.mark.slow
+
 LONGEST_LINE = 110
 
 

@@ -32,6 +32,7 @@ def agrees(seed: int, folder: Path) -> bool:
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("block", range(2))
 def test_programs_from_seeds_mean_the_same_in_c(block: int, tmp_path: Path) -> None:
     """A few, the same in every run."""

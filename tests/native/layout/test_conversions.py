@@ -102,6 +102,7 @@ def test_the_pairs_are_coercions_of_the_ir() -> None:
     assert [pair for pair in PAIRS if not fits(*pair)] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(PAIRS)))
 def test_a_value_stays_the_same_at_another_type(
     conversions: tuple[Library, list[Operation]], number: int
@@ -153,6 +154,7 @@ def bounded(kind: FiniteType) -> FiniteType:
             return kind
 
 
+@pytest.mark.slow
 def test_constants_are_the_values(tmp_path: Path) -> None:
     """A literal in C is the value that Python has, also one beyond its bounds."""
     layouts = Layouts(kinds=[*CHOSEN, *random_kinds(3, 30)])

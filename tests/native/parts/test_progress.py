@@ -27,6 +27,7 @@ def _always_due(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Meter, "due", lambda self: True)
 
 
+@pytest.mark.slow
 def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """It is asked before and after each load, parcel and expansion."""
     folder, seen, until_aside = tmp_path / "states", list[Progress](), DiskSearch._until_aside
@@ -51,6 +52,7 @@ def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.Mo
     assert {0, 0.25, 0.5, 0.75, 1} <= {one.level_done for one in seen if one.depth == 8}
 
 
+@pytest.mark.slow
 def test_keepers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[Progress] = []
 

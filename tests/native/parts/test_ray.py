@@ -99,12 +99,14 @@ def test_behaviours_and_assumptions_are_distributed() -> None:
             assert found.get(part) == expected.get(part)
 
 
+@pytest.mark.full
 def test_a_keeper_that_dies_is_replaced(tmp_path: Path) -> None:
     """Where the states are on disk, the search goes on from its last checkpoint."""
     found = run("-c", KILLING, str(tmp_path / "states"))
     assert found.stdout.split() == ["8832", "58146", "17", "None", "killed"], found.stderr
 
 
+@pytest.mark.full
 def test_without_a_disk_the_lost_machine_is_named() -> None:
     """There is never a verdict from fewer parts."""
     found = run("-c", KILLING)

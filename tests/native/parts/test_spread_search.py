@@ -15,6 +15,8 @@ from checker.native.parts.spread_search import Team
 from tests.native.parts.test_disk_search import MODELS, UNUSUAL, native, told
 from tests.native.specs import Board
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(autouse=True)
 def _in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -29,6 +29,8 @@ from tests.oracles.models.shifts import Shifts
 from tests.oracles.models.tickets import Tickets
 from tests.oracles.models.views import Views
 
+pytestmark = pytest.mark.slow
+
 WEB = Web(peers=3, rules=((0, 0, 1, 1), (1, 0, 2, 1), (2, 1, 0, 2), (0, 2, 2, 1)), several=True)
 WIDE_WEB = Web(peers=4, rules=((0, 0, 1, 1), (1, 0, 2, 1), (2, 1, 0, 2)), several=True, most_links=4)
 
@@ -158,7 +160,6 @@ def test_paxos_has_the_orbits_of_tlc() -> None:
     assert counts(native(Paxos(max_ballot=1))) == (443, 2_697, 17, 3_921)
 
 
-@pytest.mark.slow
 def test_larger_paxos_has_the_orbits_of_tlc() -> None:
     """With one more ballot."""
     assert counts(native(Paxos(max_ballot=2))) == (17_153, 127_002, 25, 185_369)
@@ -172,7 +173,7 @@ BOTH = [
     pytest.param(WEB, id="web"),
     pytest.param(WIDE_WEB, id="wide web", marks=pytest.mark.slow),
     pytest.param(Gossip(), id="gossip"),
-    pytest.param(Raft(max_term=1, crashes=0), id="raft", marks=pytest.mark.slow),
+    pytest.param(Raft(max_term=1, crashes=0), id="raft", marks=pytest.mark.full),
 ]
 
 
@@ -215,7 +216,7 @@ VIOLATED = [
     pytest.param(TwoPhaseCommitUnilateralAbort(), id="two-phase commit"),
     pytest.param(VotingTwoValuesPerBallot(), id="voting"),
     pytest.param(PaxosHalfIsEnough(), id="paxos"),
-    pytest.param(RaftVotesTwice(), id="raft", marks=pytest.mark.slow),
+    pytest.param(RaftVotesTwice(), id="raft", marks=pytest.mark.full),
     pytest.param(Courier(), id="deadlock with a bag"),
     pytest.param(Tickets(), id="beyond a constraint"),
 ]

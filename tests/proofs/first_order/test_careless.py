@@ -110,6 +110,7 @@ def test_a_quorum_that_there_may_not_be_has_no_formula() -> None:
     assert "of which there may be fewer" in found.what
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("nodes", "quorum"), [(3, 2), (4, 3), (4, 4)])
 def test_written_out_with_quorums_of_any_size(nodes: int, quorum: int) -> None:
     """The axioms hold of the instances, and the claims have the answers of the prover for one size."""
@@ -241,6 +242,7 @@ class HighestOfOne(Highest):
         return evolve(s, differ=True)
 
 
+@pytest.mark.slow
 def test_the_highest_numbers_of_two_are_two_numbers() -> None:
     found = proved(Highest())
     assert {WELL_DEFINED, "all_have_seen_something"} <= found

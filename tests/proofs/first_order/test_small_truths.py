@@ -24,6 +24,7 @@ def said(run: Callable[[], Result]) -> set[Evidence] | None:
     return claims or {found["deadlock_freedom"]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "constants"), FALSE_WITH, ids=[one.__name__ for one, _ in FALSE_WITH])
 def test_it_is_not_proved(
     model: type[Any], constants: dict[str, int], monkeypatch: pytest.MonkeyPatch

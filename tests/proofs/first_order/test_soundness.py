@@ -81,8 +81,9 @@ def induction(claims: Claims, without: frozenset[str]) -> Induction:
     return Inductor(claims, Session(), (QUICK,)).largest(names, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    "variant", [pytest.param(name, marks=pytest.mark.slow if name.startswith(SLOW) else ()) for name in FALSE]
+    "variant", [pytest.param(name, marks=pytest.mark.full if name.startswith(SLOW) else ()) for name in FALSE]
 )
 def test_a_broken_variant_is_not_proved(variant: str) -> None:
     assert FALSE[variant] not in proved(find(variant)())
@@ -97,6 +98,7 @@ def test_a_broken_step_is_not_proved(variant: str) -> None:
 LEMMAS = [one.name for one in declare(find("two-phase-commit")()).lemmas]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lemma", LEMMAS)
 def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str) -> None:
     """Each is needed for three resource managers, and so for any number."""
@@ -151,6 +153,7 @@ def test_what_is_false_from_five_on_is_not_proved(model: Party) -> None:
     assert proved(model) == [WELL_DEFINED]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("guests", "holds"), [(4, True), (5, False)])
 def test_written_out_it_is_false_from_five_on(guests: int, holds: bool) -> None:
     """So it is not for want of effort that it is not proved."""

@@ -31,6 +31,7 @@ def agree(model: Any, drop: frozenset[str] = frozenset()) -> None:
     assert found == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("spec", "constants"), CASES, ids=[f"{spec} {sizes}" for spec, sizes in CASES])
 def test_a_claim_has_the_same_answer_at_a_known_size(spec: str, constants: dict[str, Any]) -> None:
     agree(find(spec)(**constants))

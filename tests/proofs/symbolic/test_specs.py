@@ -17,6 +17,7 @@ from checker.lang.declarations import declare
 from checker.library.finding import find, library
 from tests.compiler.interpreter.test_twins import BROKEN
 from tests.proofs.symbolic.twins import Twins, same_in_all
+from tests.tiers import tiered
 
 SPECS = [entry.id for entry in library()[0]]
 
@@ -67,7 +68,7 @@ def agree(spec: str, constants: dict[str, Any], walks: int) -> None:
 
 
 @pytest.mark.parametrize(
-    "spec", [spec for spec in SPECS if spec not in BROKEN and not spec.startswith(LARGE)]
+    "spec", tiered(spec for spec in SPECS if spec not in BROKEN and not spec.startswith(LARGE))
 )
 def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
     """With the constants it has by default.
@@ -77,6 +78,7 @@ def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
     agree(spec, {}, 30)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("spec", "constants"), OTHERS, ids=[f"{s} {c}" for s, c in OTHERS])
 def test_a_spec_means_the_same_as_a_formula_with_other_constants(
     spec: str, constants: dict[str, Any]
@@ -85,14 +87,14 @@ def test_a_spec_means_the_same_as_a_formula_with_other_constants(
     agree(spec, constants, 6 if spec == "raft" else 20)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("spec", ["raft-elections", "raft-snapshots", "raft-membership"])
 def test_an_extension_of_raft_means_the_same_as_a_formula(spec: str) -> None:
     """Each with the constants it has by default."""
     agree(spec, {}, 20)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("spec", "constants"), MANY, ids=[f"{s} {c}" for s, c in MANY])
 def test_a_large_spec_means_the_same_as_a_formula(spec: str, constants: dict[str, Any]) -> None:
     """Raft with three nodes, over every kind of network."""

@@ -27,6 +27,8 @@ from tests.programs.models import load, model_source
 from tests.proofs.locks import TestAndSet
 from tests.proofs.symbolic.test_programs import limits
 
+pytestmark = pytest.mark.slow
+
 
 def images(system: InterpretedSystem, most: int) -> list[set[Any]]:
     """The states after exactly 0, 1, 2, … steps, until no new ones come."""
@@ -104,7 +106,7 @@ LARGER: list[tuple[str, dict[str, Any], int]] = [
 ]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("spec", "constants", "most"), LARGER, ids=[f"{s} {c}" for s, c, _ in LARGER])
 def test_a_larger_spec_is_unrolled_to_what_a_search_reaches(
     spec: str, constants: dict[str, Any], most: int
@@ -176,7 +178,6 @@ def refusal(program: Program) -> str:
     return ""
 
 
-@pytest.mark.slow
 def test_many_generated_programs_are_unrolled_to_what_a_search_reaches(tmp_path: Path) -> None:
     """The same for more of them."""
     assert unrolled(range(100, 100 + 25), tmp_path) >= 6

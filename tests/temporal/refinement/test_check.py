@@ -70,6 +70,7 @@ def name_of(model: Model[Any]) -> str:
     return declare(model).refinements[0].name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [True, False])
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize(("model", "steps"), NAMED)
@@ -108,6 +109,7 @@ def assert_beside(model: Model[Any], states: list[Any], steps: Any) -> None:
     assert steps[-1].action is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("model", "steps"), NAMED)
 def test_the_ir_says_the_same_of_any_two_states(model: Model[Any], steps: int | None) -> None:
     """Not of steps alone: any two reachable states, and each as an initial one; before and after all passes."""
@@ -141,6 +143,7 @@ def some_states(model: Model[Any], most: int) -> list[Any]:
     return list(found)
 
 
+@pytest.mark.slow
 def test_refinements_are_chosen_by_name_like_other_properties() -> None:
     """By default they are looked at; where another is named, they are not."""
     assert "as_consensus" in [prop.name for prop in check(VotingWithoutSafety()).violated]
@@ -169,6 +172,7 @@ def test_random_behaviours_refute_and_never_show_a_refinement(engine: Engine) ->
     assert sound["as_consensus"].verdict.evidence is Evidence.SAMPLED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "model"),
     [

@@ -41,6 +41,12 @@ void graph_load(int count, const int32_t *firsts, const int32_t *targets, const 
     initial_escapes = initial;
 }
 
+/* A node out of bounds has no marks, so it satisfies every property. */
+static int32_t marks_of(const State *s)
+{
+    return s->node < 0 ? 0 : marks[s->node];
+}
+
 static void state_unpack(const uint64_t *words, State *s)
 {
     s->node = (int64_t)(WIDTH == 1 ? words[0] : WIDTH == 64 ? ~words[0] : ~words[1]);
@@ -88,32 +94,32 @@ static void model_successors(Worker *w, const State *s, int first)
 
 static bool model_always(int property, const State *s)
 {
-    if (property == 1 && marks[s->node] & ALWAYS_ESCAPES) escape(asking);
-    return property == 1 || !(marks[s->node] & BAD);
+    if (property == 1 && marks_of(s) & ALWAYS_ESCAPES) escape(asking);
+    return property == 1 || !(marks_of(s) & BAD);
 }
 
 static bool model_step(int property, const State *before, const State *after)
 {
     (void)property;
-    if (marks[before->node] & marks[after->node] & STEP_ESCAPES) escape(asking);
-    return !(marks[before->node] & marks[after->node] & GUARDED);
+    if (marks_of(before) & marks_of(after) & STEP_ESCAPES) escape(asking);
+    return !(marks_of(before) & marks_of(after) & GUARDED);
 }
 
 static bool model_sometimes(int property, const State *s)
 {
-    return property == 0 && marks[s->node] & GOOD;
+    return property == 0 && marks_of(s) & GOOD;
 }
 
 static bool model_inside(const State *s)
 {
-    if (marks[s->node] & INSIDE_ESCAPES) escape(asking);
-    return !(marks[s->node] & OUTSIDE);
+    if (marks_of(s) & INSIDE_ESCAPES) escape(asking);
+    return !(marks_of(s) & OUTSIDE);
 }
 
 static bool model_final(const State *s)
 {
-    if (marks[s->node] & FINAL_ESCAPES) escape(asking);
-    return marks[s->node] & FINAL_NODE;
+    if (marks_of(s) & FINAL_ESCAPES) escape(asking);
+    return marks_of(s) & FINAL_NODE;
 }
 
 #include "search.c"

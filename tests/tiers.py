@@ -1,0 +1,31 @@
+"""Tiers for tests that repeat one comparison on each spec of the library: CI takes a few families, `full` the rest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+import pytest
+
+CI_SPECS = {
+    "consensus",
+    "voting",
+    "paxos",
+    "raft",
+    "two-phase-commit-sites",
+    "cas-counter",
+    "optimistic-lock",
+    "two-phase-commit",
+}
+CI_FAMILIES = ("voting-", "mutex", "transaction-commit")
+"""Small specs whose broken variants run in CI too."""
+
+
+def tier_of(spec: str) -> list[pytest.MarkDecorator]:
+    in_ci = spec in CI_SPECS or spec.startswith(CI_FAMILIES)
+    return [pytest.mark.slow if in_ci else pytest.mark.full]
+
+
+def tiered(specs: Iterable[str]) -> list[Any]:
+    """Ids of specs as test parameters."""
+    return [pytest.param(spec, marks=tier_of(spec)) for spec in specs]
