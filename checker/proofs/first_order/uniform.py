@@ -8,6 +8,10 @@ a proof for any size.
 from __future__ import annotations
 
 import builtins
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
 from typing import Any, cast
 
 import attrs
@@ -28,10 +32,16 @@ LEFT_OUT = ("at", "doc", "text", "sources")
 BOUNDS = ("low", "high", "limit", "capacity", "max_count")
 """What a type has from the text of its bounds."""
 
+PROBES = (*range(33), *(1 << power for power in range(6, 14)), 10_000)
+"""Values of free constants with which a model is constructed, to see whether its other constants change."""
+
+SLOW_CONSTRUCTOR_S = 0.5
+"""CPU time of one construction after which no larger value is tried: a validator may enumerate all quorums."""
+
 
 def require_uniform(declaration: Declaration, program: Program, free: FreeConstants) -> None:
     """Raise SpecError where the program depends on the values of free constants."""
-    _require_independent_constants(type(declaration.model), free)
+    _require_independent_constants(declaration.model, free)
     other = _other_instance(declaration, free)
     again = compile_model(other)
     for part in ("state", "initial", "actions", "properties", "final", "boundary", "functions"):
@@ -46,8 +56,9 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
             )
 
 
-def _require_independent_constants(cls: type[Any], free: FreeConstants) -> None:
+def _require_independent_constants(model: Any, free: FreeConstants) -> None:
     """Raise SpecError if the constructor may compute a constant from free ones: the proof would keep its one value."""
+    cls = type(model)
     fixed = [one for one in attrs.fields(cls) if one.name not in free]
     harmless = {*(one.name for one in fixed), *vars(builtins)} - {"getattr", "vars", *free.names}
     computed = [
@@ -55,12 +66,18 @@ def _require_independent_constants(cls: type[Any], free: FreeConstants) -> None:
         for one in fixed
         if getattr(one.default, "takes_self", False) and not _names(one.default.factory) <= harmless
     ]
+    computed += [
+        f"the converter of `{one.name}`"
+        for one in fixed
+        if getattr(one.converter, "takes_self", False) and not _names(one.converter.converter) <= harmless
+    ]
     hooks = [
         vars(owner)["__attrs_post_init__"] for owner in cls.__mro__ if "__attrs_post_init__" in vars(owner)
     ]
     computed += [
         "a constant that `__attrs_post_init__` sets" for hook in hooks if "__setattr__" in _names(hook)
     ]
+    computed = computed or [f"`{name}`" for name in islice(_changing_constants(model, free), 1)]
     if computed:
         raise SpecError(
             CODE,
@@ -70,6 +87,36 @@ def _require_independent_constants(cls: type[Any], free: FreeConstants) -> None:
             'Annotated[int, Provided("2 * quorum > nodes")].',
             at=source.at_class(cls),
         )
+
+
+def _changing_constants(model: Any, free: FreeConstants) -> Iterator[str]:
+    """Yield the fixed constants that differ when the model is constructed with other values of the free ones."""
+    fields = attrs.fields(type(model))
+    fixed = [one.name for one in fields if one.name not in free]
+    varied = [one.alias for one in fields if one.init and one.name in free]
+    given = {one.alias: getattr(model, one.name) for one in fields if one.init}
+    # A constructor may compute a constant only if the caller leaves it out.
+    required = {
+        one.alias: given[one.alias]
+        for one in fields
+        if one.init and (one.name in free or one.default is attrs.NOTHING)
+    }
+    for arguments in (given, required):
+        first = None
+        for names in ([], varied, *([name] for name in varied)):
+            for other in _probe(type(model), arguments, names):
+                first = other if first is None else first
+                yield from (name for name in fixed if getattr(other, name) != getattr(first, name))
+
+
+def _probe(cls: type[Any], arguments: dict[str, Any], names: list[str]) -> Iterator[Any]:
+    """Yield the instances that the constructor accepts when the named arguments take each value of `PROBES`."""
+    for value in PROBES if names else PROBES[:1]:
+        started = time.thread_time()
+        with suppress(Exception):  # whatever the constructor of a spec raises
+            yield cls(**{**arguments, **dict.fromkeys(names, value)})
+        if time.thread_time() - started > SLOW_CONSTRUCTOR_S:
+            return
 
 
 def _names(function: Any) -> set[str]:
