@@ -220,7 +220,7 @@ def prove(
     session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
     found = proof_for_any_size(request, session) if any_size else proof_of(request, session)
     notes, warnings = (*found.notes, *chosen.notes, *doubts), (*found.warnings, *doubts)
-    return _remember(evolve(found, notes=notes, warnings=warnings))
+    return _remember(flag_unexpected_pass(evolve(found, notes=notes, warnings=warnings), declaration))
 
 
 recent: list[Result] = []

@@ -216,7 +216,7 @@ class _AnySize:
         if one.name in found.undecided:
             return found.undecided[one.name]
         if WELL_DEFINED in found.undecided:
-            return f"that no step raises is not proved, {found.undecided[WELL_DEFINED]}"
+            return f"an error could not be ruled out in {found.undecided[WELL_DEFINED]}"
         return f"for the constants of the model it is {one.verdict} ({one.evidence})"
 
     def _at(self, declaration: Declaration, names: Sequence[str]) -> Result | None:

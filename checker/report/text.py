@@ -113,6 +113,12 @@ def _headline(result: Result, width: int, *, brief: bool = False) -> list[Render
     style = verdict_style(result)
     names = ", ".join(prop.name for prop in result.violated)
     verdict = f"violated: {names}" if names else str(result.verdict)
+    if (
+        result.verdict.evidence in (Evidence.PROVED, Evidence.PROVED_ANY)
+        and result.proof
+        and result.proof.bounds
+    ):
+        verdict += ", but only for states within bounds that steps can leave"
     if result.stopped and not names:
         verdict += f" ({result.stopped})"
     elif brief and not names:

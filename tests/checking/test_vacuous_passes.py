@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import check
+from checker.api import check, prove
 from checker.lang import (
     Formula,
     Model,
@@ -133,6 +133,30 @@ def test_a_broken_variant_that_passes_gets_a_warning() -> None:
     assert only_warning(check(Mislabelled())).startswith('`Mislabelled` is marked "Broken:"')
     assert only_warning(check(Mislabelled(), properties=["answers_requests", "is_answered"]))
     assert check(Corrected()).warnings == ()
+
+
+@frozen
+class MislabelledSafe(Model[Call]):
+    """Broken: supposedly."""
+
+    @initial
+    def start(self) -> Call:
+        return Call(True)
+
+    @action
+    def toggle(self, s: Call) -> Call:
+        return evolve(s, sent=not s.sent)
+
+    @always
+    def stays_reachable(self, s: Call) -> bool:
+        return s.reachable
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("any_size", [False, True])
+def test_a_broken_variant_that_is_proved_gets_a_warning(any_size: bool) -> None:
+    result = prove(MislabelledSafe(), any_size=any_size)
+    assert only_warning(result).startswith('`MislabelledSafe` is marked "Broken:"')
 
 
 def test_a_partial_check_of_a_broken_variant_is_no_surprise() -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Any
 
 import attrs
 import pytest
@@ -19,6 +19,7 @@ from checker.proofs.first_order.free_constants import free_constants
 from checker.proofs.first_order.instances import larger_instances
 from checker.proofs.first_order.logic import TRUE
 from checker.proofs.first_order.uniform import require_uniform
+from checker.report.text import render
 from tests.proofs.first_order.small_truths import BoundaryRaises, Node
 from tests.proofs.first_order.test_careless import Adding, Vote
 from tests.proofs.first_order.test_soundness import Party
@@ -275,7 +276,52 @@ class TolerantAfterInit(Party):
         object.__setattr__(self, "faults", self.guests // 9)
 
 
-@pytest.mark.parametrize("model", [Tolerant(), TolerantAfterInit()])
+def set_faults(model: Party, faults: int) -> None:
+    object.__setattr__(model, "faults", faults)
+
+
+@frozen
+class TolerantByHelper(Party):
+    faults: int = 0
+
+    def __attrs_post_init__(self) -> None:
+        set_faults(self, self.guests // 1000)
+
+
+@frozen
+class TolerantUnlessGiven(Party):
+    faults: int = -1
+
+    def __attrs_post_init__(self) -> None:
+        if self.faults < 0:
+            set_faults(self, self.guests // 9)
+
+
+def count_faults(_: int, model: Any) -> int:
+    return int(model.guests) // 9
+
+
+@frozen
+class TolerantByConverter(Party):
+    faults: int = attrs.field(default=0, converter=attrs.Converter(count_faults, takes_self=True))  # type: ignore[misc]
+
+
+@frozen
+class TolerantByValidator(Party):
+    faults: int = attrs.field(default=0, validator=lambda self, *_: set_faults(self, self.guests // 9))
+
+
+@pytest.mark.parametrize(
+    "model",
+    [
+        Tolerant(),
+        TolerantAfterInit(),
+        TolerantByHelper(),
+        TolerantUnlessGiven(),
+        TolerantByConverter(),
+        TolerantByValidator(),
+    ],
+)
 def test_a_constant_that_is_computed_from_a_free_one_is_refused(model: Party) -> None:
     with pytest.raises(SpecError, match="may depend on guests") as caught:
         prove(model, any_size=True, deadlock=False)
@@ -284,7 +330,7 @@ def test_a_constant_that_is_computed_from_a_free_one_is_refused(model: Party) ->
 
 @frozen
 class Patient(Party):
-    tries: int = 2
+    tries: int = attrs.field(default=2, converter=abs)
     patience: int = attrs.Factory(lambda self: max(self.tries, 3), takes_self=True)
 
     def __attrs_post_init__(self) -> None:
@@ -296,3 +342,31 @@ def test_a_constant_that_is_computed_from_fixed_ones_is_kept() -> None:
     free = free_constants(declaration)
     require_uniform(declaration, compile_model(declaration), free)
     assert "patience" not in free
+
+
+@frozen
+class Attempts:
+    count: Annotated[int, Between(0, 3)]
+
+
+@frozen
+class Retrying(Model[Attempts]):
+    @initial
+    def start(self) -> Attempts:
+        return Attempts(0)
+
+    @action
+    def retry(self, s: Attempts) -> Attempts:
+        return Attempts(s.count + 1)
+
+    @always
+    def gives_up(self, s: Attempts) -> bool:
+        return s.count <= 5
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("any_size", [False, True])
+def test_the_headline_says_that_steps_can_leave_the_bounds(any_size: bool) -> None:
+    result = prove(Retrying(), any_size=any_size, deadlock=False)
+    headline = render(result).splitlines()[1]
+    assert headline == f"{result.verdict}, but only for states within bounds that steps can leave"
