@@ -131,7 +131,8 @@ def _content(path: Path) -> bytes:
         raise _wrong(path, 1, str(error), NAME_IT) from error
     if content.startswith(b'{"') or not content.strip(b"\0"):
         return content  # perhaps with the rest of a crash, which is no text
-    return read_text(path, "journal/unreadable", NAME_IT).encode()
+    # A line may hold a whole snapshot.
+    return read_text(path, "journal/unreadable", NAME_IT, long_lines=True).encode()
 
 
 def _is_object(line: bytes) -> bool:

@@ -28,7 +28,7 @@ def is_journal(file: str) -> bool:
         with Path(file).open("rb") as opened:
             start = opened.read(_HEAD)
         if start.startswith((b"\x1f\x8b", b"BZh", b"\xfd7zXZ", b"PK")):
-            start = read_text(file, "journal/unreadable", "")[:_HEAD].encode()
+            start = read_text(file, "journal/unreadable", "", long_lines=True)[:_HEAD].encode()
     except (OSError, CallError):
         return False  # the reader of the log reports the error
     # UTF-16 puts a zero beside each of these characters.
@@ -118,14 +118,12 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
 
 
 def _check_file(path: Path) -> None:
-    """A journal is read more than once and as a whole, so it must be a regular file within the size limit."""
-    from checker.files.text import LIMIT
-
-    if path.exists() and (not path.is_file() or path.stat().st_size > LIMIT):
+    """A journal is read more than once, so it must be a regular file. Nodes write journals of several gigabytes."""
+    if path.exists() and not path.is_file():
         raise CallError(
             "journal/unreadable",
             f"`{path}` cannot be read",
-            why=f"A journal must be a regular file of at most {LIMIT >> 20:,} MiB.",
+            why="A journal must be a regular file.",
             instead="Name the journal.jsonl of a node.",
         )
 

@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
+from checker.files.decimals import parse_decimal
 from checker.files.limits import MAX_DEPTH, MAX_DIGITS, TOO_DEEP, TOO_MANY_DIGITS, OverLimit, check_value
 
 
@@ -18,13 +19,16 @@ class Unclear(ValueError):
 
 
 class LimitedDecoder(json.JSONDecoder):
-    """A decoder that raises OverLimit for deep nesting and huge integers."""
+    """A decoder that raises OverLimit for deep nesting and huge numbers, and keeps different decimals apart."""
+
+    def __init__(self, *, parse_float: Callable[[str], Any] = parse_decimal, **options: Any) -> None:
+        super().__init__(parse_float=parse_float, **options)
 
     def raw_decode(self, s: str, idx: int = 0) -> tuple[Any, int]:
         """The value that starts at an index, and where it ends."""
         try:
             value, end = super().raw_decode(s, idx)
-        except (json.JSONDecodeError, Unclear):
+        except (json.JSONDecodeError, Unclear, OverLimit):
             raise
         except ValueError:  # from `int`
             raise OverLimit(TOO_MANY_DIGITS) from None

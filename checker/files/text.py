@@ -6,6 +6,7 @@ The rule it keeps: a text is read in one way or not at all, so no letter is gues
 from __future__ import annotations
 
 import codecs
+import gzip
 import lzma
 import os
 import re
@@ -35,20 +36,30 @@ _MARKS = (
 )
 
 
-def read_text(path: str | PathLike[str], code: str, instead: str, *, limit: int = LIMIT) -> str:
+def read_text(
+    path: str | PathLike[str], code: str, instead: str, *, limit: int = LIMIT, long_lines: bool = False
+) -> str:
     """The text of a file, or of standard input for `-`, with `\\n` at the end of each line.
 
     Raises:
         CallError: with `code`, and `instead` as what to give in its place, if the file cannot be read as text, or
-            has more than `limit` bytes, or a line that is too long.
+            has more than `limit` bytes, or a line that is too long, unless `long_lines` allows those.
     """
     name = str(path)
     try:
-        return decode(unpacked(read_bytes(name, limit), limit), limit=limit)
+        return decode(unpacked(read_bytes(name, limit), limit), limit=limit, long_lines=long_lines)
     except Undecodable as error:
         at = None if error.line is None else Location(name, error.line, error.column)
-        raise CallError(code, f"the file `{name}` cannot be read: {error}", instead=instead, at=at) from error
-    except (OSError, EOFError, lzma.LZMAError, zlib.error, ValueError) as error:
+        raise CallError(
+            code, f"the file `{name}` cannot be read: {error}", instead=error.instead or instead, at=at
+        ) from error
+    except (EOFError, gzip.BadGzipFile, lzma.LZMAError, zlib.error) as error:
+        raise CallError(
+            code,
+            f"the file `{name}` cannot be read: {error}",
+            instead="The compressed file is cut off or damaged. Copy it again, or compress the original again.",
+        ) from error
+    except (OSError, ValueError) as error:
         why = getattr(error, "strerror", None) or error
         raise CallError(code, f"the file `{name}` cannot be read: {why}", instead=instead) from error
 
@@ -92,17 +103,21 @@ def _read_stream(stream: Any, limit: int) -> bytes:
 class Undecodable(ValueError):
     """Bytes that are no text in a Unicode encoding, and where the first of them stands."""
 
-    def __init__(self, what: str, line: int | None = None, column: int = 1) -> None:
+    def __init__(self, what: str, line: int | None = None, column: int = 1, *, instead: str = "") -> None:
         super().__init__(what)
+        self.instead = instead
         self.line = line
         self.column = column
 
 
 def _too_long(limit: int) -> Undecodable:
-    return Undecodable(f"it has more than {limit >> 20:,} MiB, which is the limit")
+    return Undecodable(
+        f"it has more than {limit >> 20:,} MiB, which is the limit",
+        instead="Record a shorter run, or smaller values.",
+    )
 
 
-def decode(content: bytes, *, limit: int = LIMIT) -> str:
+def decode(content: bytes, *, limit: int = LIMIT, long_lines: bool = False) -> str:
     """The text of some bytes.
 
     Raises:
@@ -125,7 +140,8 @@ def decode(content: bytes, *, limit: int = LIMIT) -> str:
         raise Undecodable(f"{told}. Save it as UTF-8", line, column) from error
     # Files that were put together have a mark where each of them begins.
     text = text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
-    _check_lines(text)
+    if not long_lines:
+        _check_lines(text)
     return text
 
 
@@ -136,8 +152,8 @@ def _check_lines(text: str) -> None:
         if end < 0:
             line = text.count("\n", 0, start) + 1
             raise Undecodable(
-                f"line {line:,} is longer than the limit of {MAX_LINE >> 20} MiB. "
-                "Put each event of a large document on a line of its own"
+                f"line {line:,} is longer than the limit of {MAX_LINE >> 20} MiB",
+                instead="Put each event of a large document on a line of its own.",
             )
         start = end + 1
 

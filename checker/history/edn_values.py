@@ -13,10 +13,10 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable
-from math import isfinite
 from typing import Any
 
-from checker.files.limits import MAX_DIGITS, TOO_MANY_DIGITS, is_too_large
+from checker.files.decimals import ExactFloat, parse_decimal
+from checker.files.limits import MAX_DIGITS, TOO_MANY_DIGITS, OverLimit, is_too_large
 
 MAX_NAMESPACE = 200
 """Characters in the namespace of a map, which is copied into each key."""
@@ -80,14 +80,16 @@ def word(text: str, at: int) -> Any:
 
 
 def _number(text: str, at: int) -> Any:
-    """A whole number, one with a point, or a text for what is neither: a ratio, or more than a computer's numbers hold."""
+    """An integer, a decimal, or the text of a ratio."""
     if INTEGER.fullmatch(text):
         if len(text.strip("+-N")) > MAX_DIGITS:
             raise BadEdn(TOO_MANY_DIGITS, at)
         return int(text.rstrip("N"))
     if REAL.fullmatch(text):
-        value = float(text.rstrip("M"))
-        return value if isfinite(value) else Verbatim(text)
+        try:
+            return parse_decimal(text.rstrip("M"))
+        except OverLimit as error:
+            raise BadEdn(str(error), at) from None
     if RATIO.fullmatch(text):
         return Verbatim(text)
     if other := OTHER_BASE.fullmatch(text):
@@ -203,7 +205,7 @@ def written(value: Any) -> str:
         return f"#{{{' '.join(sorted(map(written, value)))}}}"
     if value is None:
         return "nil"
-    if isinstance(value, Verbatim) or (isinstance(value, str) and KEYWORD.fullmatch(value)):
+    if isinstance(value, Verbatim | ExactFloat) or (isinstance(value, str) and KEYWORD.fullmatch(value)):
         return str(value)
     return json.dumps(value, ensure_ascii=False)
 

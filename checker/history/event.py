@@ -100,7 +100,7 @@ def event(given: Any, at: Location, *, strict: bool) -> Event:
         given[names["key"]] if "key" in names else None,
         value,
         version,
-        time if type(time) in (int, float) else None,
+        time if type(time) is int or isinstance(time, float) else None,
         at,
     )
 

@@ -9,11 +9,12 @@ from __future__ import annotations
 import json
 from collections.abc import Hashable, Mapping
 from enum import Enum
-from math import inf
+from math import inf, isfinite
 from typing import Any
 
 from attrs import evolve, field, frozen
 
+from checker.files.decimals import parse_decimal
 from checker.lang.errors import CallError, Location
 
 
@@ -76,6 +77,8 @@ def same(value: Any) -> Hashable:
     kind = type(value)
     if kind is int or kind is str or value is None:
         return value  # type: ignore[no-any-return]
+    if kind is float and isfinite(value):
+        return parse_decimal(repr(value))  # hashes like the same number from a file
     if isinstance(value, bool):
         return ("truth", value)
     if isinstance(value, list | tuple):

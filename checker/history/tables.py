@@ -73,8 +73,13 @@ def table_events(text: str, name: str, first: int, separator: str) -> Iterator[E
                     "the text ends in the middle of this row", at, "Complete the row, and end its line."
                 )
             yield event(_cells(names, row, at), at, strict=True)
-    except csv.Error as error:
-        raise _wrong(f"this row cannot be read: {error}", Location(name, line)) from error
+    except csv.Error as error:  # the lenient reader only rejects a cell that is too long
+        raise _wrong(
+            f"this row cannot be read: {error}",
+            Location(name, line),
+            f"A cell may have {csv.field_size_limit():,} characters. Record longer values in a JSON history; "
+            "if no value is that long, look for a quote that is not closed.",
+        ) from error
 
 
 def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:

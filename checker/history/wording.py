@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -17,6 +18,7 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.files.decimals import ExactFloat
 from checker.history.edn_values import Verbatim
 from checker.history.operations import Operation, Outcome
 from checker.lang.escaping import escape
@@ -76,13 +78,25 @@ ALL = 16
 
 ENDS = 5
 
+MAX_LENGTH = 500
+"""Maximum number of characters of a value that is shown in full."""
+
 
 def text(value: Any) -> str:
-    """A value on one line, in the notation of its file."""
+    """A value on one line, in the notation of its file. A long one is shortened."""
+    full = _format(value)
+    if len(full) <= MAX_LENGTH:
+        return full
+    # The checksum tells apart values that differ only in the part that is left out.
+    checksum = zlib.crc32(full.encode(errors="surrogatepass"))
+    return f"{full[:30]}… {len(full) - 60:,} more characters, checksum {checksum:08x} …{full[-30:]}"
+
+
+def _format(value: Any) -> str:
     edn = _notation.get() is Notation.EDN
     if value is None:
         return "nil" if edn else "null"
-    if isinstance(value, Verbatim):
+    if isinstance(value, Verbatim | ExactFloat):
         return str(value)
     if isinstance(value, str):
         return value if edn and KEYWORD.fullmatch(value) else json.dumps(value, ensure_ascii=False)

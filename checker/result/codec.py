@@ -220,7 +220,7 @@ def _decode_int(data: Any, kind: FiniteType, path: str) -> int:
             return int(data["#bigint"])
         except (TypeError, ValueError):
             _bad(data, kind, path)
-    if isinstance(data, float):
+    if isinstance(data, float) and data.is_integer():
         data = whole(repr(data))
     if isinstance(data, bool) or not isinstance(data, int):
         _bad(data, kind, path)

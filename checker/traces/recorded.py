@@ -16,6 +16,7 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.files.decimals import parse_decimal
 from checker.files.kinds import kind_of_data
 from checker.files.strict_json import LimitedDecoder
 from checker.lang.errors import CallError, suggestion
@@ -48,7 +49,12 @@ def parse(text: str) -> Any:
     Raises:
         ValueError: for text that is not JSON or exceeds a limit.
     """
-    return LimitedDecoder(parse_float=whole).decode(text)
+    return LimitedDecoder(parse_float=_parse_number).decode(text)
+
+
+def _parse_number(text: str) -> int | float:
+    number = parse_decimal(text)
+    return whole(text) if number.is_integer() else number
 
 
 def read_trace(data: Any, property_name: str | None = None) -> Recorded:

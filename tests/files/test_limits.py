@@ -23,7 +23,7 @@ from checker.cli.app import group
 from checker.files import text
 from checker.files.text import read_text
 from checker.files.toml import read_toml
-from checker.history import read_history
+from checker.history import read_history, reading, wording
 from checker.lang.errors import CallError
 from checker.traces.lines import by_container, log_of
 
@@ -269,3 +269,55 @@ def test_a_large_history_may_be_on_one_line(template: str, tmp_path: Path) -> No
     call = template % json.dumps("v" * 500)
     (tmp_path / "file").write_text("[" + ", ".join([call, call.replace("invoke", "ok")] * 2000) + "]")
     assert len(read_history(tmp_path / "file").operations) == 2000
+
+
+def test_a_compressed_journal_may_have_a_long_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    from checker.cli.journals import is_journal
+    from impl.journal_reader import _lines
+
+    monkeypatch.setattr(text, "MAX_LINE", 100)
+    lines = [{"format": "quorate-journal"}, {"snapshot": "x" * 1000}]
+    file = tmp_path / "journal.jsonl.gz"
+    file.write_bytes(gzip.compress("".join(f"{json.dumps(line)}\n" for line in lines).encode()))
+    assert is_journal(str(file))
+    assert list(_lines(file)) == lines
+
+
+def test_a_journal_as_its_node_wrote_it_has_no_size_limit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    from checker.cli.journals import _check_file
+
+    monkeypatch.setattr(text, "LIMIT", 10)
+    file = tmp_path / "journal.jsonl"
+    file.write_text('{"format": "quorate-journal"}\n')
+    _check_file(file)
+    with pytest.raises(CallError, match="cannot be read"):
+        _check_file(tmp_path)
+
+
+def test_long_values_are_shortened_and_still_differ(tmp_path: Path) -> None:
+    written, read = (json.dumps("x" * 5000 + middle + "x" * 5000) for middle in "ab")
+    history = read_back(JSON_EVENT % written).replace(
+        f'"read", "value": {written}', f'"read", "value": {read}'
+    )
+    result = run(tmp_path, HISTORY, history)
+    assert result.exit_code == 1
+    assert len(result.stdout) < 3000
+    assert wording.text(written) != wording.text(read)
+
+
+@pytest.mark.parametrize(
+    ("content", "advice"),
+    [
+        (gzip.compress(read_back(JSON_EVENT % 1).encode())[:-20], "cut off or damaged"),
+        (gzip.compress(b"\n" * (2 << 20)), "Record a shorter run"),
+        (b"process,type,f,value\n0,invoke,write," + b"x" * 200_000, "A cell may have 131,072 characters"),
+    ],
+    ids=["truncated", "too large", "long cell"],
+)
+def test_the_advice_fits_the_cause(
+    content: bytes, advice: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(reading, "LIMIT", 1 << 20)
+    assert advice in run(tmp_path, HISTORY, content).stderr

@@ -78,12 +78,17 @@ def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, content: bytes)
     ],
 )
 def test_what_is_no_text_is_refused_with_the_reason(tmp_path: Path, content: bytes, words: str) -> None:
-    """The caller's own code and advice go with it."""
+    """The caller's own code and advice go with it, unless the file is only damaged."""
     file = tmp_path / "file"
     file.write_bytes(content)
     with pytest.raises(CallError, match=words) as refused:
         read_text(file, "some/code", "Give another one.")
-    assert (refused.value.problem.code, refused.value.problem.instead) == ("some/code", "Give another one.")
+    problem = refused.value.problem
+    assert problem.code == "some/code"
+    if words in ("ended before", "Unknown compression method"):
+        assert "cut off or damaged" in problem.instead
+    else:
+        assert problem.instead == "Give another one."
 
 
 def test_a_byte_that_is_no_letter_is_pointed_at() -> None:
