@@ -18,6 +18,8 @@ from checker.cli.app import group
 from checker.library.finding import library
 from tests.browser.walks import LETTERS
 
+pytestmark = pytest.mark.slow
+
 PATIENCE_MS = 120_000
 """A busy machine may take its time: this only ends what hangs."""
 
@@ -64,7 +66,6 @@ def press(page: Page, name: str, number: int) -> None:
     at_step(page, number, number)
 
 
-@pytest.mark.slow
 def test_a_run_to_a_violation_by_clicks_and_its_link(serve: Serve, opened: Callable[..., Page]) -> None:
     """Two leaders in one term: a vote is forgotten in a crash. Then the link is opened elsewhere, and stepped back."""
     page = opened(serve("raft-forgets-vote"))
@@ -91,7 +92,6 @@ def test_a_run_to_a_violation_by_clicks_and_its_link(serve: Serve, opened: Calla
     at_step(other, 0, 8)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec",
     [
@@ -117,7 +117,6 @@ def test_twenty_clicks_in_every_protocol_and_the_link_of_the_run(
     assert (page.locator("#state").inner_text(), page.locator("#lights").inner_text()) == shown
 
 
-@pytest.mark.slow
 def test_figure_8_is_three_clicks_from_its_decisive_step(serve: Serve, opened: Callable[..., Page]) -> None:
     """The run, the step with what the variant says of its mistake, the reason of what is violated.  An exercise asks for the step: so
     nothing marks it before."""
@@ -177,7 +176,6 @@ def test_with_the_keyboard_alone(serve: Serve, opened: Callable[..., Page]) -> N
     at_step(page, 2, 2)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [320, 360])
 def test_on_a_phone_nothing_is_cut_off(serve: Serve, opened: Callable[..., Page], width: int) -> None:
     """The page is as wide as the screen, and buttons are large enough for a finger."""
@@ -223,7 +221,6 @@ def test_a_search_adds_its_run_and_the_correct_protocol_parts_from_it(
     page.locator(".answer", has_text="They part at step").wait_for()
 
 
-@pytest.mark.slow
 def test_a_saved_page_goes_through_the_run_without_a_server(
     opened: Callable[..., Page], tmp_path: Path
 ) -> None:

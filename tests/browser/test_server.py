@@ -88,6 +88,7 @@ def test_a_wrong_question_is_refused(client: httpx.Client, path: str, content: s
     assert answer.status_code == status
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["/..%2fserver.py", "/%2e%2e/server.py", "/nothing.js", "/__init__.py"])
 def test_no_other_file_is_served(client: httpx.Client, path: str) -> None:
     assert client.get(path).status_code == 404

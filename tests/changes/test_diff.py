@@ -82,12 +82,14 @@ def outcomes(found: Difference) -> dict[str, str]:
     return {one.name: one.outcome for one in found.properties if one.outcome != "kept"}
 
 
+@pytest.mark.slow
 def test_a_version_compared_with_itself(tmp_path: Path) -> None:
     """No difference, and no doubt: it is the same program."""
     found = difference(tmp_path, ("one clerk", "a single clerk"))
     assert (found.exit_code, found.same_steps, found.methods, outcomes(found)) == (0, True, (), {})
 
 
+@pytest.mark.slow
 def test_a_lost_property_ends_with_1(tmp_path: Path) -> None:
     """With the run to the first step that only the new version has."""
     found = difference(tmp_path, (SERVES, "if s.served >= self.most:"))
@@ -97,6 +99,7 @@ def test_a_lost_property_ends_with_1(tmp_path: Path) -> None:
     assert (found.only_new.steps, found.only_old) == (1, None)
 
 
+@pytest.mark.slow
 def test_what_can_no_longer_happen_is_lost(tmp_path: Path) -> None:
     """A stricter guard violates no invariant; a `sometimes` notices."""
     found = difference(tmp_path, ("if s.given < self.most", "if s.given < 1"))
@@ -106,6 +109,7 @@ def test_what_can_no_longer_happen_is_lost(tmp_path: Path) -> None:
     assert found.only_old.steps == 2
 
 
+@pytest.mark.slow
 def test_a_change_that_does_nothing_here_is_no_pass(tmp_path: Path) -> None:
     """Another text, the same steps within the bounds: nothing was tested."""
     found = difference(tmp_path, (SERVES, "if s.served >= s.given or s.served > 8:"))
@@ -121,6 +125,7 @@ def test_a_condition_that_no_property_misses_is_no_pass(tmp_path: Path) -> None:
     assert [one.condition for one in found.unnoticed] == ["s.served == 0 and s.given == 1", "s.served == 0"]
 
 
+@pytest.mark.slow
 def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
     """Serving two at once is right only where two wait; and the invariant reads what that changes."""
     more = """if s.served + 2 <= s.given:
@@ -148,6 +153,7 @@ def test_another_value_of_a_constant_is_a_change(tmp_path: Path) -> None:
     assert difference(tmp_path, ("Between(1, 9)] = 1", "Between(1, 9)] = 2"), "batch=1").same_steps
 
 
+@pytest.mark.slow
 def test_a_constant_that_one_version_has_is_named(tmp_path: Path) -> None:
     """It sets nothing in the other one, and the report says so."""
     change = ("    batch: Annotated[int, Between(1, 9)] = 1", "    lot: Annotated[int, Between(1, 9)] = 1")
@@ -159,6 +165,7 @@ def test_a_constant_that_one_version_has_is_named(tmp_path: Path) -> None:
     assert "only the old version has the constant batch" in DifferenceReport((found,)).text()
 
 
+@pytest.mark.slow
 def test_another_beginning_is_a_difference(tmp_path: Path) -> None:
     """After no step at all."""
     found = difference(tmp_path, ("return State(0, 0)", "return State(1, 0)"))
@@ -166,6 +173,7 @@ def test_another_beginning_is_a_difference(tmp_path: Path) -> None:
     assert "after 0 steps" in DifferenceReport((found,)).text()
 
 
+@pytest.mark.slow
 def test_other_final_states_are_asked_for_again(tmp_path: Path) -> None:
     """The steps are the same, and yet there is a deadlock."""
     found = difference(tmp_path, ("return s.served == self.most", "return s.served == 0"))
@@ -198,6 +206,7 @@ def test_an_added_property_that_fails_is_no_pass(tmp_path: Path) -> None:
     assert difference(tmp_path, ("@always", added)).exit_code == 1
 
 
+@pytest.mark.slow
 def test_other_states_are_compared_by_their_properties_alone(tmp_path: Path) -> None:
     """And the report says so."""
     found = difference(tmp_path, ("    served: Count", "    served: Count\n    closed: bool = False"))

@@ -13,6 +13,8 @@ from tests.changes.comparing import compare, edited, outcomes
 from tests.changes.test_diff import TICKETS
 from tests.changes.test_rolling import GREETS
 
+pytestmark = pytest.mark.slow
+
 Edits = tuple[tuple[str, str], ...]
 
 PAYMENTS = '''
@@ -280,7 +282,6 @@ PROTOCOL_CHANGES: dict[str, tuple[Edits, int]] = {
 }  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", PROTOCOL_CHANGES)
 def test_changes_to_a_node_protocol(tmp_path: Path, change: str) -> None:
     edits, code = PROTOCOL_CHANGES[change]

@@ -25,6 +25,7 @@ LOCALS = TICKETS.replace(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "same"),
     [

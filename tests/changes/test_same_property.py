@@ -103,6 +103,7 @@ def lock(way: str, value: int, *edits: tuple[str, str]) -> dict[str, str]:
     return {"spec.py": spec, "limits.py": f"MOST = {value}", "most.json": str(value)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS)
 def test_a_weakened_property_hides_no_loss(tmp_path: Path, way: str) -> None:
     difference = compare(tmp_path, lock(way, 1), lock(way, 2, BUG), "Lock")
@@ -110,12 +111,14 @@ def test_a_weakened_property_hides_no_loss(tmp_path: Path, way: str) -> None:
     assert "exclusive, as the old version defines it, fails" in render(difference)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", [way for way in WAYS if way != "globals"])
 def test_an_unchanged_property_is_gained_by_a_fix(tmp_path: Path, way: str) -> None:
     difference = compare(tmp_path, lock(way, 1, BUG), lock(way, 1), "Lock")
     assert (difference.exit_code, outcomes(difference)) == (0, {"exclusive": "gained"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "way", ["class attribute", "default of a constant", "model passed on", "method of the state"]
 )
@@ -125,6 +128,7 @@ def test_weakening_a_failing_property_gains_nothing(tmp_path: Path, way: str) ->
     assert verdict(difference).endswith("exclusive still fails")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "setting", ["MOST = 2", "most: int = 2", "def limit(self) -> int:\n        return 2"]
 )
@@ -143,6 +147,7 @@ class Wider(Lock):
     assert outcomes(compare_classes(tmp_path, spec, "Lock", "Wider")) == {"exclusive": "lost"}
 
 
+@pytest.mark.slow
 def test_the_explanation_uses_the_old_values(tmp_path: Path) -> None:
     for index, way in enumerate(("class attribute", "model passed on")):
         (folder := tmp_path / str(index)).mkdir()
@@ -155,12 +160,14 @@ def test_the_explanation_uses_the_old_values(tmp_path: Path) -> None:
 PLAIN = edited(LOCK, ("LIMIT", "1"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mark", ["sometimes", "lemma", "final", "boundary"])
 def test_another_kind_is_another_property(tmp_path: Path, mark: str) -> None:
     difference = compare(tmp_path, PLAIN, edited(PLAIN, BUG, ("@always", f"@{mark}")), "Lock")
     assert (difference.exit_code, outcomes(difference)["exclusive"]) == (1, "lost")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "code"),
     [
@@ -173,11 +180,13 @@ def test_only_a_weaker_wording_is_reported(tmp_path: Path, body: str, code: int)
     assert compare(tmp_path, PLAIN, edited(PLAIN, ("len(s.inside) <= 1", body)), "Lock").exit_code == code
 
 
+@pytest.mark.slow
 def test_an_old_property_is_checked_on_a_state_with_more_fields(tmp_path: Path) -> None:
     new = edited(PLAIN, BUG, ("<= 1", "<= 2"), ("#state", "shared: bool = False"))
     assert outcomes(compare(tmp_path, PLAIN, new, "Lock")) == {"exclusive": "lost"}
 
 
+@pytest.mark.slow
 def test_an_old_property_that_cannot_be_checked_is_inconclusive(tmp_path: Path) -> None:
     new = edited(PLAIN, BUG, ("<= 1", "<= 2"), ("inside", "holders"))
     difference = compare(tmp_path, PLAIN, new, "Lock")
@@ -254,6 +263,7 @@ def climb(folder: Path, *edits: tuple[str, str], base: tuple[tuple[str, str], ..
     return compare(folder, edited(CLIMB, *base), edited(CLIMB, *base, *edits), "Climb")
 
 
+@pytest.mark.slow
 def test_a_narrower_range_of_a_temporal_parameter_hides_no_loss(tmp_path: Path) -> None:
     assert outcomes(climb(tmp_path, STOPS_EARLY, ("Between(0, 2)", "Between(0, 1)"))) == {"reaches": "lost"}
 
@@ -265,6 +275,7 @@ def test_a_wider_range_fails_in_the_new_version_only(tmp_path: Path) -> None:
     assert (difference.same_steps, lost.name, lost.old.holds) == (True, "reaches", True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "edit",
     [
@@ -277,6 +288,7 @@ def test_a_more_permissive_refinement_hides_no_loss(tmp_path: Path, edit: tuple[
     assert outcomes(climb(tmp_path, JUMPS, edit)) == {"as_ladder": "lost"}
 
 
+@pytest.mark.slow
 def test_no_line_of_a_lost_refinement_ends_at_its_colon(tmp_path: Path) -> None:
     base = (("by <= 3", "by <= 2"),)
     difference = climb(tmp_path, ("None if s.k >= 2", "State(0) if s.k >= 2"), base=base)
@@ -286,12 +298,14 @@ def test_no_line_of_a_lost_refinement_ends_at_its_colon(tmp_path: Path) -> None:
     assert all(indents[index + 1] > indents[index] for index, line in enumerate(lines) if line.endswith(":"))
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.version_info < (3, 12), reason="`type` statements are new in Python 3.12")
 def test_a_type_statement_behind_a_parameter_counts(tmp_path: Path) -> None:
     edits = STOPS_EARLY, ("Between(0, 2)", "Between(0, 1)")
     assert outcomes(climb(tmp_path, *edits, base=(("Level =", "type Level ="),))) == {"reaches": "lost"}
 
 
+@pytest.mark.slow
 def test_the_constants_of_an_abstract_model_count(tmp_path: Path) -> None:
     base = (
         ("class Ladder(Model[State]):", "class Ladder(Model[State]):\n    stride: int = 1"),
@@ -301,6 +315,7 @@ def test_the_constants_of_an_abstract_model_count(tmp_path: Path) -> None:
     assert outcomes(climb(tmp_path, JUMPS, ("stride='1'", "stride='2'"), base=base)) == {"as_ladder": "lost"}
 
 
+@pytest.mark.slow
 def test_the_fairness_of_an_abstract_model_counts(tmp_path: Path) -> None:
     base = (
         ("    @action\n", "    @action(fair='weak')\n"),
@@ -322,6 +337,7 @@ BLINKS = (
 NEEDS_LIGHT = ("s.k >= 2 else", "s.k >= 2 or not s.on else")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "stronger",
     [
@@ -333,6 +349,7 @@ def test_stronger_fairness_hides_no_loss(tmp_path: Path, stronger: tuple[tuple[s
     assert outcomes(climb(tmp_path, NEEDS_LIGHT, *stronger, base=BLINKS)) == {"reaches": "lost"}
 
 
+@pytest.mark.slow
 def test_an_added_action_brings_its_own_fairness(tmp_path: Path) -> None:
     finishes = """@action
     def finishes(self, s: State) -> State | None:
@@ -344,6 +361,7 @@ def test_an_added_action_brings_its_own_fairness(tmp_path: Path) -> None:
     assert (difference.exit_code, outcomes(difference)) == (0, {"reaches": "gained"})
 
 
+@pytest.mark.slow
 def test_naming_a_changed_action_does_not_reword_a_property(tmp_path: Path) -> None:
     base = (
         STOPS_EARLY,
@@ -353,11 +371,13 @@ def test_naming_a_changed_action_does_not_reword_a_property(tmp_path: Path) -> N
     assert (difference.exit_code, outcomes(difference)) == (0, {"reaches": "gained"})
 
 
+@pytest.mark.slow
 def test_an_old_temporal_property_is_checked_on_other_state_classes(tmp_path: Path) -> None:
     difference = climb(tmp_path, STOPS_EARLY, BLINKS[0], ("s.k >= i", "s.k >= i - 1"))
     assert outcomes(difference)["reaches"] == "lost"
 
 
+@pytest.mark.slow
 def test_a_weaker_final_predicate_hides_no_deadlock(tmp_path: Path) -> None:
     base = (("return s.k >= 1", "return s.k >= 2"), ("Between(0, 2)", "Between(0, 1)"))
     difference = climb(tmp_path, STOPS_EARLY, ("return s.k >= 2", "return s.k >= 1"), base=base)
@@ -368,11 +388,13 @@ BOUNDARY = ("#model", "@boundary\n    def few(self, s: State) -> bool:\n        
 CROWDED = edited(LOCK, ("LIMIT", "2"), (">= 1 else", ">= 3 else"))
 
 
+@pytest.mark.slow
 def test_a_new_boundary_hides_no_loss(tmp_path: Path) -> None:
     difference = compare(tmp_path, edited(LOCK, ("LIMIT", "2")), edited(CROWDED, BOUNDARY), "Lock")
     assert outcomes(difference) == {"exclusive": "lost"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "edit",
     [
@@ -385,6 +407,7 @@ def test_searching_less_is_no_fix(tmp_path: Path, edit: tuple[str, str]) -> None
     assert compare(tmp_path, CROWDED, edited(CROWDED, edit), "Lock").exit_code == 3
 
 
+@pytest.mark.slow
 def test_a_stronger_assumption_is_no_fix(tmp_path: Path) -> None:
     spec = edited(
         PLAIN,

@@ -165,6 +165,7 @@ def endings(result: Result) -> dict[str, tuple[str | None, int]]:
     return {name: (trace.steps[-1].action, len(trace.steps) - 1) for name, trace in traces.items() if trace}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [True, False])
 @pytest.mark.parametrize("engine", ["python", NATIVE])
 def test_every_type_of_bound_gives_a_shortest_counterexample(engine: Any, symmetry: bool) -> None:
@@ -203,6 +204,7 @@ def test_a_simulation_checks_the_successors_that_it_cannot_take(name: str) -> No
     assert endings(result)[name][0] == EXPECTED[name][0]
 
 
+@pytest.mark.slow
 def test_the_trace_can_be_printed_saved_and_explored() -> None:
     result = check(Overflowing(), engine="python", keep_going=True)
     assert "never_leaps" in text.render(result)

@@ -218,6 +218,7 @@ def test_a_budget_also_stops_endless_initial_states() -> None:
     assert result.exit_code == 3
 
 
+@pytest.mark.slow
 def test_an_interruption_is_a_budget_that_ran_out() -> None:
     """Ctrl-C in a terminal ends with what is known so far."""
     result = check(ENDLESS, stopped=lambda: True)

@@ -35,6 +35,7 @@ def check(tmp_path, monkeypatch, quorate):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lazy", [False, True], ids=["load", "action"])
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_a_changed_input_is_checked_again(check, monkeypatch, name, lazy):
@@ -56,6 +57,7 @@ def test_a_file_that_a_property_reads(check):
     assert check() == VIOLATED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", ["top", "action"])
 @pytest.mark.parametrize(
     "read", ["os.getenv('LIMIT', 3)", "dict(os.environ).get('LIMIT', 3)", "os.environb.get(b'LIMIT', 3)"]
@@ -115,6 +117,7 @@ def test_a_spec_behind_a_retargeted_link(check):
         assert check() == (PASS if limit == 3 else VIOLATED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("folder", ["lib", "venv/site-packages"])
 def test_a_module_that_an_earlier_spec_imported(check, monkeypatch, folder):
     monkeypatch.syspath_prepend(os.path.abspath(folder))
@@ -139,6 +142,7 @@ def test_a_module_that_was_loaded_before_is_not_trusted(check, monkeypatch):
     assert [check(), check()] == [PASS, PASS]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "code",
     [
@@ -206,6 +210,7 @@ def edit_within_a_second(file: str, before: str, after: str) -> None:
     os.utime(file, ns=(second + 2000, second + 2000))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--no-cache",)])
 @pytest.mark.parametrize("lazy", [False, True], ids=["load", "action"])
 @pytest.mark.parametrize("name", ["neighbour", "by location", "run_module"])

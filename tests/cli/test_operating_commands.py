@@ -51,6 +51,7 @@ def test_a_change_without_a_majority_names_both_ways_out(
     assert "quorate cluster export --from-folder" in done.stderr
 
 
+@pytest.mark.slow
 def test_a_stopped_cluster_is_told_in_words(tmp_path: Path) -> None:
     """Not with the number of an error of the system."""
     make(tmp_path / "cluster", ("n1", "n2", "n3"), "store")

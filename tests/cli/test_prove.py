@@ -168,6 +168,7 @@ def test_a_tiny_timeout_proves_nothing_and_says_why(quorate, method):
     assert "proved for this size" not in result.stdout
 
 
+@pytest.mark.slow
 def test_tiny_queries_leave_open_what_they_do_not_answer(quorate):
     result = quorate(
         "prove", "paxos", "--method", "bmc", "--depth", "12", "--query-timeout", "0.000001", "--no-deadlock"

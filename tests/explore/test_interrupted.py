@@ -184,6 +184,7 @@ class Catches(Steps):
 ENDLESS = [Begins, Acts, Holds, Inside, Ranges, Hopes, Catches]
 
 
+@pytest.mark.slow
 @in_any_thread
 @pytest.mark.parametrize("model", ENDLESS, ids=lambda model: model.__name__)
 def test_a_function_that_never_returns_is_a_mistake_with_its_line(model: type[Model[Any]], run: Any) -> None:

@@ -180,6 +180,7 @@ PACKERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pack", PACKERS.values(), ids=PACKERS)
 def test_a_decompression_bomb_is_not_expanded(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
     file = tmp_path / "file"

@@ -111,6 +111,7 @@ def test_any_text_is_read_or_refused(text: str) -> None:
         pair(events, notation)
 
 
+@pytest.mark.slow
 @quickly
 @given(TEXTS, st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "utf-32"]))
 def test_a_text_is_decoded_from_each_encoding(text: str, encoding: str) -> None:

@@ -209,6 +209,7 @@ def test_a_refusal_does_not_wait():
     assert not waits(started(TWO), Request(WRITE))
 
 
+@pytest.mark.slow
 def test_a_leader_without_followers_writes_with_its_next_heartbeat(tmp_path):
     async def live():
         hosts = Hosts(tmp_path)

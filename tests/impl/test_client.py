@@ -108,6 +108,7 @@ def refusing(times: int) -> Answer:
     return answer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("method", ["persist", "majority"])
 def test_a_client_does_not_wait_for_nodes_that_do_not_run(client: Made, method: str) -> None:
     """That is known long before its patience is over."""

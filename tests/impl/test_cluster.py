@@ -80,6 +80,7 @@ def test_the_commands_do_what_they_say(cluster: Path) -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_node_tells_how_long_its_clients_wait(cluster: Path) -> None:
     """In the status, and to Prometheus."""
     with StoreClient(cluster, node=leader(cluster)) as store:
@@ -128,6 +129,7 @@ def test_without_a_majority_nothing_is_said_to_be_done(cluster: Path) -> None:
     local.start(cluster, settings.read(cluster), ["n1", "n2"])
 
 
+@pytest.mark.slow
 def test_values_may_be_long_but_not_endless(cluster: Path) -> None:
     """Many at once do not fit into one message between nodes."""
     with StoreClient(cluster) as store:
@@ -137,6 +139,7 @@ def test_values_may_be_long_but_not_endless(cluster: Path) -> None:
         assert store.put("longer", b"x" * (1 << 20) + b"x").status_code == 413
 
 
+@pytest.mark.slow
 def test_a_node_whose_port_is_taken_says_so(cluster: Path, tmp_path: Path) -> None:
     """With the last line of its log."""
     folder = tmp_path / "other"
@@ -252,6 +255,7 @@ def test_a_key_with_an_end_of_a_line_is_another_one(cluster: Path) -> None:
     assert run("kv", "get", "abc", cluster=cluster) == (0, "precious\n")
 
 
+@pytest.mark.slow
 def test_calls_that_nobody_could_do_end_with_2(cluster: Path) -> None:
     """And say what the limit is."""
     long = b"x" * ((1 << 20) + 1)

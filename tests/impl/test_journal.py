@@ -191,6 +191,7 @@ def test_journals_of_different_versions_are_not_judged_together(tmp_path: Path) 
         explain(journals, None)
 
 
+@pytest.mark.slow
 def test_lines_that_were_cut_out_doubled_or_swapped_are_noticed(tmp_path: Path) -> None:
     """Nobody says then that the protocol was broken."""
 
@@ -249,6 +250,7 @@ def test_a_turn_has_the_number_of_its_first_line(turn: int, tmp_path: Path) -> N
     assert f"line 4 is of turn {turn}" in problem.why
 
 
+@pytest.mark.slow
 def test_nonsense_in_a_journal_is_understood_or_pointed_at(tmp_path: Path) -> None:
     """Be it a whole line or a part of one, of the heading or of what follows."""
     lines = campaign(tmp_path)
@@ -299,6 +301,7 @@ def test_instances_begin_with_their_start_and_only_then(tmp_path: Path) -> None:
         assert (again.place, "starts again" in again.why) == (place + 1, True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("effects", "explained"),
     [

@@ -62,6 +62,7 @@ def test_a_log_that_leads_elsewhere_is_left_alone(tmp_path: Path) -> None:
     assert (tmp_path / "log.jsonl").read_text() == ""
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="this system has no disk that is always full")
 def test_a_full_disk_takes_lines_and_nothing_else() -> None:
     """The process goes on, and ends as it would have."""

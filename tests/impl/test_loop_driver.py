@@ -96,6 +96,7 @@ def test_the_loop_goes_on_while_a_brief_job_hangs(drive):
     assert drive(main()) == ("stand-in", [(True, "loop"), (None, "disk")], "disk")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_begun", [False, True])
 def test_closing_waits_for_a_brief_job(drive, has_begun):
     async def main():
@@ -109,6 +110,7 @@ def test_closing_waits_for_a_brief_job(drive, has_begun):
     assert drive(main()) == [None]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("turns", range(5))
 def test_a_run_may_end_in_any_turn_after_a_slow_job(drive, turns):
     """The loop runs once more, to end the threads of its executor."""
@@ -181,6 +183,7 @@ def test_jobs_keep_their_order_and_one_thread_runs_the_loop(drive, monkeypatch, 
     assert (done, threads) == ([*range(300)], {"loop", "stand-in"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hangs", [False, True])
 def test_a_signal_reaches_the_loop(drive, hangs):
     before = signal.getsignal(signal.SIGHUP)

@@ -191,6 +191,7 @@ def test_a_name_that_is_too_long_is_told_by_the_server(store: StoreClient) -> No
     assert (answer.status_code, "64,000 bytes" in answer.text) == (414, True)
 
 
+@pytest.mark.slow
 @settings(derandomize=True, database=None)
 @given(some.text(max_size=30), some.text(alphabet=":abYSBi", max_size=12))
 def test_no_two_names_share_a_register(one: str, other: str) -> None:

@@ -104,6 +104,7 @@ FIRES: Mapping[str, Mapping[str, float]] = {
 """What makes each alert fire."""
 
 
+@pytest.mark.slow
 def test_no_alert_fires_without_a_reason_and_each_with_one(cluster: Path) -> None:
     """On the metrics of real nodes, of which a few numbers are changed."""
     for name in NODES:
@@ -126,6 +127,7 @@ def test_a_cluster_of_which_no_node_runs_has_no_leader() -> None:
     assert fires(rules()["QuorateHasNoLeader"], silent, silent)
 
 
+@pytest.mark.slow
 def test_every_metric_of_the_page_exists(cluster: Path) -> None:
     found = " ".join(sample(cluster, "n1"))
     told = {*re.findall(r"quorate_\w+", PAGE.read_text())} - {"quorate_requests_refused_total"}

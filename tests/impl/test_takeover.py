@@ -186,6 +186,7 @@ def test_a_new_node_gets_its_snapshot_slowly_and_has_longer_to_store_it(is_new, 
     assert seen == [(min(len(LONG), frames.PART * (piece + 1)), len(LONG)) for piece in range(17 * is_new)]
 
 
+@pytest.mark.slow
 def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatch):  # noqa: F811 - the fixture
     monkeypatch.setattr(frames, "REST_S", 3600)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)

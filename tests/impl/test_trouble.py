@@ -83,6 +83,7 @@ def test_certificates_that_are_none_are_named(tmp_path: Path) -> None:
     assert (code, "authority.pem` holds no certificate" in text) == (2, True), text
 
 
+@pytest.mark.slow
 def test_the_files_of_another_cluster_are_named(alone: Path, tmp_path: Path) -> None:
     """Its authority, and its token."""
     make(tmp_path / "other", ["n1"], "causal-store")
@@ -99,6 +100,7 @@ def test_the_files_of_another_cluster_are_named(alone: Path, tmp_path: Path) -> 
     assert "certificate" in run("cluster", "status", cluster=copy)[1]
 
 
+@pytest.mark.slow
 def test_what_was_never_sent_was_not_done(tmp_path: Path) -> None:
     """Where no node runs, nobody has to wonder."""
     make(tmp_path / "cluster", ["n1", "n2", "n3"], "store")

@@ -111,6 +111,7 @@ def test_an_install_from_pypi_is_recognised(line: str, from_pypi: bool) -> None:
     assert bool(FROM_PYPI.search(line.replace("NAME", "quorate"))) == from_pypi
 
 
+@pytest.mark.slow
 def test_nothing_installs_quorate_from_pypi() -> None:
     files = [*ROOT.glob("*.md")]
     for folder in ("checker", "docs", "impl", "specs", "tests"):

@@ -80,6 +80,7 @@ def test_a_map_holds_what_the_dict_holds(table: dict[int, int]) -> None:
     assert 99 not in made
 
 
+@pytest.mark.slow
 @given(TABLES, KEYS, st.integers())
 def test_setting_a_key_is_setting_it_in_a_copy(table: dict[int, int], key: int, value: int) -> None:
     """The old map stays as it was; a key that is not there cannot be set."""

@@ -34,6 +34,7 @@ def audit(
     return Audit(Host(model.library, model.codec, model.bounds, system, questions), None)
 
 
+@pytest.mark.slow
 def test_code_that_means_the_same_passes() -> None:
     """As many states as must be."""
     auditor = audit(TwoPhaseCommit(), TwoPhaseCommit())

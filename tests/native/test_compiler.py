@@ -25,6 +25,7 @@ def compiler(folder: Path) -> Path:
     return script
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["auto", "native"])
 def test_a_compiler_ends_with_the_run(engine, tmp_path, monkeypatch):
     cache = tmp_path / "cache"

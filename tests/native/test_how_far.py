@@ -124,6 +124,7 @@ def test_what_cpython_was_asked_is_counted_before_a_budget_ends_the_search() -> 
     assert seen.actions["crashes_once_more"].taken == sum(times for _, times in seen.left_to_python) > 0
 
 
+@pytest.mark.slow
 def test_a_budget_that_runs_out_in_cpython_leaves_what_was_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """The level that was expanded is known, and the search ends without the answer."""
 

@@ -148,6 +148,7 @@ def test_too_many_questions_are_left_to_the_graph() -> None:
     assert numbered(different[: MOST_PLACES + 1], letters) is None
 
 
+@pytest.mark.slow
 def test_memory_counts_against_the_budget() -> None:
     """With too little there is no answer, and the graph says what ran out."""
 

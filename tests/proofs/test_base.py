@@ -120,6 +120,7 @@ def test_a_found_lemma_is_not_assumed_before_the_first_states_satisfy_it() -> No
     assert proved_without_search(Line(), 2, guess=True) == {"small", "deadlock_freedom"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("k", [2, 3, 4])
 def test_a_deadlock_among_the_first_states_is_found(k: int) -> None:
     """The second state has no successor, and only the first leads to it."""

@@ -33,6 +33,7 @@ def flat(result: Result) -> str:
     return " ".join(render(result).split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("late", ["small_instance", "useful_lemmas"])
 def test_time_that_ends_the_search_for_lemmas_loses_nothing(
     late: str, monkeypatch: pytest.MonkeyPatch

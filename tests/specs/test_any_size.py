@@ -91,6 +91,9 @@ def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
 
 # -- lemmas are needed ------------------------------------------------------------------------------
 
+IMPLIED = {"optimistic-lock": {"who_installs_is_up_to_date"}}
+"""Lemmas that the proof can do without.  They stay because subclasses of the released spec may use them."""
+
 
 @pytest.mark.full
 @pytest.mark.parametrize("entry", specs(quick=False))
@@ -105,7 +108,7 @@ def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) ->
         left = Inductor(claims, Session(), (QUICK,), guesses).largest(rest, goals)
         if set(goals) <= set(left.invariant):
             superfluous.add(lemma)
-    assert superfluous == set()
+    assert superfluous == IMPLIED.get(entry["spec"], set())
 
 
 # -- the size of questions ----------------------------------------------------------------------------

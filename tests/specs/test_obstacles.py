@@ -35,6 +35,7 @@ def test_an_action_does_not_preserve_what_the_manifest_says(entry: dict[str, Any
             assert (name, answer.status, claim.inexact) == (name, "sat", "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("entry", [one for one in OBSTACLES if "like" in one], ids=lambda one: one["spec"])
 def test_a_spec_inherits_its_obstacle(entry: dict[str, Any]) -> None:
     """It derives from a spec that has one, and adds no lemma."""

@@ -116,6 +116,7 @@ def test_a_leader_needs_a_majority() -> None:
     assert "is_quorum(nodes={n2, n5}) is false" in refusal.why
 
 
+@pytest.mark.slow
 def test_two_servers_do_not_leave_at_once() -> None:
     """The library has joint consensus for that, and our Raft has not."""
     trace = events("example")[:800]

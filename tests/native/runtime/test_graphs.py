@@ -78,6 +78,7 @@ def test_agrees_on_a_larger_graph_that_makes_workers_race(models: Mapping[int, M
         assert models[width].run(workers=4, keep_going=1, table_slots=8).outcome() == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("workers", [1, 3])
 def test_traces_are_shortest_behaviours(models: Mapping[int, Model], width: int, workers: int) -> None:
@@ -119,6 +120,7 @@ def test_a_state_beyond_the_boundary_has_a_trace(models: Mapping[int, Model]) ->
         assert search.trace((2,), 3) == [(0,), (1,), (2,)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("width", WIDTHS)
 def test_the_host_answers_escapes(models: Mapping[int, Model], width: int, seed: int) -> None:

@@ -163,6 +163,7 @@ def test_an_initial_state_without_counterpart_does_not_end_the_search() -> None:
     assert hurried["as_consensus"].verdict.evidence is Evidence.UNKNOWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_random_behaviours_refute_and_never_show_a_refinement(engine: Engine) -> None:
     """What no behaviour refutes is sampled."""

@@ -283,6 +283,7 @@ def test_fairness_alone_cannot_be_asked_for(run: Callable[..., Result]) -> None:
     assert "`as_light`" in (raised.value.problem.instead or "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_lasso_that_stops_at_once_begins_in_an_initial_state_of_the_abstract_model(engine: str) -> None:
     """Its only state has a counterpart; what is missing comes after it."""
