@@ -78,6 +78,8 @@ class BoundReached:
     times: int
     first: str
     first_depth: int
+    hides: tuple[str, ...] = ()
+    """Always empty, and kept for existing callers: a property that is false beyond the bound is a violation."""
 
     @property
     def path(self) -> str:

@@ -13,7 +13,7 @@ import sys
 
 REQUIREMENTS = {
     "core": {
-        "attrs": "attrs>=25.1",
+        "attrs": "attrs>=25.4",
         "click": "click>=8.3",
         "networkx": "networkx>=3.2",
         "psutil": "psutil>=6",
@@ -34,7 +34,7 @@ REQUIREMENTS = {
         "structlog": "structlog>=25.1",
         "tomli_w": "tomli-w>=1.1",
         "uvicorn": "uvicorn>=0.32",
-        "uvloop": "uvloop>=0.21",
+        "uvloop": "uvloop>=0.22.1",
     },
     "compiler": {"ziglang": "ziglang>=0.13"},
     "cvc5": {"cvc5": "cvc5>=1.2"},
