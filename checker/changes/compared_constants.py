@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any, Literal
 
 import attrs
@@ -12,7 +12,7 @@ from checker.lang.bounds import SizeOf
 from checker.lang.constants import names_of_constants
 from checker.lang.model import Model, constants_of
 from checker.lang.relaxed import marks_of_constants, relaxed_constants
-from checker.library.constants import instantiate, name_in
+from checker.library.constants import name_in
 
 
 def concerning(assignments: Sequence[str], cls: type[Any], other: type[Any]) -> list[str]:
@@ -36,13 +36,12 @@ def given_to_one(
 
 
 def with_bounds(
-    cls: type[Model[Any]], like: Model[Any], assignments: Sequence[str], raised: Mapping[str, Any]
+    own: Model[Any], like: Model[Any], free: Collection[str], raised: Mapping[str, Any]
 ) -> Model[Any]:
-    """A version with its own constants, and the bounds of the other one: what bounds a search is no part of a protocol."""
-    fields = names_of_constants(cls)
-    own = instantiate(cls, [text for text in assignments if name_in(text) in fields])
+    """A version with its own constants, and the `free` bounds of the other one: those are no part of a protocol."""
+    fields = names_of_constants(type(own))
     known = constants_of(like)
-    other = [name for name, value in constants_of(own).items() if name in known and known[name] != value]
+    other = [name for name in differing(own, like) if name in free]
     shared = {name: known[name] for name in bounds_among(own, other)}
     shared |= {name: value for name, value in raised.items() if name in fields and value != known.get(name)}
     changed: Model[Any] = attrs.evolve(own, **shared)  # type: ignore[misc]

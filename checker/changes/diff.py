@@ -87,11 +87,12 @@ class _Comparison:
         self.old, self.new = old, new
         self.same = SameCode()
         self.new_model = instantiate(new.cls, concerning(asked.constants, new.cls, old.cls))
-        self.old_model = with_bounds(old.cls, self.new_model, asked.constants, {})
-        self.free = left_free(self.new_model, asked.constants)
-        self.declared = declare(self.old_model), declare(self.new_model)
-        self.original = declare(instantiate(old.cls, concerning(asked.constants, old.cls, new.cls)))
+        old_constants = asked.constants if asked.old_constants is None else asked.old_constants
+        self.original = declare(instantiate(old.cls, concerning(old_constants, old.cls, new.cls)))
         """The old version with its own bounds."""
+        self.free = left_free(self.new_model, (*asked.constants, *old_constants))
+        self.old_model = self._old_with({})
+        self.declared = declare(self.old_model), declare(self.new_model)
         self.matcher = PropertyMatcher(*self.declared)
         self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
         self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, self.searching)
@@ -102,6 +103,10 @@ class _Comparison:
                 why="With --rolling some nodes run the handlers of the old version, and others those of the new one.",
                 instead="Leave --rolling out, or write the protocol as a NodeProtocol: see docs/writing-a-spec.md.",
             )
+
+    def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:
+        """The old version with the free bounds of the new one, some of which a search has raised."""
+        return with_bounds(self.original.model, self.new_model, self.free, raised)
 
     def difference(self) -> Difference:
         """Everything that a report needs."""
@@ -118,9 +123,7 @@ class _Comparison:
         if not models:
             return None
         try:
-            old = declare(
-                with_bounds(self.old.cls, self.new_model, self.asked.constants, constants_of(models[-1]))
-            )
+            old = declare(self._old_with(constants_of(models[-1])))
         except (CallError, ValueError):
             return None  # the old version refuses these bounds, so there is nothing to compare
         return PropertyMatcher(old, declare(models[-1]))
@@ -155,6 +158,8 @@ class _Comparison:
         )
         if found.still_failing and not found.lost and not self._is_unchanged(same):
             found = self._with_larger_bounds(found)
+        if found.still_failing and self.original.model != self.old_model:
+            found = attrs.evolve(found, exposed=self._exposed(found))
         if self.asked.rolling:
             found = self._rolled(found)
         if self.asked.assumptions and self.old_model != self.new_model:
@@ -265,6 +270,13 @@ class _Comparison:
         )
         return attrs.evolve(found, properties=properties, constants=new.constants) if failing else found
 
+    def _exposed(self, found: Difference) -> tuple[str, ...]:
+        """The properties that fail in both versions, but are not known to fail within the old version's own bounds."""
+        names = [one.name for one in found.still_failing]
+        own = self.searching.check(self.original.model, properties=names, keep_going=True, max_states=MOST)
+        violated = {one.name for one in own.violated}
+        return tuple(name for name in names if name not in violated)
+
     def _narrowed(self, new: Result) -> tuple[str, ...]:
         """The constants and fields whose new values keep the search from states that the old ones allow."""
         fields = narrowed_fields(self.declared[0].state, self.declared[1].state) if new.bounds_reached else []
@@ -285,7 +297,7 @@ class _Comparison:
         known = [name for name in failing if name in names_of(self.declared[0])]
         if not known:
             return {}
-        model = with_bounds(self.old.cls, self.new_model, self.asked.constants, constants)
+        model = self._old_with(constants)
         # A loop may close at any depth, so temporal properties and refinements get a whole search.
         bounded = [name for name in known if new[name].kind not in ("temporal", "refinement")]
         results: dict[str, PropertyResult] = {}

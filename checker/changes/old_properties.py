@@ -19,6 +19,7 @@ from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import footprint
 from checker.changes.methods import Method, mangled, name_of_model
 from checker.changes.references import ABSENT
+from checker.changes.renamed_actions import fairness_of
 from checker.changes.rewriting import Draft, derived, renamed, seeing
 from checker.changes.same_code import SameCode
 from checker.changes.same_property import PropertyMatcher, method_name, properties_of
@@ -194,8 +195,9 @@ class _Hybrid:
     # -- fairness: the old one for the old actions, while an added action brings its own --
 
     def _with_old_fairness(self, action: Action) -> Action:
-        old = next((one for one in self.old.actions if one.name == action.name), None)
+        old = self.shared.renaming.origins.get(action.name)
         if old is None:
+            self._refuse_unclear_origin(action)
             return action
         before, after = ([one.name for one in each.parameters] for each in (old, action))
         names = (
@@ -209,13 +211,28 @@ class _Hybrid:
             )
         return evolve(action, fair=old.fair, per=tuple(names[name] for name in old.per))
 
+    def _refuse_unclear_origin(self, action: Action) -> None:
+        """Raise SpecError if a fair action may replace an old one with other fairness."""
+        fairness = fairness_of(action), _assumed_of(action, self.new)
+        if action.fair is None and not fairness[1]:
+            return
+        for old in self.shared.renaming.removed:
+            if (fairness_of(old), _assumed_of(old, self.shared.old)) != fairness:
+                raise SpecError(
+                    "fairness/action", f"`{action.name}` may replace `{old.name}`, whose fairness differs"
+                )
+
     def _old_fairness(self, _: Any) -> Formula[Any]:
         before, after = (_action_names(one) for one in (self.shared.old, self.new))
+        names: dict[str | None, str | None] = {name: name for name in (None, *after)}
+        names |= {old.name: name for name, old in self.shared.renaming.origins.items()}
         parts: list[Formula[Any]] = []
         for fair in _assumptions(self.shared.old):
-            patterns = tuple(one for one in fair.steps.patterns if one.action in (None, *after))
+            patterns = tuple(
+                evolve(one, action=names[one.action]) for one in fair.steps.patterns if one.action in names
+            )
             parts += [self._translating(evolve(fair, steps=Taken(patterns)))] if patterns else []
-        added = after - before
+        added = after - before - self.shared.renaming.origins.keys()
         parts += [
             fair for fair in _assumptions(self.new) if any(one.action in added for one in fair.steps.patterns)
         ]
@@ -269,6 +286,16 @@ def _action_names(declaration: Declaration) -> set[str]:
     return {
         name for name, (_, role) in marked_methods(type(declaration.model)).items() if role.kind == "action"
     }
+
+
+def _assumed_of(action: Action, declaration: Declaration) -> list[tuple[Any, ...]]:
+    """What the `@fairness` methods assume of an action, regardless of its name."""
+    return [
+        (fair.strength, len(fair.steps.patterns), evolve(pattern, action=None))
+        for fair in _assumptions(declaration)
+        for pattern in fair.steps.patterns
+        if pattern.action == action.name
+    ]
 
 
 def _assumptions(declaration: Declaration) -> list[Fair[Any]]:

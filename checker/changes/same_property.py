@@ -16,10 +16,11 @@ import attrs
 
 from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import Footprint, footprint
+from checker.changes.renamed_actions import fairness_of, pair_actions
 from checker.changes.same_code import SameCode
 from checker.changes.same_program import implies
 from checker.explore.search import DEADLOCK
-from checker.lang.declarations import Action, Declaration, Property, Refinement, Temporal
+from checker.lang.declarations import Declaration, Property, Refinement, Temporal
 from checker.lang.errors import SpecError
 from checker.lang.hints import given_parameters
 from checker.lang.model import constants_of
@@ -59,6 +60,7 @@ class PropertyMatcher:
         self.counterparts = pair_classes(old.state, new.state)
         self.same = SameCode(self.counterparts)
         self.strict = SameCode()
+        self.renaming = pair_actions(old, new)
         self.same_constants = self.same.values(constants_of(old.model), constants_of(new.model))
 
     def match(self, name: str) -> Match:
@@ -77,9 +79,13 @@ class PropertyMatcher:
         return self._group(shared, self.new.boundary) is Match.SAME
 
     def same_fairness(self) -> bool:
-        """True if both versions assume the same fairness, apart from that of actions that only one has."""
-        before = {one.name: _fairness(one) for one in self.old.actions}
-        if any(before.get(one.name, _fairness(one)) != _fairness(one) for one in self.new.actions):
+        """True if both versions assume the same fairness, apart from that of actions that replace no other."""
+        if any(
+            fairness_of(old) != fairness_of(new)
+            for new in self.new.actions
+            if new.fair is not None or new.name in self.renaming.origins
+            for old in self.renaming.candidates(new)
+        ):
             return False
         return self._group(self.old.fairness, self.new.fairness) is Match.SAME
 
@@ -192,8 +198,3 @@ class _Unread:
 
 def _values(kind: Any) -> list[Any]:
     return list(kind.members())
-
-
-def _fairness(action: Action) -> tuple[str | None, list[int]]:
-    names = [one.name for one in action.parameters]
-    return action.fair, sorted(map(names.index, action.per))

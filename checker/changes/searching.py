@@ -32,6 +32,8 @@ class ComparisonRequest:
     progress: ProgressSink | None = None
     stopped: Callable[[], bool] | None = None
     assumptions: bool = False
+    old_constants: Sequence[str] | None = None
+    """The constants of the old version, unless `constants` applies to both."""
 
 
 @define

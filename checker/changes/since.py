@@ -62,11 +62,12 @@ class Listed:
 
 @frozen
 class Pair:
-    """Two versions to compare, as `two_versions` takes them, and the constants for both."""
+    """Two versions to compare, as `two_versions` takes them, and the constants of each."""
 
     old: str
     new: str
-    constants: tuple[str, ...] = ()
+    constants: tuple[str, ...]
+    old_constants: tuple[str, ...]
 
 
 def changed_specs(
@@ -122,7 +123,10 @@ class _Survey:
         """Add the pairs and gaps of one file, given relative to the root."""
         path = self.snapshot.repository / file
         shown, top = os.path.relpath(path), Location(str(path), 1)
-        entries = [entry for entry in self.listed if file_and_name(entry.spec)[0] == file]
+        entries, old_entries = (
+            [entry for entry in listed if file_and_name(entry.spec)[0] == file]
+            for listed in (self.listed, self.listed_before)
+        )
         version = VersionModules(None, {})
         version.loaded = dependencies
         dependencies.add(Aspect.CONTENT, path)  # it may be a link
@@ -140,6 +144,7 @@ class _Survey:
             return
         try:
             old_module = self._load_old(file)
+            _, old_constants = self._configured_models(old_module, old_entries)
         except QuorateError as error:
             self.gaps.append(Gap(shown, GapReason.DID_NOT_LOAD, error.problem.what, top))
             return
@@ -156,7 +161,9 @@ class _Survey:
                 self.gaps.append(Gap(spec, GapReason.ADDED, at=source.at_class(new)))
             else:
                 old_spec = f"{self.snapshot.revision}:{spec}"
-                self.pairs += [Pair(old_spec, spec, given) for given in self._instances(name, constants)]
+                after = self._instances(name, constants)
+                before = self._instances(name, old_constants) if name in old_constants else after
+                self.pairs += [Pair(old_spec, spec, *given) for given in _pair_instances(after, before)]
 
     def _configured_models(self, module: ModuleType, entries: Sequence[Listed]) -> tuple[Models, Constants]:
         """The models of a file, including imported ones that `[tool.quorate]` names, and their constants there."""
@@ -212,6 +219,15 @@ class _Survey:
             elif set(old) != set(new):
                 change = f"from {_format_settings(old)} to {_format_settings(new)}"
                 self.gaps.append(Gap(shown, GapReason.SETTINGS, change, new[0].at))
+
+
+def _pair_instances(
+    new: Sequence[tuple[str, ...]], old: Sequence[tuple[str, ...]]
+) -> Iterator[tuple[tuple[str, ...], tuple[str, ...]]]:
+    """Each new set of constants with the old one that it equals or replaces.  An added set goes with the first old one."""
+    replaced = (constants for constants in old if constants not in new)
+    for constants in new:
+        yield constants, constants if constants in old else next(replaced, old[0])
 
 
 def _format_settings(entries: Sequence[Listed]) -> str:

@@ -43,8 +43,8 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     as it was in a git revision.  NEW alone is compared with the model that it derives from.  A REVISION alone compares
     every spec that has changed since.
 
-    Exit codes: 1 something is lost; 0 nothing is lost, and the comparison would have noticed a loss; 3 nothing is
-    lost, and the report says what was not tested.
+    Exit codes: 1 something is lost; 0 nothing is lost, and the comparison would have noticed a loss; 2 a version has
+    a mistake; 3 no loss was found, and the report says what was not decided or not tested.
     """
     ctx.exit(run(**given))
 
@@ -68,7 +68,7 @@ def run(
     from checker.changes.versions import is_revision
     from checker.cli.report_files import ReportFiles
     from checker.cli.watch import watching
-    from checker.lang.errors import QuorateError
+    from checker.lang.errors import QuorateError, SpecError
     from checker.report.errors import render_error
     from checker.report.gaps import GapReport
     from checker.result.gaps import Gap, GapReason
@@ -85,13 +85,13 @@ def run(
         if len(versions) == 1 and is_revision(versions[0]):
             pairs, gaps = _changed_specs(versions[0], request)
             for pair in pairs:
+                instance = evolve(request, constants=pair.constants, old_constants=pair.old_constants)
                 try:
-                    difference, caveats = _compare(
-                        (pair.old, pair.new), evolve(request, constants=pair.constants)
-                    )
+                    difference, caveats = _compare((pair.old, pair.new), instance)
                 except QuorateError as error:
                     click.echo(render_error(error), err=True, nl=False)
-                    gaps.append(Gap(pair.new, GapReason.ERROR, error.problem.what, error.problem.at))
+                    reason = GapReason.ERROR if isinstance(error, SpecError) else GapReason.REFUSED
+                    gaps.append(Gap(pair.new, reason, error.problem.what, error.problem.at))
                 else:
                     differences.append(difference)
                     gaps += caveats

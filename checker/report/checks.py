@@ -12,7 +12,7 @@ from checker.lang.show import show
 from checker.report import as_json, junit, junit_findings, text
 from checker.report.behaviour import size_of
 from checker.report.findings import WIDTH, Finding, Level, Report, place
-from checker.report.reservations import reservations
+from checker.report.reservations import origin, reservations
 from checker.report.sequence import Run
 from checker.result.result import Evidence, PropertyResult, Result
 
@@ -204,7 +204,8 @@ def _remarks(one: Checked) -> Iterator[Finding]:
         yield Finding(_subject(result), junit.STRICT, "error", "not accepted", why, file, line)
     for label, said in reservations(result):
         level: Level = "warning" if label == "warning" else "note"
-        yield Finding(_subject(result), label, level, label, said, file, line)
+        about_run = (label, said) in origin(result)
+        yield Finding(_subject(result), label, level, label, said, file, line, about_run=about_run)
 
 
 def headline(outcomes: Sequence[Outcome]) -> str:

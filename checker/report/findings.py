@@ -42,6 +42,8 @@ class Finding:
     file: str | None = None
     line: int | None = None
     details: str = ""
+    about_run: bool = False
+    """True for a note on how the result was obtained, which says nothing about the spec."""
 
 
 def place(at: Location | None) -> tuple[str | None, int | None]:

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from attrs import field, frozen
 
 from checker.report.difference_report import DifferenceReport
-from checker.report.findings import Finding, place
+from checker.report.findings import Finding, Level, place
 from checker.result.difference import Difference
 from checker.result.gaps import Gap, GapReason
 
@@ -18,6 +18,7 @@ MESSAGES = {
     GapReason.DOES_NOT_LOAD: "does not load: {}",
     GapReason.DID_NOT_LOAD: "does not load in the old revision: {}",
     GapReason.ERROR: "has an error: {}",
+    GapReason.REFUSED: "cannot be compared with these options: {}",
     GapReason.LISTED: "was added to [tool.quorate]",
     GapReason.UNLISTED: "was removed from [tool.quorate], so `quorate check` no longer checks it",
     GapReason.SETTINGS: "has other settings in [tool.quorate]: {}",
@@ -26,6 +27,8 @@ MESSAGES = {
     GapReason.READ_LATE: "reads {} during the search, and that has changed. Read or import it at module level",
     GapReason.NOT_REDIRECTED: "reads {} from the working tree in the old version too. Build the path from __file__",
 }
+
+MISTAKES = (GapReason.DOES_NOT_LOAD, GapReason.ERROR)
 
 
 def format_gap(gap: Gap) -> str:
@@ -46,10 +49,17 @@ class GapReport(DifferenceReport):
         return cls(tuple(differences), tuple(map(format_gap, gaps)), gaps=tuple(gaps))
 
     @property
+    def exit_code(self) -> int:
+        """1 if something is lost, else 2 if a spec has a mistake, else 3 if something is open, else 0."""
+        code = super().exit_code
+        return 2 if code != 1 and any(gap.reason in MISTAKES for gap in self.gaps) else code
+
+    @property
     def findings(self) -> Sequence[Finding]:
-        """The findings of the comparisons, then a warning for each gap."""
-        warnings = (
-            Finding(gap.spec, gap.reason.value, "warning", "not compared", format_gap(gap), *place(gap.at))
-            for gap in self.gaps
-        )
-        return [*DifferenceReport(self.differences).findings, *warnings]
+        """The findings of the comparisons, then one for each gap."""
+        return [*DifferenceReport(self.differences).findings, *map(_finding, self.gaps)]
+
+
+def _finding(gap: Gap) -> Finding:
+    level: Level = "error" if gap.reason in MISTAKES else "warning"
+    return Finding(gap.spec, gap.reason.value, level, "not compared", format_gap(gap), *place(gap.at))

@@ -1,7 +1,7 @@
 """Findings as SARIF 2.1.0, the format of code scanning: https://docs.oasis-open.org/sarif/sarif/v2.1.0/
 
-Each error, warning or note is a result, and its title the rule.  GitHub turns every result into an alert, so passes are left
-out.  It rejects the whole file if one result has no location.
+Each error, warning or note is a result, and its title the rule.  GitHub turns every result into an alert, so passes and notes
+about the run are left out.  It rejects the whole file if one result has no location.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ FINGERPRINT = "quorate/v1"
 
 def render(findings: Sequence[Finding]) -> str:
     """A log with one run."""
-    findings = [finding for finding in findings if finding.level != "pass"]
+    findings = [finding for finding in findings if finding.level != "pass" and not finding.about_run]
     titles = list(dict.fromkeys(one.title for one in findings))
     driver = {
         "name": "Quorate",

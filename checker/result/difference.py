@@ -149,6 +149,8 @@ class Difference(InNotebook):
     """Properties that hold in both versions, and read a field that the change affects."""
     narrowed: tuple[str, ...] = ()
     """Constants and fields whose bounds or assumptions are tighter in the new version."""
+    exposed: tuple[str, ...] = ()
+    """Properties that the old version violates within the bounds of the new one, but not within its own."""
 
     def __str__(self) -> str:
         lost = [one.name for one in self.lost] + ["safety while both run"] * self.unsafe_together
@@ -182,7 +184,7 @@ class Difference(InNotebook):
     @property
     def is_decided(self) -> bool:
         """True if a loss would have been found."""
-        return not self.undecided and not self.narrowed
+        return not (self.undecided or self.narrowed or self.exposed)
 
     @property
     def lost(self) -> tuple[ComparedProperty, ...]:
@@ -212,6 +214,9 @@ class Difference(InNotebook):
         ]
         if self.narrowed:
             found.append(f"the new version is searched within tighter limits ({', '.join(self.narrowed)})")
+        if self.exposed:
+            exposed = ", ".join(self.exposed)
+            found.append(f"the old version violates {exposed} only within the bounds of the new one")
         for outcome, said in (("removed", "is no longer asked"), ("restated", "says something else")):
             names = [one.name for one in self.properties if one.outcome == outcome]
             found += [f"the property {name} {said}" for name in names]
@@ -222,7 +227,7 @@ class Difference(InNotebook):
             found.append(f"not every mixture was searched{why}")
         if not self.needs_decided:
             found.append("not every assumption was tested")
-        if not (self.same_steps or self.gained or self.observed_by):
+        if not (self.same_steps or self.lost or self.unsafe_together or self.gained or self.observed_by):
             if self.behaviours is not None:
                 found.append(self.behaviours)
             elif not self.differs:

@@ -18,6 +18,7 @@ class GapReason(Enum):
     DOES_NOT_LOAD = "does not load"
     DID_NOT_LOAD = "did not load"
     ERROR = "error"
+    REFUSED = "refused"
     LISTED = "listed"
     UNLISTED = "unlisted"
     SETTINGS = "settings changed"

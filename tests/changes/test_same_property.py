@@ -349,6 +349,40 @@ def test_stronger_fairness_hides_no_loss(tmp_path: Path, stronger: tuple[tuple[s
     assert outcomes(climb(tmp_path, NEEDS_LIGHT, *stronger, base=BLINKS)) == {"reaches": "lost"}
 
 
+STRONGER = ('fair="weak"', 'fair="strong"')
+RENAMED = ("def step(", "def advance(")
+FAIR_LIGHT = ("@action\n    def blinks", "@action(fair='weak')\n    def blinks")
+IN_A_FORMULA = (
+    ('@action(fair="weak")', "@action"),
+    ("#model", "@fairness\n    def fair(self) -> Formula:\n        return weakly_fair(self.step)"),
+)
+
+
+@pytest.mark.parametrize(
+    ("base", "stronger"),
+    [((), STRONGER), (IN_A_FORMULA, ("weakly_fair(self.step)", "strongly_fair(self.advance)"))],
+    ids=["decorator", "formula"],
+)
+def test_renaming_an_action_hides_no_stronger_fairness(
+    tmp_path: Path, base: tuple[tuple[str, str], ...], stronger: tuple[str, str]
+) -> None:
+    difference = climb(tmp_path, NEEDS_LIGHT, RENAMED, stronger, base=(*BLINKS, FAIR_LIGHT, *base))
+    assert outcomes(difference) == {"reaches": "lost"}
+
+
+def test_renaming_several_changed_actions_with_other_fairness_is_inconclusive(tmp_path: Path) -> None:
+    edits = NEEDS_LIGHT, RENAMED, STRONGER, ("def blinks", "def flips"), ("on=not s.on", "on=s.on is False")
+    difference = climb(tmp_path, *edits, base=(*BLINKS, FAIR_LIGHT))
+    assert difference.exit_code == 3
+    assert "`advance` may replace `step`" in verdict(difference)
+
+
+@pytest.mark.parametrize("in_formula", [False, True])
+def test_renaming_actions_alone_loses_nothing(tmp_path: Path, in_formula: bool) -> None:
+    edits = RENAMED, ("def blinks", "def flips"), *([("self.step", "self.advance")] if in_formula else [])
+    assert climb(tmp_path, *edits, base=(*BLINKS, *(IN_A_FORMULA if in_formula else ()))).exit_code == 0
+
+
 @pytest.mark.slow
 def test_an_added_action_brings_its_own_fairness(tmp_path: Path) -> None:
     finishes = """@action
@@ -405,6 +439,20 @@ def test_a_new_boundary_hides_no_loss(tmp_path: Path) -> None:
 )
 def test_searching_less_is_no_fix(tmp_path: Path, edit: tuple[str, str]) -> None:
     assert compare(tmp_path, CROWDED, edited(CROWDED, edit), "Lock").exit_code == 3
+
+
+@pytest.mark.parametrize(("before", "exposed", "code"), [(1, ("exclusive",), 3), (2, (), 0)])
+def test_a_larger_default_bound_that_exposes_a_violation_is_no_pass(
+    tmp_path: Path, before: int, exposed: tuple[str, ...], code: int
+) -> None:
+    spec = edited(
+        PLAIN,
+        ("#model", "most: int = MOST"),
+        ("frozenset[Node]", "Annotated[frozenset[Node], Capacity('most')]"),
+        (">= 1 else", ">= self.most else"),
+    )
+    difference = compare(tmp_path, edited(spec, ("MOST", str(before))), edited(spec, ("MOST", "3")), "Lock")
+    assert (difference.exposed, difference.exit_code) == (exposed, code)
 
 
 @pytest.mark.slow

@@ -54,7 +54,7 @@ def assert_lost(*arguments: str) -> None:
 def assert_gap(line: str, *arguments: str) -> None:
     code, text = diff(*arguments)
     assert line in text
-    assert code == 3
+    assert code == (2 if "does not load" in line else 3)
 
 
 AT_LOAD = ("relative", "own specs folder", "src layout", "zip", "import that failed", "import that fails now")
@@ -344,12 +344,40 @@ def test_a_change_of_the_project_table(entries, common, line):
     assert_gap(line)
 
 
-def test_a_changed_constant_of_the_project_is_not_a_pass():
-    write("s.py", CONFIGURABLE)
+@pytest.mark.parametrize("high", ["9", "'limit'"])
+def test_each_version_runs_with_its_own_constants(high):
+    write("s.py", CONFIGURABLE.replace("Between(0, 9)", f"Between(0, {high})"))
     table('"s.py"', "constants = { limit = 3 }")
     commit()
     table('"s.py"', "constants = { limit = 5 }")
-    assert_gap("from limit=3 to limit=5")
+    assert_lost()
+    table('"s.py"', "constants = { limit = 2 }")
+    assert_gap("from limit=3 to limit=2")
+
+
+def test_a_constant_that_is_no_longer_set():
+    write("s.py", spec(fields="limit: int = 5", limit="self.limit"))
+    table('"s.py"', "constants = { limit = 3 }")
+    commit()
+    table('"s.py"')
+    assert_lost()
+
+
+def test_a_mistake_in_a_spec_has_its_own_exit_code():
+    write("s.py", spec(limit=3))
+    commit()
+    write("s.py", spec(limit="s.typo"))
+    assert diff()[0] == 2
+    write("s.py", spec(limit=2))
+    assert_gap("cannot be compared with these options", "HEAD", "--rolling")
+
+
+def test_a_loss_is_not_also_inconclusive():
+    write("s.py", spec(limit=3))
+    commit()
+    write("s.py", spec(limit=5))
+    (run,) = json.loads(diff("HEAD", "--format", "sarif")[1])["runs"]
+    assert [result["ruleId"] for result in run["results"]] == ["small"]
 
 
 def test_a_spec_is_compared_with_the_constants_of_the_project():

@@ -93,6 +93,13 @@ def test_unrelated_changes_are_still_a_hit(check, monkeypatch):
     assert check() == HIT
 
 
+def test_a_hit_is_no_sarif_result(check):
+    write("s.py", spec(limit=5))
+    for file, expected in (("first.sarif", VIOLATED), ("second.sarif", (True, 1))):
+        assert check("s.py", "--report", f"sarif={file}") == expected
+    assert Path("second.sarif").read_text() == Path("first.sarif").read_text()
+
+
 def test_a_spec_of_the_library_is_a_hit(check):
     assert [check("two-phase-commit", "-c", "rms=1", "--no-larger-bounds") for _ in range(2)] == [PASS, HIT]
 
