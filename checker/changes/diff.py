@@ -315,7 +315,8 @@ class _Comparison:
     def _known(self, version: int) -> list[str] | None:
         """Those of the properties that are asked for which a version has; None for all."""
         if self.asked.properties is None:
-            return None
+            lemmas = [one.name for one in self.declared[version].lemmas if one.name in self.asked.lemmas]
+            return [*_by_default(self.declared[version]), *lemmas] if lemmas else None
         known = (*names_of(self.declared[version]), DEADLOCK)
         return [name for name in self.asked.properties if name in known] or [*self.asked.properties]
 

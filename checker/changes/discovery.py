@@ -46,7 +46,7 @@ class _Source:
         nodes = list(ast.walk(tree))
         self.classes = [node for node in nodes if isinstance(node, ast.ClassDef) and node.bases]
         self.functions = [node for node in tree.body if isinstance(node, ast.FunctionDef)]
-        self.statements = list(_module_level(tree))
+        self.statements = list(module_level(tree))
         self.needs_package = any(isinstance(node, ast.ImportFrom) and node.level for node in tree.body)
         """A file with a relative import cannot be loaded by its path, so it is not a spec."""
         self.imports: dict[str, tuple[str, str]] = {}
@@ -92,11 +92,12 @@ class _Source:
             if any(self._builds(node, own, factories) for node in ast.walk(function)):
                 factories.add(function.name)
         found = any(node in own for node in self.statements)
+        imports_model = any(name in models for _, name in self.imports.values())
         for node in self.statements:
             if isinstance(node, ast.Assign | ast.AnnAssign | ast.AugAssign):
                 targets = node.targets if isinstance(node, ast.Assign) else [node.target]
                 if any(isinstance(target, ast.Attribute | ast.Subscript) for target in targets):
-                    found |= any(name in models for _, name in self.imports.values())
+                    found |= imports_model
                 elif (
                     isinstance(node.value, ast.Name | ast.Attribute) and self._names([node.value]) & models
                 ) or (isinstance(node.value, ast.Call) and self._creates(node.value, models, factories)):
@@ -104,6 +105,7 @@ class _Source:
                     found = True
             elif isinstance(node, ast.Call):
                 found |= self._creates(node, models, factories)
+                found |= "setattr" in self._names([node.func]) and imports_model
         return found
 
     def _builds(self, node: ast.AST, own: Set[ast.ClassDef], factories: Set[str]) -> bool:
@@ -128,9 +130,9 @@ class _Source:
         return names | {self.imports[name][1] for name in names if name in self.imports}
 
 
-def _module_level(node: ast.AST) -> Iterator[ast.AST]:
+def module_level(node: ast.AST) -> Iterator[ast.AST]:
     """The nodes of a module outside the bodies of its functions and classes."""
     for child in ast.iter_child_nodes(node):
         yield child
         if not isinstance(child, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
-            yield from _module_level(child)
+            yield from module_level(child)

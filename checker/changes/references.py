@@ -25,9 +25,10 @@ _LIBRARIES = frozenset({"checker", "quorate", "attr", "attrs", "typing_extension
 _STDLIB = Path(os.__file__).parent
 
 _LOOKUPS = frozenset(
-    {"globals", "eval", "exec", "__import__", "import_module", "modules", "__globals__", "_getframe", "currentframe"}
+    {"globals", "eval", "exec", "__import__", "import_module", "modules", "__globals__", "_getframe", "currentframe",
+     "__doc__", "getdoc", "__annotations__", "get_annotations", "get_type_hints"}
 )  # fmt: skip
-"""Ways to reach a global or a module without naming it in the code."""
+"""Ways to reach a global or a module without naming it in the code, or to read what a comparison of code ignores."""
 
 
 def is_shared(module: str | None) -> bool:

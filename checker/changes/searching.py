@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
 from attrs import define, field, frozen
@@ -34,6 +34,8 @@ class ComparisonRequest:
     assumptions: bool = False
     old_constants: Sequence[str] | None = None
     """The constants of the old version, unless `constants` applies to both."""
+    lemmas: Collection[str] = ()
+    """Lemmas with these names are compared along with the default properties."""
 
 
 @define

@@ -58,6 +58,7 @@ class Listed:
     settings: tuple[str, ...]
     """The other options that decide what is checked, each as NAME=VALUE."""
     at: Location = field(eq=False)
+    properties: tuple[str, ...] = ()
 
 
 @frozen
@@ -68,6 +69,8 @@ class Pair:
     new: str
     constants: tuple[str, ...]
     old_constants: tuple[str, ...]
+    properties: frozenset[str]
+    """The properties that either `[tool.quorate]` names for the file, which may include lemmas."""
 
 
 def changed_specs(
@@ -148,6 +151,7 @@ class _Survey:
         except QuorateError as error:
             self.gaps.append(Gap(shown, GapReason.DID_NOT_LOAD, error.problem.what, top))
             return
+        named = frozenset(name for entry in (*entries, *old_entries) for name in entry.properties)
         for name in sorted({*models, *_models(old_module)}):
             # A model that has moved to another file still exists here if this file imports it.
             old, new = _model_named(old_module, name), _model_named(module, name)
@@ -163,7 +167,9 @@ class _Survey:
                 old_spec = f"{self.snapshot.revision}:{spec}"
                 after = self._instances(name, constants)
                 before = self._instances(name, old_constants) if name in old_constants else after
-                self.pairs += [Pair(old_spec, spec, *given) for given in _pair_instances(after, before)]
+                self.pairs += [
+                    Pair(old_spec, spec, *given, named) for given in _pair_instances(after, before)
+                ]
 
     def _configured_models(self, module: ModuleType, entries: Sequence[Listed]) -> tuple[Models, Constants]:
         """The models of a file, including imported ones that `[tool.quorate]` names, and their constants there."""

@@ -65,7 +65,7 @@ class VersionModules:
     @contextmanager
     def loading(self) -> Iterator[None]:
         """Activate the version to load its spec."""
-        with running([self], self.loaded), self.active():
+        with _restoring_environment(), running([self], self.loaded), self.active():
             yield
 
     @contextmanager
@@ -168,6 +168,18 @@ def _swapped(entries: list[str], own: list[str]) -> Iterator[None]:
         yield
     finally:
         own[:], entries[:] = entries[:], original
+
+
+@contextmanager
+def _restoring_environment() -> Iterator[None]:
+    """Keep the environment variables that one version sets from reaching the other."""
+    original = dict(os.environ)
+    try:
+        yield
+    finally:
+        for name in os.environ.keys() - original.keys():
+            del os.environ[name]
+        os.environ.update(original.items() - os.environ.items())
 
 
 @contextmanager

@@ -85,42 +85,49 @@ def run(
         if len(versions) == 1 and is_revision(versions[0]):
             pairs, gaps = _changed_specs(versions[0], request)
             for pair in pairs:
-                instance = evolve(request, constants=pair.constants, old_constants=pair.old_constants)
+                instance = evolve(
+                    request,
+                    constants=pair.constants,
+                    old_constants=pair.old_constants,
+                    lemmas=pair.properties,
+                )
                 try:
-                    difference, caveats = _compare((pair.old, pair.new), instance)
+                    compared, caveats = _compare((pair.old, pair.new), instance)
                 except QuorateError as error:
                     click.echo(render_error(error), err=True, nl=False)
                     reason = GapReason.ERROR if isinstance(error, SpecError) else GapReason.REFUSED
                     gaps.append(Gap(pair.new, reason, error.problem.what, error.problem.at))
                 else:
-                    differences.append(difference)
+                    differences += compared
                     gaps += caveats
         else:
-            difference, gaps = _compare(versions, request)
-            differences.append(difference)
+            differences, gaps = _compare(versions, request)
     report = GapReport.of(differences, gaps)
     files.write(report, f"{len(differences)} compared")
     return report.exit_code
 
 
-def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[Difference, list[Gap]]:
-    """Compare two versions, or one with its origin.  The gaps say why the comparison may have missed a loss."""
+def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
+    """Compare two versions, or one with its origin.  The gaps say why that is impossible, or may have missed a loss."""
     from checker.changes.diff import compare_versions
     from checker.changes.revision_inputs import caveats
+    from checker.changes.shared_patches import conflicting_patches
     from checker.changes.version_modules import running
     from checker.changes.versions import two_versions, version_and_origin
     from checker.lang.source import at_class
     from checker.library.dependencies import Dependencies
-    from checker.result.gaps import Gap
+    from checker.result.gaps import Gap, GapReason
 
     old, new = two_versions(*specs) if len(specs) == 2 else version_and_origin(specs[0])
+    if len(specs) == 2 and (patches := conflicting_patches(old, new)):
+        return [], [Gap(new.given, GapReason.PATCHED, ", ".join(patches), at_class(new.cls))]
     modules = [version.modules for version in (old, new) if version.modules is not None]
     late = Dependencies()
     with running(modules, late):
         difference = compare_versions(old, new, request)
     if len(specs) == 1 or difference.exit_code == 1:
-        return difference, []
-    return difference, [
+        return [difference], []
+    return [difference], [
         Gap(new.given, reason, detail, at_class(new.cls)) for reason, detail in caveats(modules, late)
     ]
 
@@ -168,5 +175,9 @@ def _listed(root: Path, files: Iterable[str], repository: Path, gaps: list[Gap])
             )
             name = os.path.relpath(spec, root) if is_path(spec) else spec
             constants = sorted(map(str, given.get("constants", ())))
-            listed.append(Listed(name, tuple(constants), tuple(sorted(settings)), at))
+            listed.append(
+                Listed(
+                    name, tuple(constants), tuple(sorted(settings)), at, tuple(given.get("properties", ()))
+                )
+            )
     return listed

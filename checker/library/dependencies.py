@@ -50,8 +50,11 @@ SYSTEM = {"builtins", "os", "pathlib", "sys"}
 
 SYSTEM_NAMES = re.compile(
     r"st_\w+|get[acm]time|get\w*id|get(login|groups|loadavg|random|refcount|sizeof)|\w*xattr|\w*cpu_count|sched_\w+|\w*statvfs"
-    r"|argv|orig_argv|_*stdin_*|input|modules|urandom|uname|times|sysconf|fstat|isatty|get_terminal_size|owner|group"
+    r"|argv|orig_argv|_*stdin_*|input|modules|urandom|uname|times|sysconf|[fl]?stat|isatty|get_terminal_size|owner|group"
 )
+
+BYTECODE = re.compile(r"__pycache__/[^/]+\.pyc(\.\d+)?$")
+"""A file that the import system derives from a source file, or its temporary name."""
 
 VOLATILE_BUILTINS = {"breakpoint", "hash", "id", "input"}
 """Built-in functions whose results differ from one process to the next."""
@@ -236,7 +239,7 @@ def _record_open(dependencies: Dependencies, path: Any, flags: int) -> None:
         # importlib writes bytecode through a descriptor; any other descriptor was opened by path, or is a standard stream
         if path == 0:
             dependencies.escapes.add("standard input")
-    elif "__pycache__" not in os.fsdecode(path).split(os.sep):
+    elif not BYTECODE.search(os.fsdecode(path)):
         if flags & (os.O_WRONLY | os.O_RDWR):
             dependencies.volatile.add("open")  # a cached result would skip the write
         if os.path.exists(path) and not os.path.isfile(path) and os.fsdecode(path) != os.devnull:

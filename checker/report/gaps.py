@@ -24,6 +24,7 @@ MESSAGES = {
     GapReason.SETTINGS: "has other settings in [tool.quorate]: {}",
     GapReason.UNTRACKED: "depends on {}, which this repository does not track, so its old content is unknown",
     GapReason.ESCAPED: "uses {}, so the old version may have read files of the working tree",
+    GapReason.PATCHED: "assigns to {}, which both versions share. Override it in a subclass instead",
     GapReason.READ_LATE: "reads {} during the search, and that has changed. Read or import it at module level",
     GapReason.NOT_REDIRECTED: "reads {} from the working tree in the old version too. Build the path from __file__",
 }

@@ -24,6 +24,7 @@ class GapReason(Enum):
     SETTINGS = "settings changed"
     UNTRACKED = "untracked input"
     ESCAPED = "unknown input"
+    PATCHED = "shared module"
     READ_LATE = "changed input"
     NOT_REDIRECTED = "input from the working tree"
 

@@ -455,6 +455,19 @@ def test_a_larger_default_bound_that_exposes_a_violation_is_no_pass(
     assert (difference.exposed, difference.exit_code) == (exposed, code)
 
 
+@pytest.mark.parametrize(
+    ("limit", "top"),
+    [
+        ("int(most.__doc__)", "def most():\n    'VALUE'"),
+        ("most.__annotations__['n']", "def most(n: VALUE): pass"),
+    ],
+)
+def test_a_limit_in_a_docstring_or_annotation_is_no_pass(tmp_path: Path, limit: str, top: str) -> None:
+    spec = edited(LOCK, ("LIMIT", limit), ("#top", top))
+    old, new = edited(spec, ("VALUE", "1")), edited(spec, ("VALUE", "2"), BUG)
+    assert compare(tmp_path, old, new, "Lock").exit_code == 1
+
+
 @pytest.mark.slow
 def test_a_stronger_assumption_is_no_fix(tmp_path: Path) -> None:
     spec = edited(

@@ -166,13 +166,14 @@ FACTORY = HEADER.format(top="") + f"def make(L):{textwrap.indent(model(), '    '
     ("base", "source"),
     [
         (spec("L = 0"), "import base\nfrom base import Counter\nbase.L = {}\n"),
+        (spec("L = 0"), "import base\nfrom base import Counter\nsetattr(base, 'L', {})\n"),
         (FACTORY, "from base import make\nMine = make({})\n"),
         (
             spec(fields="def most(self) -> int: return 3", limit="self.most()"),
             "import base\nclass Mine(base.Counter):\n    def most(self) -> int: return {}\n",
         ),
     ],
-    ids=["configured", "factory", "derived"],
+    ids=["configured", "setattr", "factory", "derived"],
 )
 def test_a_model_from_another_file(base, source):
     write("base.py", base)
@@ -361,6 +362,39 @@ def test_a_constant_that_is_no_longer_set():
     commit()
     table('"s.py"')
     assert_lost()
+
+
+def test_a_listed_lemma_is_compared():
+    lemma = "\n    @lemma\n    def tiny(self, s: State) -> bool:\n        return s.x <= 2\n"
+    table('"s.py"', 'properties = ["small", "tiny"]')
+    write("s.py", spec("from checker.lang import lemma", limit=2) + lemma)
+    commit()
+    write("s.py", spec("from checker.lang import lemma", limit=3) + lemma)
+    code, text = diff()
+    assert (code, "tiny is lost" in text) == (1, True)
+
+
+def test_an_environment_variable_that_one_version_sets_does_not_reach_the_other():
+    source = spec("import os\nL = int(os.environ.setdefault('COUNTER_LIMIT', 'VALUE'))")
+    write("s.py", source.replace("VALUE", "3"))
+    commit()
+    write("s.py", source.replace("VALUE", "5"))
+    assert_lost()
+
+
+@pytest.mark.parametrize("patch", ["", "base.L = 3", "setattr(base, 'L', 3)"])
+def test_versions_that_configure_one_module_are_not_compared(patch):
+    write("base.py", spec("L = 3"))
+    for file, line in (("old.py", patch), ("new.py", "base.L = 5")):
+        write(file, f"import base\nfrom base import Counter\n{line}\n")
+    assert_gap("which both versions share", "old.py:Counter", "new.py:Counter")
+
+
+def test_versions_may_configure_one_module_alike():
+    write("base.py", spec("L = 5"))
+    for file in ("old.py", "new.py"):
+        write(file, "import base\nfrom base import Counter\nbase.L = 3\n")
+    assert diff("old.py:Counter", "new.py:Counter")[0] == 0
 
 
 def test_a_mistake_in_a_spec_has_its_own_exit_code():

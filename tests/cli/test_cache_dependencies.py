@@ -93,6 +93,16 @@ def test_unrelated_changes_are_still_a_hit(check, monkeypatch):
     assert check() == HIT
 
 
+@pytest.mark.parametrize("read", ["os.stat('limit')[8]", "int(open('__pycache__/../limit').read())"])
+def test_an_unusual_read_of_a_file(check, read):
+    Path("__pycache__").mkdir()
+    write("s.py", spec(f"import os\nL = {read}"))
+    for limit, expected in ((3, PASS), (5, VIOLATED)):
+        write("limit", str(limit))
+        os.utime("limit", (limit, limit))
+        assert check() == expected
+
+
 def test_a_hit_is_no_sarif_result(check):
     write("s.py", spec(limit=5))
     for file, expected in (("first.sarif", VIOLATED), ("second.sarif", (True, 1))):
