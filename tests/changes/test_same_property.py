@@ -363,6 +363,7 @@ IN_A_FORMULA = (
     [((), STRONGER), (IN_A_FORMULA, ("weakly_fair(self.step)", "strongly_fair(self.advance)"))],
     ids=["decorator", "formula"],
 )
+@pytest.mark.slow
 def test_renaming_an_action_hides_no_stronger_fairness(
     tmp_path: Path, base: tuple[tuple[str, str], ...], stronger: tuple[str, str]
 ) -> None:
@@ -370,6 +371,7 @@ def test_renaming_an_action_hides_no_stronger_fairness(
     assert outcomes(difference) == {"reaches": "lost"}
 
 
+@pytest.mark.slow
 def test_renaming_several_changed_actions_with_other_fairness_is_inconclusive(tmp_path: Path) -> None:
     edits = NEEDS_LIGHT, RENAMED, STRONGER, ("def blinks", "def flips"), ("on=not s.on", "on=s.on is False")
     difference = climb(tmp_path, *edits, base=(*BLINKS, FAIR_LIGHT))
@@ -378,6 +380,7 @@ def test_renaming_several_changed_actions_with_other_fairness_is_inconclusive(tm
 
 
 @pytest.mark.parametrize("in_formula", [False, True])
+@pytest.mark.slow
 def test_renaming_actions_alone_loses_nothing(tmp_path: Path, in_formula: bool) -> None:
     edits = RENAMED, ("def blinks", "def flips"), *([("self.step", "self.advance")] if in_formula else [])
     assert climb(tmp_path, *edits, base=(*BLINKS, *(IN_A_FORMULA if in_formula else ()))).exit_code == 0
@@ -442,6 +445,7 @@ def test_searching_less_is_no_fix(tmp_path: Path, edit: tuple[str, str]) -> None
 
 
 @pytest.mark.parametrize(("before", "exposed", "code"), [(1, ("exclusive",), 3), (2, (), 0)])
+@pytest.mark.slow
 def test_a_larger_default_bound_that_exposes_a_violation_is_no_pass(
     tmp_path: Path, before: int, exposed: tuple[str, ...], code: int
 ) -> None:
@@ -462,6 +466,7 @@ def test_a_larger_default_bound_that_exposes_a_violation_is_no_pass(
         ("most.__annotations__['n']", "def most(n: VALUE): pass"),
     ],
 )
+@pytest.mark.slow
 def test_a_limit_in_a_docstring_or_annotation_is_no_pass(tmp_path: Path, limit: str, top: str) -> None:
     spec = edited(LOCK, ("LIMIT", limit), ("#top", top))
     old, new = edited(spec, ("VALUE", "1")), edited(spec, ("VALUE", "2"), BUG)

@@ -94,6 +94,7 @@ def test_unrelated_changes_are_still_a_hit(check, monkeypatch):
 
 
 @pytest.mark.parametrize("read", ["os.stat('limit')[8]", "int(open('__pycache__/../limit').read())"])
+@pytest.mark.slow
 def test_an_unusual_read_of_a_file(check, read):
     Path("__pycache__").mkdir()
     write("s.py", spec(f"import os\nL = {read}"))
