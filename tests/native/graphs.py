@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from itertools import pairwise
 from random import Random
 from typing import Any
@@ -105,8 +106,11 @@ def everything(model: Any, letters: Letters) -> None:
 
 def _some(kind: Any) -> Sequence[Any]:
     """Up to two values of a type.  Drawn, because `members()` builds every value of each field before it yields one."""
-    random = Random(0)
-    return [*dict.fromkeys(random_value(kind, random) for _ in range(8))][:2]
+    random, values = Random(0), []
+    for _ in range(8):
+        with suppress(IndexError):  # an option of a union may have no values, such as a request of type Never
+            values.append(random_value(kind, random))
+    return [*dict.fromkeys(values)][:2]
 
 
 def symmetric(model: Any, letters: Letters) -> None:
