@@ -298,11 +298,11 @@ def test_no_line_of_a_lost_refinement_ends_at_its_colon(tmp_path: Path) -> None:
     assert all(indents[index + 1] > indents[index] for index, line in enumerate(lines) if line.endswith(":"))
 
 
-@pytest.mark.slow
-@pytest.mark.skipif(sys.version_info < (3, 12), reason="`type` statements are new in Python 3.12")
-def test_a_type_statement_behind_a_parameter_counts(tmp_path: Path) -> None:
-    edits = STOPS_EARLY, ("Between(0, 2)", "Between(0, 1)")
-    assert outcomes(climb(tmp_path, *edits, base=(("Level =", "type Level ="),))) == {"reaches": "lost"}
+if sys.version_info >= (3, 12):  # in the quick tier, which CI runs on every version
+
+    def test_a_type_statement_behind_a_parameter_counts(tmp_path: Path) -> None:
+        edits = STOPS_EARLY, ("Between(0, 2)", "Between(0, 1)")
+        assert outcomes(climb(tmp_path, *edits, base=(("Level =", "type Level ="),))) == {"reaches": "lost"}
 
 
 @pytest.mark.slow

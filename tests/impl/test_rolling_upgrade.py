@@ -5,6 +5,7 @@ from __future__ import annotations
 import io
 import shutil
 import subprocess
+import sys
 import tarfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -53,11 +54,12 @@ class Mixed:
         self.cluster = settings.read(folder)
 
     def start(self, *names: str, released: bool = False) -> None:
-        """Start nodes, in the folder from which Python takes the modules."""
-        source = self._released if released else ROOT
+        """Start nodes; released ones as that version did, with its source first on the path."""
         with pytest.MonkeyPatch.context() as patch:
-            patch.chdir(source)
-            patch.setenv("PYTHONPATH", str(source))
+            if released:
+                patch.chdir(self._released)
+                patch.setenv("PYTHONPATH", str(self._released))
+                patch.setattr(local, "module_command", lambda *words: [sys.executable, "-m", *words])
             local.start(self.folder, self.cluster, names)
 
     def knows(self, name: str) -> bool:
