@@ -18,6 +18,9 @@ from hypothesis import HealthCheck, settings
 
 os.environ["QUORATE_NO_CACHE"] = "1"  # a test of a check needs a check
 os.environ.setdefault("CFLAGS", "-Og")  # hundreds of models are compiled, and most are small
+os.environ.pop(
+    "PYTEST_ADDOPTS", None
+)  # already parsed; tests that run pytest elsewhere do not know our options
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # hundreds of commands import the same modules
 sys.dont_write_bytecode = False  # pytest takes as long to rewrite assertions as to collect all tests
 
