@@ -245,11 +245,11 @@ class _Collector:
                     self.read_of_state(cls, name)
         if attrs.has(cls):
             fields = attrs.fields(cls)
-            is_ordered = cls.__lt__ is not object.__lt__
+            is_ordered = any("__lt__" in vars(base) for base in cls.__mro__[:-1])
             special = [(one.name, one.eq_key) for one in fields if is_ordered or one.eq_key or not one.eq]
             if special:
                 self.result.of_state[cls, "=="] = special
-        elif issubclass(cls, Enum) and issubclass(cls, int | str | float | tuple | Flag):
+        elif issubclass(cls, Enum) and not {int, str, float, tuple, Flag}.isdisjoint(cls.__mro__):
             self.enum_values(cls)
 
     def enum_values(self, cls: type[Enum]) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import builtins
 import dis
 import inspect
 import os
@@ -17,7 +18,14 @@ from checker.lang import source
 from checker.lang.closures import OWN_CLASS, read_of_module
 from checker.lang.reading import names_in
 
-ABSENT: Any = Enum("Absent", "ABSENT").ABSENT
+
+class Absent(Enum):
+    """A sentinel that compares and prints the same in both versions."""
+
+    ABSENT = 1
+
+
+ABSENT: Any = Absent.ABSENT
 """The value of a name that is not defined."""
 
 _LIBRARIES = frozenset({"checker", "quorate", "attr", "attrs", "typing_extensions"})
@@ -91,7 +99,7 @@ def lookup(function: FunctionType, name: str) -> Any:
     free = function.__code__.co_freevars
     if name in free and function.__closure__ is not None:
         return content(function.__closure__[free.index(name)])
-    return function.__globals__.get(name, function.__builtins__.get(name, ABSENT))
+    return function.__globals__.get(name, vars(builtins).get(name, ABSENT))
 
 
 def content(cell: CellType) -> Any:

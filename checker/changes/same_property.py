@@ -131,9 +131,10 @@ class PropertyMatcher:
             (self.counterparts.get(cls, cls).__name__, name): value
             for (cls, name), value in reads.of_state.items()
         }
+        tables: tuple[dict[Any, Any], ...] = (reads.values, reads.sizes, of_state)
         return [
             [(one.name, vars(one.owner)[one.name]) for one in reads.methods],
-            *({key: table[key] for key in sorted(table)} for table in (reads.values, reads.sizes, of_state)),
+            *({key: table[key] for key in sorted(table)} for table in tables),
         ]
 
     def implies_old(self, name: str) -> bool:

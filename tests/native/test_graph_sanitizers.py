@@ -44,7 +44,7 @@ def test_has_nothing_to_report(tmp_path: Path, sanitizer: str, model: Any, choos
     source.write_text(text + (MODELS / "letters_driver.c").read_text())
     flags = ["-std=gnu11", "-O1", "-g", "-w", "-pthread", f"-I{RUNTIME}", "-fno-sanitize-recover=all"]
     command = [compiler(), *flags, f"-fsanitize={SANITIZERS[sanitizer]}", str(source), "-o", str(driver)]
-    if subprocess.run(command, capture_output=True).returncode:
-        pytest.skip(f"this compiler has no working -fsanitize={sanitizer}")
+    built = subprocess.run(command, capture_output=True, text=True)
+    assert built.returncode == 0, built.stderr
     done = subprocess.run([str(driver)], capture_output=True, text=True, timeout=120)
     assert (done.returncode, done.stderr, done.stdout) == (0, "", "")

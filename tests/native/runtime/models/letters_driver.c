@@ -60,7 +60,7 @@ static uint64_t edges_seen(Search *s, uint64_t workers)
 {
     static const uint64_t begins[] = { 0, 0 }, stays[] = { 0, 1 }, fair[MARK_WORDS];
     const GraphMove move = { 0 };
-    const GraphAsked asked = { .guard_mask = 1, .stays = stays, .fair = fair };
+    const GraphProperty asked = { .guard_mask = 1, .stays = stays, .fair = fair };
     const Guards any = { 1, begins, NULL };
     const GraphQuestions questions = { 1, 1, &asked, &move, any, any };
     uint64_t begun, edges, words[STATE_WORDS], letter[GRAPH_LETTER], steps[STATE_WORDS + MARK_WORDS];
