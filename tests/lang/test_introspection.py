@@ -26,15 +26,21 @@ DIRECT_ACCESS = (
     ),
     *("getfullargspec", "inspect.signature", "inspect import signature"),
 )
-OWN_FUNCTIONS_ONLY = {("checker/explore/reference/watchdog.py", "inspect import signature")}
-"""Uses that never see a function of a spec."""
+EXEMPT = {
+    ("checker/explore/reference/watchdog.py", "inspect import signature"),  # never of a spec's function
+    # Names that `diff` looks for in a spec's code.
+    *(
+        ("checker/changes/references.py", name)
+        for name in ("__annotations__", "get_annotations", "get_type_hints")
+    ),
+}
 
 
 def test_no_other_module_accesses_annotations() -> None:
     files = [file for folder in ("checker", "impl", "specs") for file in (ROOT / folder).rglob("*.py")]
     texts = {file.relative_to(ROOT).as_posix(): file.read_text(encoding="utf-8") for file in files}
     uses = {(name, use) for name, text in texts.items() for use in DIRECT_ACCESS if use in text}
-    assert {name for name, _ in uses - OWN_FUNCTIONS_ONLY} == {"checker/lang/introspection.py"}
+    assert {name for name, _ in uses - EXEMPT} == {"checker/lang/introspection.py"}
 
 
 def without_future_import(source: str) -> dict[str, Any]:
