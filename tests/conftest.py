@@ -16,6 +16,8 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from checker.cli import watch
+
 os.environ["QUORATE_NO_CACHE"] = "1"  # a test of a check needs a check
 os.environ.setdefault("CFLAGS", "-Og")  # hundreds of models are compiled, and most are small
 os.environ.pop(
@@ -100,6 +102,12 @@ def pytest_make_parametrize_id(val: object, argname: str) -> str | None:
         return argname
     root = f"{ROOT}/"
     return val.replace(root, "") if isinstance(val, str) and root in val else None
+
+
+@pytest.fixture(autouse=True)
+def _no_progress(monkeypatch: pytest.MonkeyPatch) -> None:
+    """On a busy machine a command would print progress lines, and many tests compare standard error."""
+    monkeypatch.setattr(watch, "FIRST_LINE_S", float("inf"))
 
 
 @pytest.fixture

@@ -9,18 +9,11 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from checker.cli import watch
 from checker.cli.app import group
 
 SPECS = Path(__file__).parent / "specs"
 
 Quorate = Callable[..., Result]
-
-
-@pytest.fixture(autouse=True)
-def _no_progress(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A busy machine makes a short run long, and what goes to standard error is compared."""
-    monkeypatch.setattr(watch, "FIRST_LINE_S", float("inf"))
 
 
 @pytest.fixture
