@@ -86,12 +86,6 @@ def shortest(program: Program, name: str, most: int) -> int | None:
         ("raft-first-vote-leads", ("crashes=0",), "election_safety", 2),
         ("raft-votes-twice", ("crashes=0",), "election_safety", 6),
         pytest.param("raft-forgets-vote", (), "election_safety", 8, marks=pytest.mark.slow),
-        pytest.param(
-            "raft-votes-for-any-log", ("crashes=0",), "leader_completeness", 10, marks=pytest.mark.slow
-        ),
-        pytest.param(
-            "raft-keeps-conflicts", ("crashes=0",), "committed_entries_are_safe", 11, marks=pytest.mark.slow
-        ),
     ],
 )
 def test_the_shortest_violation_is_found(

@@ -31,6 +31,9 @@ something is asked of every single member of their only sort that has more than 
 # with the default constants, no sort has two members that could be exchanged
 ALONE = {"retry"}
 
+NEED_SYMMETRY = {"zab-longest-history", "timestamp-store-own-writes-only"}
+"""Their counterexamples take minutes to find without it."""
+
 
 def entries() -> list[Entry]:
     """Every spec of the library."""
@@ -81,7 +84,7 @@ def assert_shape(entry: dict[str, Any], trace: Trace) -> None:
 @pytest.mark.parametrize(("engine", "entry"), [*cases()])
 def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, Any]) -> None:
     """The verdict, TLC's three numbers, or the violated property with the length of its trace."""
-    result = run(engine, entry, symmetry=entry.get("symmetry", False))
+    result = run(engine, entry, symmetry=entry.get("symmetry", entry["spec"] in NEED_SYMMETRY))
     assert entry["verdict"] == str(result.verdict)
     if entry["verdict"] == "violated":
         (violated,) = result.violated
