@@ -31,8 +31,8 @@ something is asked of every single member of their only sort that has more than 
 # with the default constants, no sort has two members that could be exchanged
 ALONE = {"retry"}
 
-NEED_SYMMETRY = {"zab-longest-history", "timestamp-store-own-writes-only"}
-"""Their counterexamples take minutes to find without it."""
+NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
+"""Specs whose counterexample takes long to find without it."""
 
 
 def entries() -> list[Entry]:
