@@ -60,6 +60,7 @@ def test_methods_of_a_generic_base_can_be_joined(cls: type) -> None:
     assert len(joinable(cls, mutants, {})) > len(mutants) // 2
 
 
+@pytest.mark.full
 def test_one_mutant_that_does_not_compile_costs_no_other() -> None:
     """One `or` gives an acceptor's last vote, and `False` in the place of a part of it is no vote."""
     (later,) = [one for one in steps_of(PaxosNodes) if one.name == "later"]

@@ -12,7 +12,6 @@ from checker.changes.property_parts import weigh
 from checker.library.constants import instantiate
 from checker.library.finding import find, library
 from checker.result.mutation import Mutation
-from tests.tiers import tiered
 
 DONE = [
     "two-phase-commit", "paxos", "raft",
@@ -72,7 +71,13 @@ def test_constants_are_those_of_specs() -> None:
         assert instantiate(find(spec), constants_reviewed(LIBRARY_BASELINE, spec))
 
 
-@pytest.mark.parametrize("spec", tiered(SMALL))
+IN_CI = ("two-phase-commit", "consensus", "transaction-commit", "mutex", "cas-counter")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "spec", [pytest.param(spec, marks=[] if spec in IN_CI else pytest.mark.full) for spec in SMALL]
+)
 def test_every_change_is_noticed_or_explained(spec: str) -> None:
     """So that a condition that is lost by mistake has a property that fails."""
     assert_explained(mutate(MutationRequest(spec)))

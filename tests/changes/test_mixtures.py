@@ -47,7 +47,7 @@ def test_a_mixture_of_two_safe_versions_is_unsafe() -> None:
     assert check(mixture(crashes=0, **{OLD_NODES: frozenset()}), max_depth=13, engine="native").violated == ()
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("old", [frozenset(), frozenset({Node(1), Node(2), Node(3)})])
 def test_a_mixture_of_one_version_is_that_version(old: frozenset[Node]) -> None:
     """With the same states and steps."""
@@ -68,7 +68,7 @@ def test_a_release_between_two_versions_has_methods_of_both() -> None:
     assert "timeout" in changed(between, EMPTY)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("here", "there", "steps"), [(EMPTY, TRUSTS, 4), (TRUSTS, EMPTY, 5)])
 def test_the_first_step_that_another_version_lacks_ends_the_run(here: type, there: type, steps: int) -> None:
     """Only the new leader sends an entry at once; only the old heartbeat carries entries."""

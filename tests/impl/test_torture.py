@@ -56,7 +56,7 @@ def test_nodes_do_not_outlive_a_torture_that_is_killed(tmp_path: Path) -> None:
         assert psutil.wait_procs(nodes, timeout=60)[1] == []
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_torture_that_is_interrupted_is_judged(tmp_path: Path) -> None:
     """And what clients saw is kept."""
     with tortured(tmp_path / "torture") as process:

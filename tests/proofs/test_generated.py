@@ -137,7 +137,7 @@ def compiled(model: Model[Any], truth: Result) -> list[Result]:
 @pytest.mark.parametrize(
     "begin",
     [
-        pytest.param(n, marks=[pytest.mark.slow] if n >= AT_ONCE else [])
+        pytest.param(n, marks=pytest.mark.full if n else pytest.mark.slow)
         for n in range(0, AT_ONCE + 50, AT_ONCE)
     ],
 )  # fmt: skip

@@ -96,9 +96,9 @@ IMPLIED = {"optimistic-lock": {"who_installs_is_up_to_date"}}
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("entry", specs(quick=False))
+@pytest.mark.parametrize("entry", [one for one in specs(quick=False) if one.id != "paxos-commit"])
 def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) -> None:
-    """Of the lemmas that the proof rests on."""
+    """Paxos Commit is left out: the solver needs minutes to refute each weakened invariant."""
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)
     found = Inductor(claims, Session(), guesses=guesses).largest(names, goals)

@@ -143,6 +143,7 @@ def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) 
     assert proof.seed == seed
 
 
+@pytest.mark.full
 def test_whatever_has_lemmas_is_proved() -> None:
     """An original that has some, or a variant that has some of its own, is in the manifest with a proof."""
     lemmas = {spec.id: {one.function for one in declare(spec.cls()).lemmas} for spec in LIBRARY}

@@ -76,7 +76,7 @@ def test_a_leader_that_is_removed_does_not_count_itself_and_steps_down() -> None
     assert [m.leader_commit for m in messages if isinstance(m, AppendEntries)] == [3]
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_membership_and_snapshots_keep_their_promises_together() -> None:
     """Neither layer knows the other."""
     found = check(RaftWithSnapshots(nodes=2, max_term=1), engine="python")

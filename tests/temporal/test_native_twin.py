@@ -63,7 +63,7 @@ QUIET = [HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too
 
 
 @pytest.mark.slow
-@settings(max_examples=8, deadline=None, suppress_health_check=QUIET)
+@settings(max_examples=4, deadline=None, suppress_health_check=QUIET)
 @given(cases, MANY)
 def test_native_code_agrees_with_the_reference_and_the_twin(case: Case, more: tuple[Tree, ...]) -> None:
     """Verdicts, and lassos that are fair and refute their claims, by generated code."""

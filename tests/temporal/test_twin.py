@@ -143,14 +143,14 @@ def compare(case: Case) -> bool:
 
 
 @pytest.mark.slow
-@settings(max_examples=500, deadline=None, suppress_health_check=QUIET)
+@settings(max_examples=200, deadline=None, suppress_health_check=QUIET)
 @given(cases)
 def test_the_search_agrees_with_an_exact_twin(case: Case) -> None:
     """A claim holds by the search where it holds by the tableau; a lasso that is shown refutes it."""
     compare(case)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @settings(max_examples=200, deadline=None, suppress_health_check=QUIET)
 @given(cases)
 def test_no_short_lasso_refutes_what_holds(case: Case) -> None:

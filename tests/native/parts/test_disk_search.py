@@ -348,7 +348,7 @@ def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
     assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == expected
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("records_per_word", [parcel_filter.RECORDS_PER_WORD, 10**9])
 @pytest.mark.parametrize(
     "model", [TwoPhaseCommit(rms=5), Paxos(max_ballot=1), Detour()], ids=["one word", "paxos", "escapes"]

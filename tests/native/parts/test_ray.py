@@ -84,6 +84,7 @@ def test_runs_are_distributed() -> None:
     assert json.loads(several.stdout)["mutants"] == json.loads(one.stdout)["mutants"]
 
 
+@pytest.mark.full
 def test_behaviours_and_assumptions_are_distributed() -> None:
     """With the result of one process."""
     for command in (

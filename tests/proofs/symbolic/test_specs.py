@@ -78,7 +78,7 @@ def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
     agree(spec, {}, 30)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("spec", "constants"), OTHERS, ids=[f"{s} {c}" for s, c in OTHERS])
 def test_a_spec_means_the_same_as_a_formula_with_other_constants(
     spec: str, constants: dict[str, Any]

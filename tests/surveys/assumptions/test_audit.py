@@ -121,7 +121,7 @@ def test_a_model_without_assumptions_says_so() -> None:
     assert "none is marked" in render(found)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("cell", "mark"),
     [
