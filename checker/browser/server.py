@@ -137,6 +137,8 @@ def listening(port: int) -> socket.socket:
 def server(explorer: Explorer, listener: socket.socket) -> uvicorn.Server:
     """The server for a socket; `run(sockets=[...])` serves until it is told to stop."""
     app = application(explorer, listener.getsockname()[1])
-    return uvicorn.Server(
-        uvicorn.Config(app, log_level="warning", lifespan="off", timeout_graceful_shutdown=1)
+    # With the default loop, uvicorn before 0.36 installs uvloop's policy for the whole process.
+    config = uvicorn.Config(
+        app, loop="asyncio", log_level="warning", lifespan="off", timeout_graceful_shutdown=1
     )
+    return uvicorn.Server(config)

@@ -145,6 +145,14 @@ async def answered_once() -> tuple[Any, asyncio.StreamWriter]:
     return server, writer
 
 
+async def until_collected(reference: ref[Any]) -> None:
+    """An event loop may hold a closed transport for a few more iterations."""
+    async with asyncio.timeout(4):  # less than uvicorn's keep-alive timer, which would hide a leak
+        while reference() is not None:
+            await asyncio.sleep(0.001)
+            gc.collect()
+
+
 def test_a_connection_that_was_reset_is_forgotten() -> None:
     async def reset() -> None:
         server, writer = await answered_once()
@@ -155,11 +163,8 @@ def test_a_connection_that_was_reset_is_forgotten() -> None:
             socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
         )
         writer.transport.abort()
-        while server._connections:
-            await asyncio.sleep(0.001)
-        await asyncio.sleep(0.01)
-        gc.collect()
-        assert known() is None
+        await until_collected(known)
+        assert not server._connections
         await server.close()
 
     asyncio.run(reset())
@@ -177,11 +182,9 @@ def test_an_ended_connection_holds_no_transport_and_is_counted(monkeypatch) -> N
         (kept,) = server._connections
         transport = ref(kept.transport)
         writer.close()
-        while server._connections:
-            await asyncio.sleep(0.001)
-        gc.collect()
+        await until_collected(transport)
         kept.reply(200, b"", b"too late")
-        assert (transport(), ended) == (None, [7])
+        assert (server._connections, ended) == (set(), [7])
         await server.close()
 
     asyncio.run(end())
