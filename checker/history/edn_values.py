@@ -115,7 +115,7 @@ def string(text: str, at: int) -> str:
             raise BadEdn(f"`\\{letter}` has no meaning in a string", at + found.start() + 1)
         return ESCAPES[letter]
 
-    return whole(ESCAPE.sub(unescape, text[1:-1]))
+    return _join_surrogates(ESCAPE.sub(unescape, text[1:-1]))
 
 
 def character(text: str, at: int) -> str:
@@ -126,15 +126,15 @@ def character(text: str, at: int) -> str:
     if name in LETTERS:
         return LETTERS[name]
     if re.fullmatch(r"u[0-9a-fA-F]{4}", name):
-        return whole(chr(int(name[1:], 16)))
+        return chr(int(name[1:], 16))
     if re.fullmatch(r"o[0-3]?[0-7]{1,2}", name):
         return chr(int(name[1:], 8))
     raise BadEdn(f"`{text}` is no character", at)
 
 
-def whole(text: str) -> str:
-    """A text in which two halves of a letter, as Java and JavaScript write them, are one; half a letter alone becomes U+FFFD."""
-    return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
+def _join_surrogates(text: str) -> str:
+    """Combine each surrogate pair into one character.  A lone surrogate stays, so that different strings remain different."""
+    return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "surrogatepass")
 
 
 def tagged(tag: str, value: Any, at: int) -> Any:
