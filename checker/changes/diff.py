@@ -58,6 +58,7 @@ from checker.result.difference import (
     outcome_of,
     with_old_definition,
 )
+from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
 
 MOST = 300_000
@@ -68,6 +69,9 @@ REPEATED = 1
 
 LEAST = 50_000
 """States that this search may see however few the old version has."""
+
+UNREDUCED = 10
+"""An old definition may be checked without symmetry, so its search gets this multiple of the reduced states."""
 
 
 def compare_versions(old: Version, new: Version, asked: ComparisonRequest) -> Difference:
@@ -156,8 +160,12 @@ class _Comparison:
             rolling=self.asked.rolling,
             given_to_one=given_to_one(self.asked.constants, self.old.cls, self.new.cls),
         )
+        tried = new.larger_bounds
         if found.still_failing and not found.lost and not self._is_unchanged(same):
-            found = self._with_larger_bounds(found)
+            found, tried = self._with_larger_bounds(found)
+        for larger in tried:
+            if not found.lost and larger.outcome in ("holds", "not finished"):
+                found = self._with_old_definitions_at(larger, found)
         if found.still_failing and self.original.model != self.old_model:
             found = attrs.evolve(found, exposed=self._exposed(found))
         if self.asked.rolling:
@@ -185,13 +193,16 @@ class _Comparison:
         """How each old property compares with the new one of its name."""
         with_own_bounds = PropertyMatcher(self.original, self.declared[1])
         has_own_bounds = self.original.model != self.old_model
-        same_boundary, same_fairness = self.matcher.same_boundary(), self.matcher.same_fairness()
+        matchers = [self.matcher] if self.larger is None else [self.matcher, self.larger]
+        same_boundary = all(matcher.same_boundary() for matcher in matchers)
+        same_fairness = all(matcher.same_fairness() for matcher in matchers)
         known = properties_of(self.declared[0])
         matches = {}
         for name in (*known, DEADLOCK):
             prop = known.get(name)
             doubts = (
                 not same_boundary,
+                self.larger is not None and self.larger.match(name) is not Match.SAME,
                 not same_fairness and prop is not None and not isinstance(prop, Property),
                 has_own_bounds and prop is not None and with_own_bounds.match(name) is not Match.SAME,
             )
@@ -256,11 +267,51 @@ class _Comparison:
             )
             yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
 
-    def _with_larger_bounds(self, found: Difference) -> Difference:
+    def _with_old_definitions_at(self, larger: WithLarger, found: Difference) -> Difference:
+        """Check the old definitions that hold so far at larger bounds, at which the new ones were checked."""
+        names = [
+            one.name
+            for one in found.properties
+            if one.old_on_new is not None and one.old_on_new.holds and one.old_on_new.kind != "sometimes"
+        ]
+        if not names:
+            return found
+        given, own = constants_of(self.new_model), constants_of(self.original.model)
+        constants = given | dict(larger.constants)
+        # A property may read a bound, so the old version's own value grows by the same amount.
+        shifted = {
+            name: own[name] + value - given[name]
+            for name, value in larger.constants
+            if type(own.get(name)) is int
+        }
+        try:
+            original = declare(attrs.evolve(self.original.model, **shifted))  # type: ignore[misc]
+            old = declare(self._old_with(constants))
+        except (CallError, ValueError):
+            return found  # the old version refuses these bounds, so it claims nothing there
+        matcher = PropertyMatcher(old, declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
+        finished, states = larger.outcome == "holds", larger.states or 1
+        budget = max(MOST, UNREDUCED * states) if finished else states
+        verdicts = check_old_properties(names, original, matcher, self.searching, budget)
+        failing = {name: one for name, one in verdicts.items() if one.verdict.evidence is Evidence.VIOLATED}
+        before = self._as_deep(failing, constants)
+        properties = tuple(
+            with_old_definition(
+                attrs.evolve(one, old=before.get(one.name, one.old)), verdicts[one.name], restated=False
+            )
+            if one.name in failing or (finished and one.name in verdicts and not verdicts[one.name].holds)
+            else one
+            for one in found.properties
+        )
+        return attrs.evolve(
+            found, properties=properties, constants=tuple(constants.items()) if failing else found.constants
+        )
+
+    def _with_larger_bounds(self, found: Difference) -> tuple[Difference, tuple[WithLarger, ...]]:
         """Try larger bounds for the properties that hold: a property that still fails ended the first search early."""
         names = [one.name for one in found.properties if one.new is not None and one.new.holds]
         if not names or not any(True for _ in larger_models(self.new_model, self.free)):
-            return found
+            return found, ()
         new = self.searching.check(self.new_model, properties=names, larger_bounds=self.free)
         failing = {one.name: one for one in new.violated}
         before = self._as_deep(failing, dict(new.constants))
@@ -268,7 +319,9 @@ class _Comparison:
             _compare(one.name, before.get(one.name), failing[one.name]) if one.name in failing else one
             for one in found.properties
         )
-        return attrs.evolve(found, properties=properties, constants=new.constants) if failing else found
+        if failing:
+            found = attrs.evolve(found, properties=properties, constants=new.constants)
+        return found, new.larger_bounds
 
     def _exposed(self, found: Difference) -> tuple[str, ...]:
         """The properties that fail in both versions, but are not known to fail within the old version's own bounds."""

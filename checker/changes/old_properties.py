@@ -17,12 +17,13 @@ from attrs import evolve
 
 from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import footprint
+from checker.changes.inherited_steps import InheritedSteps
 from checker.changes.methods import Method, mangled, name_of_model
 from checker.changes.references import ABSENT
 from checker.changes.renamed_actions import fairness_of
 from checker.changes.rewriting import Draft, derived, renamed, seeing
 from checker.changes.same_code import SameCode
-from checker.changes.same_property import PropertyMatcher, method_name, properties_of
+from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
 from checker.changes.searching import Searching
 from checker.explore.exploration import Move
 from checker.explore.search import DEADLOCK
@@ -32,9 +33,11 @@ from checker.lang.extensions import extended_types, method_hints
 from checker.lang.hints import sort_sizes
 from checker.lang.marks import marked_methods
 from checker.lang.model import constants_of
+from checker.lang.show import show
 from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
 from checker.result.result import Evidence, PropertyResult, Verdict
 from checker.result.why.explain import explain_false, explain_step
+from checker.temporal.claims import _of_action as action_fairness
 from checker.temporal.refinement.abstract import abstract_of
 
 
@@ -77,6 +80,8 @@ class _Hybrid:
         self.values: dict[str, Any] = {}
         self.is_compilable = not self.counterparts
         self.is_symmetric = True
+        self.unclear: str | None = None
+        """Why some added actions were denied their fairness, so that a liveness violation proves nothing."""
 
     def declaration(self, names: Sequence[str]) -> Declaration:
         known = properties_of(self.old)
@@ -87,6 +92,15 @@ class _Hybrid:
                 if name != DEADLOCK
             }.values()
         )
+        # An unchanged definition needs no translation, which fails on states that only the new version has.
+        unchanged = {
+            one.name
+            for one in chosen
+            if not isinstance(one, Property)
+            and self.old.model == self.shared.old.model
+            and self.shared.match(one.name) is Match.SAME
+        }
+        chosen = [one for one in chosen if one.name not in unchanged]
         predicates = [one for one in chosen if not isinstance(one, Temporal)]
         final = self.shared.old.final if DEADLOCK in names else ()
         boundary = None if self.shared.same_boundary() else self.shared.old.boundary
@@ -108,8 +122,14 @@ class _Hybrid:
             new,
             properties=tuple(one for one in moved if isinstance(one, Property) and one.kind != "lemma"),
             lemmas=tuple(one for one in moved if isinstance(one, Property) and one.kind == "lemma"),
-            refinements=tuple(self._refinement(one) for one in moved if isinstance(one, Refinement)),
-            temporal=tuple(self._temporal(one) for one in chosen if isinstance(one, Temporal)),
+            refinements=(
+                *(self._refinement(one) for one in moved if isinstance(one, Refinement)),
+                *(one for one in new.refinements if one.name in unchanged),
+            ),
+            temporal=(
+                *(self._temporal(one) for one in chosen if isinstance(one, Temporal)),
+                *(one for one in new.temporal if one.name in unchanged),
+            ),
             final=tuple(move(one, self.shared.old) for one in final),
             boundary=new.boundary
             if boundary is None
@@ -117,13 +137,17 @@ class _Hybrid:
         )
         if (new.temporal or new.refinements) and not self.shared.same_fairness():
             self.is_symmetric = False
-            fairness = Fairness("fairness", self._old_fairness, "")
-            new = evolve(new, actions=tuple(map(self._with_old_fairness, new.actions)), fairness=(fairness,))
+            self.is_compilable &= not self.shared.renaming.added
+            formula = self._old_fairness()
+            actions = tuple(evolve(action, fair=None, per=()) for action in new.actions)
+            new = evolve(new, actions=actions, fairness=(Fairness("fairness", lambda _: formula, ""),))
         return new
 
     def explain(self, result: PropertyResult) -> PropertyResult:
         """Explain a violation by the source and the values of the old property."""
         prop, trace = properties_of(self.old).get(result.name), result.trace
+        if self.unclear and trace is not None and isinstance(prop, Temporal | Refinement):
+            return PropertyResult(result.name, result.kind, "", Verdict(Evidence.UNKNOWN), self.unclear)
         if not isinstance(prop, Property) or trace is None or result.holds:
             return result
         indices = {action.name: index for index, action in enumerate(self.new.actions)}
@@ -192,13 +216,9 @@ class _Hybrid:
         }
         return evolve(refinement, given=tuple(given.items()))
 
-    # -- fairness: the old one for the old actions, while an added action brings its own --
+    # -- fairness: the old one for the old steps, while an added action brings its own for new steps --
 
-    def _with_old_fairness(self, action: Action) -> Action:
-        old = self.shared.renaming.origins.get(action.name)
-        if old is None:
-            self._refuse_unclear_origin(action)
-            return action
+    def _with_old_fairness(self, action: Action, old: Action) -> Action:
         before, after = ([one.name for one in each.parameters] for each in (old, action))
         names = (
             {name: name for name in after}
@@ -211,32 +231,55 @@ class _Hybrid:
             )
         return evolve(action, fair=old.fair, per=tuple(names[name] for name in old.per))
 
-    def _refuse_unclear_origin(self, action: Action) -> None:
-        """Raise SpecError if a fair action may replace an old one with other fairness."""
-        fairness = fairness_of(action), _assumed_of(action, self.new)
-        if action.fair is None and not fairness[1]:
-            return
-        for old in self.shared.renaming.removed:
-            if (fairness_of(old), _assumed_of(old, self.shared.old)) != fairness:
-                raise SpecError(
-                    "fairness/action", f"`{action.name}` may replace `{old.name}`, whose fairness differs"
-                )
+    def _unclear_origins(self) -> dict[str, str]:
+        """The fair actions that may replace an old one with other fairness, or a part of one, with the reasons."""
+        renaming, reasons = self.shared.renaming, {}
+        fair = [one for one in renaming.added if one.fair or _assumed_of(one, self.new)]
+        for action in fair:
+            fairness = fairness_of(action), _assumed_of(action, self.new)
+            for old in renaming.removed:
+                if action.name in reasons:
+                    break
+                if (fairness_of(old), _assumed_of(old, self.shared.old)) != fairness:
+                    reasons[action.name] = f"`{action.name}` may replace `{old.name}`, whose fairness differs"
+                elif len(renaming.added) > len(renaming.removed):
+                    reasons[action.name] = (
+                        f"`{action.name}` may be a part of `{old.name}` with fairness of its own"
+                    )
+        return reasons
 
-    def _old_fairness(self, _: Any) -> Formula[Any]:
-        before, after = (_action_names(one) for one in (self.shared.old, self.new))
-        names: dict[str | None, str | None] = {name: name for name in (None, *after)}
-        names |= {old.name: name for name, old in self.shared.renaming.origins.items()}
-        parts: list[Formula[Any]] = []
-        for fair in _assumptions(self.shared.old):
+    def _old_fairness(self) -> Formula[Any]:
+        old, origins = self.shared.old, self.shared.renaming.origins
+        steps = InheritedSteps(self.shared)
+        names: dict[str | None, str | None] = {name: name for name in (None, *_action_names(self.new))}
+        names |= {origin.name: name for name, origin in origins.items()}
+        parts: list[Fair[Any]] = []
+        for fair in _assumptions(old):
             patterns = tuple(
                 evolve(one, action=names[one.action]) for one in fair.steps.patterns if one.action in names
             )
-            parts += [self._translating(evolve(fair, steps=Taken(patterns)))] if patterns else []
-        added = after - before - self.shared.renaming.origins.keys()
-        parts += [
-            fair for fair in _assumptions(self.new) if any(one.action in added for one in fair.steps.patterns)
-        ]
-        return all_of(*parts)
+            parts.append(evolve(fair, steps=Taken((*self._translating(patterns), *steps.inherited(fair)))))
+        successors = {origins[one.name].name: one for one in self.new.actions if one.name in origins}
+        for action in old.actions:
+            successor = successors.get(action.name)
+            kept = [] if successor is None else [*action_fairness(self._with_old_fairness(successor, action))]
+            inherited = {
+                _instance(fair): evolve(fair, steps=Taken(steps.inherited(fair)))
+                for fair in action_fairness(action)
+            }
+            for fair in kept:
+                match = inherited.pop(_instance(fair), None)
+                parts.append(fair if match is None else evolve(fair, steps=fair.steps | match.steps))
+            parts += inherited.values()
+        unclear = self._unclear_origins()
+        self.unclear = next(iter(unclear.values()), None)
+        for fair in (
+            *_assumptions(self.new),
+            *(part for one in self.new.actions for part in action_fairness(one)),
+        ):
+            if not any(one.action in unclear for one in fair.steps.patterns):
+                parts.append(steps.own(fair))
+        return all_of(*(fair for fair in parts if fair.steps.patterns))
 
     # -- copying the old source --
 
@@ -280,6 +323,11 @@ def _rename_values(node: ast.FunctionDef, method: Method, names: Collection[str]
             name = mangled(inner.attr, method.owner.__name__)
             if name in names:
                 inner.attr = f"{prefix}_{name}"
+
+
+def _instance(fair: Fair[Any]) -> tuple[str, ...]:
+    """The values of `per` in an action's own fairness, as text, because each version has its own classes."""
+    return tuple(show(value) for _, value in fair.steps.patterns[0].arguments)
 
 
 def _action_names(declaration: Declaration) -> set[str]:

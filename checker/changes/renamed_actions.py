@@ -18,10 +18,6 @@ class Renaming:
     removed: tuple[Action, ...]
     added: tuple[Action, ...]
 
-    def candidates(self, action: Action) -> tuple[Action, ...]:
-        """The old actions that a new one may stand for."""
-        return (self.origins[action.name],) if action.name in self.origins else self.removed
-
 
 def pair_actions(old: Declaration, new: Declaration) -> Renaming:
     """Pair actions by name, then by body.  If that leaves one action in each version, those are a pair too."""

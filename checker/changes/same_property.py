@@ -79,12 +79,16 @@ class PropertyMatcher:
         return self._group(shared, self.new.boundary) is Match.SAME
 
     def same_fairness(self) -> bool:
-        """True if both versions assume the same fairness, apart from that of actions that replace no other."""
+        """True if both versions assume the same fairness.  An added action may take over steps, and so change it."""
+        if self.renaming.added and any(
+            one.fairness or any(action.fair for action in one.actions) for one in (self.old, self.new)
+        ):
+            return False
+        origins = self.renaming.origins
         if any(
-            fairness_of(old) != fairness_of(new)
+            fairness_of(origins[new.name]) != fairness_of(new)
             for new in self.new.actions
-            if new.fair is not None or new.name in self.renaming.origins
-            for old in self.renaming.candidates(new)
+            if new.name in origins
         ):
             return False
         return self._group(self.old.fairness, self.new.fairness) is Match.SAME
