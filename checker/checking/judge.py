@@ -111,6 +111,7 @@ def judge(
         compaction=exploration.compaction,
         unfinished=judge_of.unfinished(judged, symmetry=bool(sorts)),
         places=places_of(declaration, (prop.name for prop in judged)),
+        abandoned=exploration.abandoned,
     )
 
 

@@ -30,8 +30,7 @@ from checker.explore.exploration import (
     Move,
     Violation,
 )
-from checker.explore.idling import idle_actions
-from checker.explore.stuttering import StatesThatStutter
+from checker.explore.stuttering import StatesThatStutter, idle_actions
 from checker.explore.system import (
     NO_MEMORY,
     Arguments,

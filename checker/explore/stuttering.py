@@ -1,7 +1,8 @@
 """States that every step leads back to: no deadlocks, and yet a behaviour that comes there goes nowhere.
 
 A self-loop, such as `return s` or a message that is sent again, hides a deadlock.  So non-final states that have only
-self-loops are counted and reported with a warning; `idling` says which actions count.
+self-loops are counted and reported with a warning.  Temporal properties do not excuse them: they may all hold in a
+state that is stuck.
 """
 
 from __future__ import annotations
@@ -23,6 +24,11 @@ FEW_STEPS = 6
 
 GRACE_S = 1.0
 """How long the way is looked for although no time is left."""
+
+
+def idle_actions(system: System) -> frozenset[int]:
+    """The actions whose self-loops may hide a deadlock: all of a declared model, none of any other system."""
+    return frozenset(range(len(system.action_names)) if hasattr(system, "declaration") else ())
 
 
 @define

@@ -16,8 +16,8 @@ from attrs import define, field, frozen
 
 from checker.explore.budget import Meter, out_of_depth, out_of_memory, out_of_states
 from checker.explore.exploration import Compaction, Exploration
-from checker.explore.idling import idle_actions
 from checker.explore.search import Checks
+from checker.explore.stuttering import idle_actions
 from checker.explore.system import OutOfBudget, Predicate, Symmetry, faults_of
 from checker.lang.errors import InternalError
 from checker.native.audit import Audit

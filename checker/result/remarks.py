@@ -19,11 +19,6 @@ def remarks_of(
     """How the search went, and what is left out because other properties were named: that is no doubt, since the
     user named them."""
     remarks = []
-    if exploration.abandoned:
-        remarks.append(
-            f"{exploration.abandoned:,} behaviours ended early, where generated code could not go on; "
-            "--engine python walks them to their end."
-        )
     for witness in exploration.reached:
         if witness.left_out:
             remarks.append(
@@ -43,6 +38,11 @@ def remarks_of(
 def doubts_of(found: Exploration, judged: Sequence[PropertyResult], declaration: Declaration) -> list[str]:
     """What puts a pass in doubt."""
     doubts = [remark for finding in found.findings for remark in finding.remarks]
+    if found.abandoned:
+        doubts.append(
+            f"{found.abandoned:,} behaviours ended early, where generated code could not go on. They may hide a "
+            "violation or an error in the spec; --engine python walks every behaviour to its end."
+        )
     doubts += _never_taken(found)
     if not judged:
         doubts.append("no property was checked at all: this run counted states, and shows nothing else.")

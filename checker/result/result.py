@@ -140,6 +140,7 @@ class Result(InNotebook):
     `larger_bounds` says what became of a model that passed when its bounds were raised; where the last of these is
     violated, the result is about that one.  `places` says where the model and its properties are defined.
     `from_cache` says of which earlier run this is the result; it is empty for a result of this run.
+    `abandoned` counts the random behaviours that native code could not finish; a run with any is never a pass.
     """
 
     spec: str
@@ -164,10 +165,13 @@ class Result(InNotebook):
     larger_bounds: tuple[WithLarger, ...] = ()
     places: Places = ()
     from_cache: str = ""
+    abandoned: int = 0
 
     @property
     def holds(self) -> bool:
         """Whether every property is known to hold; False also where that is not known."""
+        if self.abandoned:
+            return False
         if self.properties:
             return all(prop.holds for prop in self.properties)
         return self.verdict.evidence.holds

@@ -5,15 +5,15 @@ The lasso search takes no step beyond a bound.  So when a claim holds and a boun
 1. If the claim is settled on every path before the path leaves the bounds, nothing beyond them matters.
 2. Otherwise the model is unrolled beyond its bounds, and a fair lasso that refutes the claim there gives a warning.  If
    there is none, it is unrolled again with a lookahead, for what changes only some way beyond the bounds.
-3. If the model is too large to unroll, or is undefined beyond its bounds, nothing is known, which gives a warning too.
+3. Only an exact unrolling without such a lasso clears the claim.  In every other case nothing is known, which gives a
+   warning too.
 
-Nearly every cluster fills its network or uses up its requests, so step 3 would warn about all large ones.  If no other
-bound was reached, only the surroundings of one lasso that is stuck at such a bound are unrolled.
+A cluster's numbers of crashes and requests are assumptions, not bounds, unless fairness demands more requests.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from functools import cached_property
 
 from attrs import frozen
@@ -21,25 +21,41 @@ from attrs import frozen
 from checker.explore.bounds import BOUNDARY
 from checker.explore.exploration import BoundReached
 from checker.explore.system import State
-from checker.lang.world import World
+from checker.lang.cluster import Cluster
 from checker.temporal.automaton import Automaton, Edge, automaton_of
 from checker.temporal.claims import Claim
-from checker.temporal.graph import Path, Source, StateGraph
+from checker.temporal.graph import Source, StateGraph
 from checker.temporal.normal_form import Bit
-from checker.temporal.steps import Step, steps_from
+from checker.temporal.steps import Step
 from checker.temporal.unrolling import Unrolling
 
 MAX_STATES = 5_000
-"""Maximum number of states of a model that is unrolled as a whole."""
+"""Maximum number of states of a model that is unrolled."""
 
 MAX_STEPS = 60_000
 """Maximum number of steps that CPython computes for it."""
 
-MAX_LOCAL_STEPS = 1_500
-"""Maximum number of steps around one lasso of a cluster."""
+MAX_CLUSTER_STEPS = 5_000
+"""The same for a cluster, whose steps are far more expensive and whose network rarely stops growing."""
 
-CLUSTER_BOUNDS = frozenset({"in_flight", "links[]", "crashes", "requests"})
-"""The paths of the bounds that every `World` has."""
+
+class BoundWarning(str):
+    """The text of a warning that the property `name` may hold only because of a bound.
+
+    `loop_found` is true if a violating loop was found beyond the bound, and false if one could not be ruled out.
+    """
+
+    name: str
+    loop_found: bool
+
+    @classmethod
+    def about(cls, name: str, details: str, *, loop_found: bool) -> BoundWarning:
+        """The warning about one property."""
+        warning = cls(
+            f"`{name}` may hold only because a bound ends the behaviours that would break it: {details}"
+        )
+        warning.name, warning.loop_found = name, loop_found
+        return warning
 
 
 @frozen(eq=False, slots=False)
@@ -52,32 +68,49 @@ class CutLoops:
     fair: int
     """A bit for each mark that some claim assumes fairness of."""
 
-    def warning(self, claim: Claim) -> str | None:
-        """The warning for a claim, or None if the bounds hide no violation of it."""
-        if not self.bounds:
+    def warning(self, claim: Claim) -> BoundWarning | None:
+        """The warning for a claim, or None if the bounds are shown to hide no violation of it."""
+        bounds = [bound for bound in self.bounds if not self._is_assumption(bound)]
+        if not bounds:
             return None
         counter = automaton_of(claim.counter)
-        if self._only_cluster_bounds():
-            stuck = self.graph.find(counter, claim.constraints, beyond=True)
-            return None if stuck is None else self._refuted(claim, self._unroll_around(stuck))
-        unsettled = self.graph.find(_until_exit(counter, self.source.letters.beyond), (), beyond=True)
-        if unsettled is None:
+        if self.graph.find(_until_exit(counter, self.source.letters.beyond), (), beyond=True) is None:
             return None
-        if self._unrolled is not None:
-            warning = self._refuted(claim, self._unrolled)
-            if warning is not None:
-                return warning
-            if self._unrolled.is_complete:
-                return self._refuted(claim, self._unrolled_further)
-        return self._unknown(claim, unsettled)
+        for unrolled in self._unrollings():
+            lasso = unrolled.graph.find(counter, claim.constraints)
+            if lasso is None and unrolled.is_exact:
+                return None
+            leaving = None if lasso is None else unrolled.exit_of(lasso)
+            if leaving is not None:
+                return BoundWarning.about(claim.name, self._describe(*leaving), loop_found=True)
+        names = ", ".join(BOUNDARY if bound.kind == "boundary" else f"`{bound.bound}`" for bound in bounds)
+        details = (
+            f"a violation beyond {names} could not be ruled out, though none was found. Check with larger bounds too, "
+            "or guard the actions so that they stay within the bounds."
+        )
+        return BoundWarning.about(claim.name, details, loop_found=False)
 
-    def _only_cluster_bounds(self) -> bool:
-        is_cluster = issubclass(self.source.letters.declaration.state.cls, World)
-        return is_cluster and all(bound.path in CLUSTER_BOUNDS for bound in self.bounds)
+    def _is_assumption(self, bound: BoundReached) -> bool:
+        letters = self.source.letters
+        if not isinstance(letters.declaration.model, Cluster):
+            return False
+        fair_actions = {
+            letters.declaration.actions[chosen.action].name
+            for number, mark in enumerate(letters.marks)
+            if self.fair >> number & 1
+            for chosen in mark.chosen
+        }
+        return bound.path == "crashes" or (bound.path == "requests" and "client_requests" not in fair_actions)
+
+    def _unrollings(self) -> Iterator[Unrolling]:
+        if self.graph.states <= MAX_STATES:
+            yield self._unrolled
+            if self._unrolled.is_complete:
+                yield self._unrolled_further
 
     @cached_property
-    def _unrolled(self) -> Unrolling | None:
-        return self._unroll(lookahead=False) if self.graph.states <= MAX_STATES else None
+    def _unrolled(self) -> Unrolling:
+        return self._unroll(lookahead=False)
 
     @cached_property
     def _unrolled_further(self) -> Unrolling:
@@ -85,36 +118,17 @@ class CutLoops:
 
     def _unroll(self, *, lookahead: bool) -> Unrolling:
         states = map(self.graph.state, range(self.graph.states))
-        return Unrolling(self.source, (), states, MAX_STEPS, self.fair, lookahead=lookahead)
+        is_cluster = isinstance(self.source.letters.declaration.model, Cluster)
+        max_steps = MAX_CLUSTER_STEPS if is_cluster else MAX_STEPS
+        return Unrolling(self.source, states, max_steps, self.fair, lookahead=lookahead)
 
-    def _unroll_around(self, lasso: Path) -> Unrolling:
-        states = [self.graph.state(number) for number in lasso.states]
-        return Unrolling(self.source, states[: lasso.loop], states[lasso.loop :], MAX_LOCAL_STEPS, self.fair)
-
-    def _refuted(self, claim: Claim, unrolled: Unrolling) -> str | None:
-        lasso = unrolled.graph.find(automaton_of(claim.counter), claim.constraints)
-        leaving = None if lasso is None else unrolled.exit_of(lasso)
-        if leaving is None:
-            return None
-        return f"{self._describe(claim, *leaving)} Raise this bound, and see whether it still holds."
-
-    def _unknown(self, claim: Claim, path: Path) -> str:
-        letters = self.source.letters
-        position = next(index for index, marks in enumerate(path.marks) if marks >> letters.beyond & 1)
-        state = self.graph.state(path.states[position])
-        step = next(step for step in steps_from(self.source.system, letters, state) if not step.inside)
-        return (
-            f"{self._describe(claim, position, state, step)} This could not be ruled out: the model is too large to "
-            "follow beyond its bounds, or is not defined there. Check it with smaller constants too, or guard the action."
-        )
-
-    def _describe(self, claim: Claim, position: int, state: State, step: Step) -> str:
+    def _describe(self, position: int, state: State, step: Step) -> str:
         system = self.source.system
         fault = system.fault(step.after, state)
         bound = BOUNDARY if fault is None else f"`{fault.path}: {fault.bound}`"
         return (
-            f"`{claim.name}` may hold only because a bound ends the behaviours that would break it: after {position} "
-            f"{'step' if position == 1 else 'steps'}, {system.describe(step.action, step.arguments)} leads beyond {bound}."
+            f"after {position} {'step' if position == 1 else 'steps'}, {system.describe(step.action, step.arguments)} "
+            f"leads beyond {bound}. Raise this bound, and see whether it still holds."
         )
 
 

@@ -3,14 +3,15 @@
 A retry loop with a counter is a spiral, not a cycle, and a bound ends the spiral.  Here the steps that leave the bounds
 are taken.  A state out of bounds is folded onto the largest known state that it has grown from, if formulas and fairness
 see no difference between the two; any other state is explored further.  The result is a finite graph in which the
-spirals are cycles.  It is an abstraction: a lasso in it justifies a warning, never a violation.
+spirals are cycles.  It is an abstraction: a lasso in it justifies a warning, never a violation.  The absence of a
+lasso proves something only if the graph `is_exact`.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Iterable
-from functools import reduce
+from functools import cached_property, reduce
 from operator import or_
 
 from attrs import frozen
@@ -19,6 +20,7 @@ from checker.explore.system import State
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.world import World
+from checker.temporal.counters import differ_only_in_counters
 from checker.temporal.explicit_graph import ListedGraph
 from checker.temporal.graph import Path, Source
 from checker.temporal.growth import has_grown, magnitude
@@ -48,9 +50,9 @@ class _Node:
 
 
 class Unrolling:
-    """The graph of some states within the bounds, and of what follows them beyond the bounds.
+    """The graph of the states within the bounds, and of what follows them beyond the bounds.
 
-    Exploration starts at `roots`; the states of `stem` are only included.  `is_complete` is false if it ended early.
+    Exploration starts at `roots`.  `is_complete` is false if it ended early.
     `fair` has a bit for each mark that fairness is assumed of.  With `lookahead`, the states nearest to the bounds are
     not folded, which exposes a guard that changes only further out, such as `tries < 10` with a bound of 3.
     """
@@ -58,7 +60,6 @@ class Unrolling:
     def __init__(
         self,
         source: Source,
-        stem: Iterable[State],
         roots: Iterable[State],
         max_steps: int,
         fair: int,
@@ -72,12 +73,19 @@ class Unrolling:
         self._numbers: dict[State, int] = {}
         self._similar: defaultdict[tuple[int, int], list[tuple[int, int]]] = defaultdict(list)
         """By atoms and enabled marks: the magnitude and number of each node."""
+        self._folds: list[tuple[State, State]] = []
         self.is_complete = True
         try:
-            self._explore(list(stem), list(roots), LOOKAHEAD_STATES if lookahead else 0)
+            self._explore(list(roots), LOOKAHEAD_STATES if lookahead else 0)
         except _Incomplete:
             self.is_complete = False
         self.graph = self._graph()
+
+    @cached_property
+    def is_exact(self) -> bool:
+        """True if exploration finished, and no state was folded onto one that may have a different future."""
+        states = (node.state for node in self._nodes)
+        return self.is_complete and differ_only_in_counters(self._source, self._folds, states)
 
     def exit_of(self, path: Path) -> tuple[int, State, Step] | None:
         """The last step of a lasso that leaves the bounds, with its position and the state before it."""
@@ -101,8 +109,8 @@ class Unrolling:
             path.marks[position],
         )
 
-    def _explore(self, stem: list[State], roots: list[State], lookahead: int) -> None:
-        for state in dict.fromkeys([*stem, *roots]):
+    def _explore(self, roots: list[State], lookahead: int) -> None:
+        for state in roots:
             self._add(self._expand(state, inside=True))
         queue = deque(step for state in roots for step in self._nodes[self._numbers[state]].steps)
         horizon = LOOKAHEAD_GROWTH + max(map(magnitude, roots), default=0) if lookahead else 0
@@ -119,6 +127,7 @@ class Unrolling:
                 queue.extend(node.steps)
             else:
                 self._numbers[node.state] = earlier
+                self._folds.append((self._nodes[earlier].state, node.state))
 
     def _add(self, node: _Node) -> None:
         self._numbers[node.state] = len(self._nodes)

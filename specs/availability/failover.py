@@ -56,6 +56,7 @@ from checker.lang import (
     eventually_always,
     evolve,
     fairness,
+    final,
     frozen,
     initial,
     lemma,
@@ -338,6 +339,10 @@ class Failover(FailoverLemmas, Model[State]):
     def is_heard(self, s: State, r: Replica) -> bool:
         """Whether a replica is not silent."""
         return r not in s.silent
+
+    @final
+    def all_writes_are_acknowledged(self, s: State) -> bool:
+        return len(s.acknowledged) == self.writes
 
     @temporal
     def every_write_is_acknowledged(self) -> Formula[State]:

@@ -49,6 +49,7 @@ from checker.lang import (
     eventually_always,
     evolve,
     fairness,
+    final,
     frozen,
     initial,
     lemma,
@@ -178,6 +179,10 @@ class FailureDetector(Model[State]):
             crashed=s.crashed | {p},
             watch=Map({(a, b): self.no_watch() if a == p else s.watch[a, b] for a, b in s.watch}),
         )
+
+    @final
+    def all_have_crashed(self, s: State) -> bool:
+        return len(s.crashed) == self.processes
 
     # -- what is guaranteed --
 

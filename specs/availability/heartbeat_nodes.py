@@ -35,6 +35,7 @@ from checker.lang import (
     eventually,
     eventually_always,
     fairness,
+    final,
     frozen,
     lemma,
     sometimes,
@@ -63,6 +64,12 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
     def is_suspected(self, w: State, p: Process, q: Process) -> bool:
         """Whether p suspects q."""
         return self.suspects(w.nodes[p], q)
+
+    @final
+    def a_survivor_suspects_all_others(self, w: State) -> bool:
+        """With at most one live node, no heartbeat arrives any more."""
+        live = frozenset(p for p in w.nodes if p not in w.down)
+        return len(live) <= 1 and all(self.is_suspected(w, p, q) for p in live for q in w.down)
 
     @temporal
     def strong_completeness(self) -> Formula[State]:

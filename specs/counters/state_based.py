@@ -45,6 +45,7 @@ from checker.lang import (
     eventually_always,
     evolve,
     fairness,
+    final,
     frozen,
     initial,
     one_of,
@@ -202,6 +203,7 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
         """Once there are no more updates, all replicas come to hold the same, and keep it."""
         return eventually_always(self.all_agree)
 
+    @final
     def all_agree(self, s: Replicas[P, U]) -> bool:
         """Whether all replicas have heard of the same updates, and hold the same payload."""
         return all(a == b for a in s.copies.values() for b in s.copies.values())

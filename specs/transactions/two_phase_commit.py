@@ -11,8 +11,7 @@ Modelling decisions.
 
 - Messages are never removed: `sent` holds every message that was ever sent.  A message may then be
   received late, or twice, or never, and losing one needs no action of its own.
-- The request to prepare is not modelled: an RM prepares of its own accord.  An RM that answers
-  late is one whose action comes late.
+- The request to prepare is not modelled: an RM prepares of its own accord, however late.
 - Fair behaviours are those in which a TM that does not commit aborts in the end, and in which RMs learn
   what they can.  Nobody has to prepare, and the TM never has to commit: it may always abort.
 - Nobody crashes.  A TM that stops is a behaviour in which it takes no more steps, and safety must
@@ -32,6 +31,7 @@ from checker.lang import (
     eventually,
     evolve,
     fairness,
+    final,
     frozen,
     initial,
     lemma,
@@ -162,6 +162,7 @@ class TwoPhaseCommit(Model[State]):
         """In the end every resource manager has committed or aborted."""
         return eventually(self.all_have_decided)
 
+    @final
     def all_have_decided(self, s: State) -> bool:
         return all(s.phase[rm] in {Phase.COMMITTED, Phase.ABORTED} for rm in s.phase)
 

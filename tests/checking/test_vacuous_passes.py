@@ -125,6 +125,29 @@ def test_a_repeated_message_does_not_hide_a_deadlock(engine: Any) -> None:
     assert only_warning(check(Resending(), engine=engine)).startswith("in 1 state only `send` can be taken")
 
 
+@frozen
+class ResendingWithLiveness(Model[Call]):
+    """Has no final states, and a temporal property that holds although the call is stuck."""
+
+    @initial
+    def start(self) -> Call:
+        return Call(False)
+
+    @action(fair="weak")
+    def send(self, s: Call) -> Call:
+        return evolve(s, sent=True)
+
+    @temporal
+    def is_sent(self) -> Formula[Call]:
+        return eventually(lambda s: s.sent)
+
+
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+def test_a_temporal_property_does_not_hide_a_deadlock(engine: Any) -> None:
+    result = check(ResendingWithLiveness(), engine=engine)
+    assert only_warning(result).startswith("in 1 state only `send` can be taken")
+
+
 def test_a_final_state_may_have_self_loops() -> None:
     assert check(Patient()).warnings == ()
 

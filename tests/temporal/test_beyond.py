@@ -1,7 +1,8 @@
-"""Where a property holds only because a bound ends what would break it, there is a warning; and nowhere else."""
+"""A temporal property that reaches a bound gets a warning, unless the bound is shown to hide no violation."""
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Annotated, Any
 
 import pytest
@@ -31,8 +32,10 @@ from checker.lang.temporal import Taken
 from checker.result.result import Result
 from checker.temporal.automaton import automaton_of
 from checker.temporal.check import liveness_of
+from checker.temporal.cut_loops import BoundWarning
 from checker.temporal.explicit_graph import listed_graph
 from checker.temporal.graph import Source
+from specs.availability.heartbeat_nodes import HeartbeatNodes
 from tests.temporal.chance import bounded_cases
 from tests.temporal.engines import ENGINES, run, verdicts
 from tests.temporal.tableau import guesses, refuted
@@ -115,9 +118,9 @@ class ForgetfulRetry(Retry):
         return None if s.sent or s.arrived else evolve(s, sent=True)
 
 
-def warned(result: Result) -> list[str]:
+def warned(result: Result) -> list[BoundWarning]:
     """The warnings about bounds."""
-    return [one for one in result.warnings if "a bound ends" in one]
+    return [one for one in result.warnings if isinstance(one, BoundWarning)]
 
 
 @pytest.mark.slow
@@ -255,7 +258,7 @@ class UndefinedBeyond(GivingUp):
 def doubted(result: Result) -> list[str]:
     """The properties that have a warning about a bound."""
     assert result.exit_code == 0
-    return [warning.split("`")[1] for warning in warned(result)]
+    return [warning.name for warning in warned(result)]
 
 
 @pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
@@ -263,7 +266,7 @@ def doubted(result: Result) -> list[str]:
 def test_a_loop_of_several_fair_steps_that_a_bound_cuts_is_named(engine: str, model: Model[Any]) -> None:
     result = run(model, engine)
     assert doubted(result) == ["finishes", "settles"]
-    assert "could not be ruled out" not in warned(result)[0]
+    assert warned(result)[0].loop_found
 
 
 def test_a_loop_that_never_closes_within_the_bounds_is_named() -> None:
@@ -295,10 +298,56 @@ def test_what_cannot_be_ruled_out_is_a_warning(monkeypatch: pytest.MonkeyPatch) 
         assert "could not be ruled out" in warned(result)[0]
 
 
-def test_the_local_search_for_clusters_confirms_only_real_loops(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("checker.temporal.cut_loops.CutLoops._only_cluster_bounds", lambda _: True)
-    assert doubted(run(Retry())) == ["arrives"]
-    assert doubted(run(Ticking())) == []
+@frozen
+class GivingUpMuchLater(GivingUp):
+    def give_up(self, s: Round) -> Round | None:
+        return super().give_up(s) if s.tries < 1000 else None
+
+
+@frozen
+class CatchingErrors(GivingUp):
+    def give_up(self, s: Round) -> Round | None:
+        with suppress(TypeError):
+            if s.tries == 1000:
+                return None
+        return super().give_up(s)
+
+
+@frozen
+class FormattingTheCounter(GivingUp):
+    def give_up(self, s: Round) -> Round | None:
+        return None if str(s.tries) == "1000" else super().give_up(s)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [GivingUpMuchLater(), CatchingErrors(), FormattingTheCounter()])
+def test_a_counter_that_is_read_may_matter_at_any_distance(model: Model[Any]) -> None:
+    result = run(model)
+    assert doubted(result) == ["finishes", "settles"]
+    assert not any(warning.loop_found for warning in warned(result))
+    assert "beyond `tries: 0..3 (0 .. most)` could not be ruled out" in warned(result)[0]
+
+
+@frozen
+class StoppingByItself(GivingUp):
+    def send(self, s: Round) -> Round | None:
+        return super().send(s) if s.tries < 10 else None
+
+
+def test_a_model_that_is_followed_to_its_end_has_no_warning() -> None:
+    assert doubted(run(StoppingByItself())) == []
+
+
+@pytest.mark.slow
+def test_a_cluster_too_large_to_unroll_has_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The number of crashes is an assumption; the capacity of the network is not."""
+    monkeypatch.setattr("checker.temporal.cut_loops.MAX_STATES", 3)
+    crashes_only = run(HeartbeatNodes())
+    assert [bound.path for bound in crashes_only.bounds_reached] == ["crashes"]
+    assert doubted(crashes_only) == []
+    warnings = warned(run(HeartbeatNodes(max_in_flight=1)))
+    assert warnings
+    assert all(not warning.loop_found and "crashes" not in warning for warning in warnings)
 
 
 @frozen

@@ -17,8 +17,8 @@ from typing import Any
 from attrs import define, evolve, field, frozen
 
 from checker.explore.exploration import Exploration
-from checker.explore.idling import idle_actions
 from checker.explore.storage import PARTS, DiskOptions
+from checker.explore.stuttering import idle_actions
 from checker.explore.system import OutOfBudget, faults_of
 from checker.lang.errors import CallError, InternalError
 from checker.native.audit import Audit

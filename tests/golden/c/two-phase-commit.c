@@ -138,7 +138,7 @@ static bool commits_only_what_all_prepared(const State *s)
     return true;
 }
 
-/* lemma what_is_sent_is_the_decision (two_phase_commit.py:173):
+/* lemma what_is_sent_is_the_decision (two_phase_commit.py:174):
  * An outcome has been sent if and only if the transaction manager has decided it. */
 static bool what_is_sent_is_the_decision(const State *s)
 {
@@ -154,7 +154,7 @@ static bool what_is_sent_is_the_decision(const State *s)
     return true;
 }
 
-/* lemma only_the_decision_commits (two_phase_commit.py:179):
+/* lemma only_the_decision_commits (two_phase_commit.py:180):
  * Nobody has committed unless the transaction manager has decided so. */
 static bool only_the_decision_commits(const State *s)
 {
@@ -165,7 +165,7 @@ static bool only_the_decision_commits(const State *s)
     return true;
 }
 
-/* lemma only_the_prepared_are_heard (two_phase_commit.py:185):
+/* lemma only_the_prepared_are_heard (two_phase_commit.py:186):
  * The transaction manager has heard from nobody who has not said that it is prepared. */
 static bool only_the_prepared_are_heard(const State *s)
 {
@@ -179,7 +179,7 @@ static bool only_the_prepared_are_heard(const State *s)
     return true;
 }
 
-/* lemma the_prepared_work_no_more (two_phase_commit.py:191):
+/* lemma the_prepared_work_no_more (two_phase_commit.py:192):
  * A resource manager that has said that it is prepared is no longer working. */
 static bool the_prepared_work_no_more(const State *s)
 {
@@ -193,7 +193,7 @@ static bool the_prepared_work_no_more(const State *s)
     return true;
 }
 
-/* lemma the_prepared_abort_only_if_told (two_phase_commit.py:197):
+/* lemma the_prepared_abort_only_if_told (two_phase_commit.py:198):
  * A resource manager that has said that it is prepared has not aborted, unless that is the
  * decision. */
 static bool the_prepared_abort_only_if_told(const State *s)
@@ -209,7 +209,7 @@ static bool the_prepared_abort_only_if_told(const State *s)
     return true;
 }
 
-/* sometimes all_commit (two_phase_commit.py:205) */
+/* sometimes all_commit (two_phase_commit.py:206) */
 static bool all_commit(const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
@@ -218,11 +218,21 @@ static bool all_commit(const State *s)
     return true;
 }
 
-/* sometimes all_abort (two_phase_commit.py:209) */
+/* sometimes all_abort (two_phase_commit.py:210) */
 static bool all_abort(const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
         if (s->phase.at[rm] != PHASE_ABORTED) return false;
+    }
+    return true;
+}
+
+/* final all_have_decided (two_phase_commit.py:166) */
+static bool all_have_decided(const State *s)
+{
+    for (int rm = 0; rm < 3; rm++) {
+        Phase item_2 = s->phase.at[rm];
+        if (item_2 != PHASE_COMMITTED && item_2 != PHASE_ABORTED) return false;
     }
     return true;
 }
@@ -310,5 +320,10 @@ static bool model_sometimes(int property, const State *s)
     case 1: return all_abort(s);
     default: return true;
     }
+}
+
+static bool model_final(const State *s)
+{
+    return all_have_decided(s);
 }
 
