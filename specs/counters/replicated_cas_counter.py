@@ -56,6 +56,7 @@ from checker.lang import (
     eventually,
     evolve,
     fairness,
+    final,
     frozen,
     initial,
     lemma,
@@ -318,10 +319,15 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
             weakly_fair(self.client_returns),
         )
 
+    @final
+    def an_increment_has_returned(self, s: State) -> bool:
+        """The other clients may have run out of ballots."""
+        return any(self.has_returned(s, c) for c in s.clients)
+
     @temporal
     def somebody_returns(self) -> Formula[State]:
         """An increment returns, sooner or later."""
-        return eventually(lambda s: any(self.has_returned(s, c) for c in s.clients))
+        return eventually(self.an_increment_has_returned)
 
     # -- what can happen --
 
