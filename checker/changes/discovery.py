@@ -9,18 +9,43 @@ from __future__ import annotations
 import ast
 import sys
 import warnings
-from collections.abc import Iterable, Iterator, Set
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Set
 from pathlib import Path
+
+from attrs import frozen
 
 from checker.lang.marks import KINDS
 
 QUORATE = {"checker", "quorate"}
 BASES = {"Model", "Cluster"}
+COLLECTIONS = (ast.List, ast.Tuple, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
+
+Carriers = dict[str, set[str]]
+"""For the last part of each module name, the globals through which other code may get a model class."""
 
 
-def spec_files(root: Path, files: Iterable[str]) -> set[str]:
-    """The files that define a model, derive from one, build one with a factory, or configure an imported one."""
-    sources = {file: _Source(root / file) for file in files}
+@frozen
+class Discovery:
+    """The files of one tree that are specs, or may be."""
+
+    specs: set[str]
+    """The files that define a model, derive from one, build one with a factory, or configure or re-export an imported one."""
+    uncertain: dict[str, set[str]]
+    """The files that may be specs or scripts, each with the files that it may read, including itself."""
+    reexports: dict[str, set[str]]
+    """For each file, the models that it imports and never uses."""
+
+
+def discover(root: Path, files: Iterable[str]) -> Discovery:
+    """Classify the Python files among `files`."""
+    files = list(files)
+    by_name: dict[str, set[str]] = {}
+    for file in files:
+        path = Path(file)
+        for name in (path.name, _module_name(path)):
+            by_name.setdefault(name, set()).add(file)
+    sources = {file: _Source(root / file) for file in files if file.endswith(".py")}
     classes = {node.name for source in sources.values() for node in source.classes}
     models = {name for source in sources.values() for name in source.root_models(classes)}
     factories: set[str] = set()
@@ -31,7 +56,49 @@ def spec_files(root: Path, files: Iterable[str]) -> set[str]:
             if source.extend(models, factories) and not source.needs_package:
                 found.add(file)
         if size == (len(models), len(factories)):
-            return found
+            break
+    carriers = _carriers(sources, models, factories)
+    modules = {Path(file).stem for file in found}
+    reexports = {file: source.reexports(models, modules) for file, source in sources.items()}
+    # A module that a spec imports is compared as a part of that spec.
+    imported = {f".{name}" for file in found for name in sources[file].imported_modules()}
+    uncertain = {}
+    for file, source in sources.items():
+        if file in found or source.needs_package or Path(file).stem.startswith(("test_", "conftest")):
+            continue
+        if reexports[file] and source.only_imports:
+            found.add(file)
+        elif (reexports[file] or source.may_bind_model(models, carriers)) and not (
+            f"/{file}".removesuffix(".py").replace("/", ".").endswith(tuple(imported))
+        ):
+            uncertain[file] = _mentioned(file, sources, by_name)
+    return Discovery(found, uncertain, reexports)
+
+
+def _carriers(sources: Mapping[str, _Source], models: Set[str], factories: Set[str]) -> Carriers:
+    """Follow model classes through imports, functions and variables."""
+    carriers: Carriers = defaultdict(set)
+    pending = [source for source in sources.values() if source.own]
+    while pending:
+        grown = set()
+        for source in pending:
+            if more := source.carriers(models, factories, carriers) - carriers[source.module]:
+                carriers[source.module] |= more
+                grown.add(source.module)
+        pending = [source for source in sources.values() if source.module in grown or source.mentions & grown]
+    return carriers
+
+
+def _mentioned(file: str, sources: Mapping[str, _Source], by_name: Mapping[str, set[str]]) -> set[str]:
+    """A file and those that it names in an import or a string, transitively."""
+    reached, pending = set(), {file}
+    while pending:
+        reached.add(current := pending.pop())
+        if current in sources:
+            pending |= {
+                other for name in sources[current].mentions for other in by_name.get(name, ())
+            } - reached
+    return reached
 
 
 class _Source:
@@ -59,6 +126,100 @@ class _Source:
                     local = alias.asname or alias.name.partition(".")[0]
                     self.imports[f"*{top}" if local == "*" else local] = top, alias.name
         self.roots: set[str] = set()
+        self.own: set[ast.ClassDef] = set()
+        self.module = _module_name(file)
+        self.only_imports = all(map(_is_declaration, self.statements))
+        self.used = {node.id for node in nodes if isinstance(node, ast.Name)}
+        self.mentions = {name for node in nodes for name in _mentions(node)}
+
+    def imported_modules(self) -> Iterator[str]:
+        """The dotted names of the modules that loading this file imports."""
+        for node in self.statements:
+            if isinstance(node, ast.Import):
+                yield from (alias.name for alias in node.names)
+            elif isinstance(node, ast.ImportFrom) and node.module:
+                yield node.module
+
+    def reexports(self, models: Set[str], modules: Set[str]) -> set[str]:
+        """The imported names that may be models and are never used.  `modules` are the names of the spec files."""
+        names = set()
+        for node in self.statements:
+            if (
+                isinstance(node, ast.ImportFrom)
+                and node.module
+                and node.module.partition(".")[0] not in QUORATE
+            ):
+                library = node.module.partition(".")[0] == "specs"
+                for alias in node.names:
+                    if alias.name == "*":
+                        if (library or node.module.rpartition(".")[2] in modules) and self.used.isdisjoint(
+                            models
+                        ):
+                            names.add("*")
+                    elif alias.name in models or (library and alias.name[0].isupper()):
+                        names.add(alias.asname or alias.name)
+        return names - self.used
+
+    def carriers(self, models: Set[str], factories: Set[str], known: Carriers) -> set[str]:
+        """The globals of this file that hold or may return a model class."""
+        names = {node.name for node in self.functions if self.own and node.name in factories}
+        for node in self.statements:
+            if isinstance(node, ast.ImportFrom) and node.module:
+                exported = known.get(node.module.rpartition(".")[2], set())
+                for alias in node.names:
+                    if alias.name == "*":
+                        names |= exported
+                    elif alias.name in exported:
+                        names.add(alias.asname or alias.name)
+            elif isinstance(node, ast.FunctionDef | ast.ClassDef) and (
+                node in self.own
+                or (
+                    self._yields_model(node, models, known)
+                    and any(isinstance(inner, ast.Return) and inner.value for inner in ast.walk(node))
+                )
+            ):
+                names.add(node.name)
+        for targets, value in self._bindings():
+            if self._yields_model(value, models, known):
+                names |= {target.id for target in targets if isinstance(target, ast.Name)}
+        return names
+
+    def may_bind_model(self, models: Set[str], carriers: Carriers) -> bool:
+        """True if a module-level assignment may bind a model class in a way that `extend` cannot follow."""
+        return any(
+            self._yields_model(value, models, carriers)
+            for targets, value in self._bindings()
+            if not (isinstance(value, COLLECTIONS) and isinstance(targets[0], ast.Name))
+        )
+
+    def _bindings(self) -> Iterator[tuple[list[ast.expr], ast.expr]]:
+        for node in self.statements:
+            if isinstance(node, ast.Assign):
+                yield node.targets, node.value
+            elif isinstance(node, ast.AnnAssign) and node.value:
+                yield [node.target], node.value
+
+    def _yields_model(self, node: ast.AST, models: Set[str], carriers: Carriers) -> bool:
+        """True if the code handles a model class, other than to instantiate it, name its type or pass it to Quorate."""
+        children = list(ast.iter_child_nodes(node))
+        match node:
+            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
+                origins = {self.imports[each][0] for each in self._names([node.func]) if each in self.imports}
+                if origins & QUORATE or self._names([ast.Name(name)]) & models:
+                    return False
+            case ast.Name(id=name):
+                return name in carriers[self.module]
+            case ast.Attribute(value=ast.Name(id=owner) | ast.Attribute(attr=owner), attr=name):
+                module = self.imports.get(owner, ("", owner))[1].rpartition(".")[2]
+                if name in carriers.get(owner, ()) or name in carriers.get(module, ()):
+                    return True
+            case ast.ClassDef() if node in self.own:
+                return True
+            case ast.arg():
+                return False
+            case ast.Subscript(value=value):
+                children = [value]
+        return any(self._yields_model(child, models, carriers) for child in children)
 
     def root_models(self, classes: Set[str]) -> set[str]:
         """The classes that look like models, whatever other files define.  `classes` are those of the repository."""
@@ -87,6 +248,7 @@ class _Source:
             for node in self.classes
             if node.name in self.roots or self._names(node.bases) & (models | factories)
         }
+        self.own = own
         models.update(node.name for node in own)
         for function in self.functions:
             if any(self._builds(node, own, factories) for node in ast.walk(function)):
@@ -128,6 +290,24 @@ class _Source:
             if isinstance(inner, ast.Name | ast.Attribute)
         }
         return names | {self.imports[name][1] for name in names if name in self.imports}
+
+
+def _mentions(node: ast.AST) -> list[str]:
+    """The names of the modules and files that a node may refer to."""
+    if isinstance(node, ast.Constant) and isinstance(node.value, str):
+        return [node.value.rpartition("/")[2]]
+    if isinstance(node, ast.ImportFrom):
+        return (node.module or "").split(".")
+    return node.name.split(".") if isinstance(node, ast.alias) else []
+
+
+def _module_name(file: Path) -> str:
+    return file.parent.name if file.stem == "__init__" else file.stem
+
+
+def _is_declaration(node: ast.AST) -> bool:
+    """False for a module-level node that runs or defines code."""
+    return not isinstance(node, ast.Call | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef)
 
 
 def module_level(node: ast.AST) -> Iterator[ast.AST]:

@@ -1,6 +1,6 @@
-"""Finds assignments to a module that both versions use, such as `base.LIMIT = 5`.
+"""Finds changes to a module that both versions use, such as `base.LIMIT = 5` or `base.configure(limit=5)`.
 
-Both versions run in one process, so the assignment that runs last would apply to both.
+Both versions run in one process, so the change that runs last would apply to both.
 """
 
 from __future__ import annotations
@@ -12,18 +12,68 @@ from pathlib import Path
 from types import ModuleType
 
 from checker.changes.discovery import module_level
+from checker.changes.module_state import differing
 from checker.changes.versions import Version
-from checker.library.owners import location_of
+from checker.lang.model import Universe
+from checker.library.inputs import Aspect
+from checker.library.owners import Owner, location_of
+from checker.library.separation import owner_of_module
 
 ISOLATED = ("sys", "os")
 """Each version has its own `sys.path` and `os.environ` while it loads."""
 
 
 def conflicting_patches(old: Version, new: Version) -> list[str]:
-    """The targets of such assignments, unless both versions assign the same literal."""
+    """What the versions change in shared modules, unless both are known to make the same change."""
     before, after = set(_patches(old, new)), set(_patches(new, old))
     agreed = {patch for patch in before & after if patch[1] is not None}
-    return sorted({target for target, _ in (before | after) - agreed})
+    assigned = {target for target, _ in (before | after) - agreed}
+    return sorted(assigned or _mutations(old, new, {target.rpartition(".")[2] for target, _ in agreed}))
+
+
+def _mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
+    """The shared globals that changed while a version loaded.  Both versions assign the same literal to those in `agreed`.
+
+    Equal states after each load prove little, since the second version may simply have inherited the change of the first.
+    """
+    watchers = [version.modules.imports for version in (old, new) if version.modules is not None]
+    shared = _reachable(old, new) & _reachable(new, old)
+    conflicts = set()
+    for module, name in {mutation for watcher in watchers for mutation in watcher.mutated()}:
+        if module in shared or owner_of_module(module) is not Owner.USER:
+            states = [watcher.states[module] for watcher in watchers if module in watcher.states]
+            if name in differing(states[0], states[-1]) or not (name in agreed or _setup(old) == _setup(new)):
+                conflicts.add(f"{module.__spec__.name if module.__spec__ else module.__name__}.{name}")
+    return conflicts
+
+
+def _reachable(version: Version, other: Version) -> set[ModuleType | None]:
+    """The modules that a version uses.  A twin class leads to the other version's copy of a module, which does not count."""
+    own = _modules(version)
+    copies = {module for name, module in _modules(other).items() if name in own}
+    watched = () if version.modules is None else version.modules.imports.states
+    return {version.main, *own.values(), *(set(watched) - copies)}
+
+
+def _setup(version: Version) -> tuple[set[str], set[str]]:
+    """What decides the effects of loading a version: its code without the method bodies of models, and the data that it read."""
+    code = set()
+    for module in {version.main, *_modules(version).values()}:
+        tree = _parse(module)
+        for node in tree.body:
+            cls = vars(module).get(node.name) if isinstance(node, ast.ClassDef) else None
+            if isinstance(cls, type) and issubclass(cls, Universe):
+                for method in ast.iter_child_nodes(node):
+                    if isinstance(method, ast.FunctionDef):
+                        method.body = []
+        code.add(ast.dump(tree))
+    inputs = {} if version.modules is None else version.modules.loaded.inputs
+    return code, {
+        f"{Path(source.subject).name} {fingerprint}"
+        for source, fingerprint in inputs.items()
+        if source.aspect in (Aspect.CONTENT, Aspect.STATUS)
+        and Path(source.subject).suffix not in (".py", ".pyc")
+    }
 
 
 def _modules(version: Version) -> dict[str, ModuleType]:
@@ -35,7 +85,7 @@ def _patches(version: Version, other: Version) -> Iterator[tuple[str, str | None
     shared = {other.main, *_modules(other).values()}
     own = {name: module for name, module in _modules(version).items() if module not in shared}
     for module in {version.main, *own.values()} - shared:
-        nodes = _statements(module)
+        nodes = list(module_level(_parse(module)))
         foreign = {
             name
             for name, origin in _imported_names(nodes)
@@ -49,12 +99,12 @@ def _patches(version: Version, other: Version) -> Iterator[tuple[str, str | None
                 yield ast.unparse(target), repr(value.value) if isinstance(value, ast.Constant) else None
 
 
-def _statements(module: ModuleType | None) -> list[ast.AST]:
+def _parse(module: ModuleType | None) -> ast.Module:
     file = location_of(module)
     if file is None or not file.endswith(".py") or not Path(file).is_file():
-        return []
+        return ast.Module([], [])
     with warnings.catch_warnings(action="ignore"):
-        return list(module_level(ast.parse(Path(file).read_bytes())))
+        return ast.parse(Path(file).read_bytes())
 
 
 def _imported_names(nodes: list[ast.AST]) -> Iterator[tuple[str, str]]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from contextlib import contextmanager
 from pathlib import Path
 from types import ModuleType
@@ -17,7 +17,7 @@ from typing import Any
 from attrs import define, field, frozen
 
 from checker.api import check
-from checker.changes.discovery import spec_files
+from checker.changes.discovery import discover
 from checker.changes.git_files import Snapshot, working_files
 from checker.changes.revision_inputs import has_changed
 from checker.changes.searching import ComparisonRequest
@@ -32,7 +32,7 @@ from checker.lang.model import Model
 from checker.library.constants import instantiate, left_free, name_in
 from checker.library.dependencies import Dependencies
 from checker.library.finding import file_and_name, is_broken, is_concrete, is_path, load_file, model_in
-from checker.library.inputs import Aspect
+from checker.library.inputs import Aspect, Input
 from checker.library.owners import Owner, is_within, location_of, owner_of
 from checker.library.separation import remove_modules, restore_modules, separate_modules
 from checker.result.gaps import Gap, GapReason
@@ -44,6 +44,8 @@ MAX_STATES = 20_000
 
 SAMPLE_STATES = 50
 """A model that compiles reads nothing in its steps.  A short search runs the code that prepares a check."""
+
+NOT_LOADED = "it may be a spec or a script, so it was not run. If it is a spec, list it in [tool.quorate]"
 
 Models = dict[str, type[Model[Any]]]
 Constants = dict[str, list[tuple[str, ...]]]
@@ -82,18 +84,32 @@ def changed_specs(
     """The specs to compare, and those that cannot be compared.  Models that are broken in both versions are left out."""
     survey = _Survey(snapshot, request or ComparisonRequest(), listed, listed_before)
     files = {file_and_name(entry.spec)[0] for entry in (*listed, *listed_before) if is_path(entry.spec)}
+    uncertain: set[str] = set()
     for root, names in (
         (snapshot.repository, working_files(snapshot.repository)),
         (snapshot.folder, snapshot.files),
     ):
-        sources = (name for name in names if name.endswith(".py") and snapshot.varies(name))
-        files |= spec_files(root, sources)
+        found = discover(root, filter(snapshot.varies, names))
+        files |= found.specs
+        uncertain |= {
+            file for file, read in found.uncertain.items() if any(_differs(name, snapshot) for name in read)
+        }
+        for file, exported in found.reexports.items():
+            survey.reexports.setdefault(file, set()).update(exported)
+    for file in sorted(uncertain - files):
+        path = snapshot.repository / file
+        survey.gaps.append(Gap(os.path.relpath(path), GapReason.REFUSED, NOT_LOADED, Location(str(path), 1)))
     with _unloaded(snapshot.repository):
         for file in sorted(files):
             with separate_modules() as dependencies:
                 survey.add_file(file, dependencies)
     survey.add_listings()
     return survey.pairs, survey.gaps
+
+
+def _differs(file: str, snapshot: Snapshot) -> bool:
+    old, new = (Input(Aspect.CONTENT, str(root / file)) for root in (snapshot.folder, snapshot.repository))
+    return old.fingerprint() != new.fingerprint()
 
 
 @contextmanager
@@ -121,6 +137,7 @@ class _Survey:
     listed_before: Sequence[Listed]
     pairs: list[Pair] = field(factory=list)
     gaps: list[Gap] = field(factory=list)
+    reexports: dict[str, set[str]] = field(factory=dict)
 
     def add_file(self, file: str, dependencies: Dependencies) -> None:
         """Add the pairs and gaps of one file, given relative to the root."""
@@ -136,7 +153,9 @@ class _Survey:
         try:
             with version.loading():
                 module = load_file(Path(shown)) if path.exists() or entries else ModuleType("deleted")
-            models, constants = self._configured_models(module, entries)
+            models, constants = self._configured_models(
+                module, entries, self._exported(file, module, version)
+            )
         except QuorateError as error:
             # A missing package stops the load before it reaches files that may have changed.
             incomplete = isinstance(error.__cause__, ModuleNotFoundError)
@@ -146,13 +165,14 @@ class _Survey:
         if set(entries) <= set(self.listed_before) and self._is_unchanged(version, models, constants):
             return
         try:
-            old_module = self._load_old(file)
-            _, old_constants = self._configured_models(old_module, old_entries)
+            old_module, old_version = self._load_old(file)
+            old_exported = self._exported(file, old_module, old_version)
+            _, old_constants = self._configured_models(old_module, old_entries, old_exported)
         except QuorateError as error:
             self.gaps.append(Gap(shown, GapReason.DID_NOT_LOAD, error.problem.what, top))
             return
         named = frozenset(name for entry in (*entries, *old_entries) for name in entry.properties)
-        for name in sorted({*models, *_models(old_module)}):
+        for name in sorted({*models, *_models(old_module, old_exported)}):
             # A model that has moved to another file still exists here if this file imports it.
             old, new = _model_named(old_module, name), _model_named(module, name)
             spec = f"{shown}:{name}"
@@ -171,9 +191,16 @@ class _Survey:
                     Pair(old_spec, spec, *given, named) for given in _pair_instances(after, before)
                 ]
 
-    def _configured_models(self, module: ModuleType, entries: Sequence[Listed]) -> tuple[Models, Constants]:
+    def _exported(self, file: str, module: ModuleType, version: VersionModules) -> Set[str]:
+        """The names under which an imported model is a spec of this file: all of them if it configures another module."""
+        names = self.reexports.get(file, set())
+        return vars(module).keys() if "*" in names or any(version.imports.mutated()) else names
+
+    def _configured_models(
+        self, module: ModuleType, entries: Sequence[Listed], exported: Set[str]
+    ) -> tuple[Models, Constants]:
         """The models of a file, including imported ones that `[tool.quorate]` names, and their constants there."""
-        models = _models(module)
+        models = _models(module, exported)
         constants: Constants = {}
         for entry in entries:
             cls = model_in(module, os.path.relpath(self.snapshot.repository / entry.spec))
@@ -205,10 +232,11 @@ class _Survey:
             )
         return complete and not has_changed(version.loaded, self.snapshot)
 
-    def _load_old(self, file: str) -> ModuleType:
+    def _load_old(self, file: str) -> tuple[ModuleType, VersionModules]:
         path = self.snapshot.folder / file
-        with VersionModules(self.snapshot, {}).loading():
-            return load_file(path, file) if os.path.lexists(path) else ModuleType("missing")
+        version = VersionModules(self.snapshot, {})
+        with version.loading():
+            return load_file(path, file) if os.path.lexists(path) else ModuleType("missing"), version
 
     def add_listings(self) -> None:
         """Add a gap for each entry of `[tool.quorate]` that was added, removed or changed."""
@@ -245,13 +273,13 @@ def _model_named(module: ModuleType, name: str) -> type[Model[Any]] | None:
     return value if isinstance(value, type) and is_concrete(value) else None
 
 
-def _models(module: ModuleType) -> Models:
-    """The models that a file defines or builds with a factory.  A file without any may configure those that it imports."""
+def _models(module: ModuleType, exported: Set[str]) -> Models:
+    """The models that a file defines, builds with a factory or exports.  A file without any stands for those that it imports."""
     models = {name: cls for name in vars(module) if name[0] != "_" and (cls := _model_named(module, name))}
     own = {
         name: cls
         for name, cls in models.items()
-        if (cls.__module__ == module.__name__ or not _is_importable(cls))
+        if (cls.__module__ == module.__name__ or not _is_importable(cls) or name in exported)
         and (name == cls.__name__ or models.get(cls.__name__) is not cls)
     }
     return own or models

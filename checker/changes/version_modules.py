@@ -25,6 +25,7 @@ from pathlib import Path
 from types import FrameType, ModuleType
 
 from checker.changes.git_files import Snapshot
+from checker.changes.module_state import ModuleStates
 from checker.changes.twin_classes import TwinLoader, Twins
 from checker.library.dependencies import Dependencies, recording
 from checker.library.imports import finder
@@ -49,7 +50,9 @@ class VersionModules:
         self.twins = twins or {}
         self.modules: dict[str, ModuleType] = {}
         self.loaded = Dependencies()
+        self.imports = ModuleStates()
         self._shared = shared
+        self._loading = False
         self._prefix = f"quorate_version_{next(_numbers)}"
         self._files: set[str] = set()
         self._visible: set[str] = set()
@@ -66,7 +69,20 @@ class VersionModules:
     def loading(self) -> Iterator[None]:
         """Activate the version to load its spec."""
         with _restoring_environment(), running([self], self.loaded), self.active():
+            self._loading = True
+            try:
+                yield
+            finally:
+                self._loading = False
+                self.imports.update()
+
+    @contextmanager
+    def importing(self, call: Call) -> Iterator[None]:
+        """Activate the version for an import.  While it loads, watch the modules that it gets."""
+        with nullcontext() if _current else self.active():
             yield
+        if self._loading:
+            self.imports.watch(call)
 
     @contextmanager
     def active(self) -> Iterator[None]:
@@ -214,7 +230,7 @@ def _handlers(versions: Sequence[VersionModules]) -> Mapping[Target, Handler]:
 
 def _on_import(versions: Sequence[VersionModules], call: Call) -> AbstractContextManager[None]:
     version = _version_of(versions, call.frame)
-    return nullcontext() if version is None or _current else version.active()
+    return nullcontext() if version is None else version.importing(call)
 
 
 def _on_access(

@@ -125,6 +125,8 @@ def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Dif
     late = Dependencies()
     with running(modules, late):
         difference = compare_versions(old, new, request)
+    if len(specs) == 2 and (patches := conflicting_patches(old, new)):  # an action may import the module
+        return [], [Gap(new.given, GapReason.PATCHED, ", ".join(patches), at_class(new.cls))]
     if len(specs) == 1 or difference.exit_code == 1:
         return [difference], []
     return [difference], [

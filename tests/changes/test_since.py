@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from checker.changes.discovery import spec_files
+from checker.changes.discovery import discover
 from checker.cli.app import group
 from tests.changes.test_versions import git
 from tests.library.scenarios import HEADER, HERE, SCENARIOS, link, model, spec, write
@@ -188,7 +188,8 @@ def test_scripts_are_not_run():
     write("run.py", "from checker import check\nfrom s import Counter\nresult = check(Counter())\n")
     write("tables.py", "from django.db import models\nclass User(models.Model): pass\n")
     write("test_s.py", "import unittest, quorate\nclass Test(unittest.TestCase): pass\n")
-    assert spec_files(Path.cwd(), os.listdir()) == {"s.py"}
+    found = discover(Path.cwd(), os.listdir())
+    assert (found.specs, found.uncertain) == ({"s.py"}, {})
 
 
 TWO = spec(limit=3) + model("Other", limit=3)
@@ -420,3 +421,132 @@ def test_a_spec_is_compared_with_the_constants_of_the_project():
     commit()
     write("s.py", CONFIGURABLE.replace("s.x < self.limit", "s.x <= self.limit"))
     assert_lost()
+
+
+SETTABLE = spec("L = 3") + "\ndef configure(limit):\n    global L\n    L = limit\n    return Counter\n"
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from v{} import Counter\n",
+        "from v{} import *\n",
+        "from v{} import Counter as Current\n__all__ = ['Current']\n",
+        spec("from v{} import Counter as Current", limit=3),
+    ],
+    ids=["plain", "star", "renamed", "beside a model"],
+)
+def test_a_reexported_model_is_compared(source):
+    for limit in (3, 5):
+        write(f"v{limit}.py", spec(limit=limit))
+    write("s.py", source.replace("{}", "3"))
+    commit()
+    assert diff() == UNCHANGED
+    write("s.py", source.replace("{}", "5"))
+    assert_lost()
+
+
+@pytest.mark.parametrize("line", ["base.L = {}", "base.configure({})"])
+def test_a_configured_import_beside_a_model_is_compared(line):
+    write("base.py", SETTABLE)
+    source = spec("import base\nfrom base import Counter as Base\nassert Base", limit=3)
+    write("s.py", source + line.format(3))
+    commit()
+    write("s.py", source + line.format(5))
+    assert_lost()
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "from base import configure\nmodel = configure(L)\n",
+        "from base import Counter, configure\nconfigure(L)\n",
+        "import base\nmodel = {3: base.Counter}[L]\n",
+    ],
+)
+def test_a_file_that_may_be_a_spec_is_reported_and_not_run(source):
+    write("base.py", SETTABLE)
+    write("limits.py", "L = 3")
+    write("s.py", f"from limits import L\nopen('ran', 'w').close()\n{source}")
+    commit()
+    write("unrelated.py", "print(1)")
+    assert diff() == UNCHANGED
+    write("limits.py", "L = 5")
+    assert_gap("s.py")
+    assert not Path("ran").exists()
+
+
+def test_changed_scripts_and_tests_are_not_specs():
+    write("s.py", spec(limit=3))
+    commit()
+    write("run.py", "import quorate, s\ndef main(): return quorate.check(s.Counter())\nresult = main()\n")
+    write("test_s.py", "from s import Counter\ndef test(): pass\n")
+    write("train.py", "from learning import make_model\nmodel = make_model(3)\n")
+    assert diff() == UNCHANGED
+
+
+HELPERS = """
+class Settings:
+    limit = 3
+TABLE, settings, L = {"limit": 3}, Settings(), 3
+def configure(limit):
+    global L
+    L = limit
+def most(): return max(L, TABLE["limit"], settings.limit)
+"""
+MUTATIONS = [
+    "helpers.configure({})",
+    "helpers.TABLE.update(limit={})",
+    "def setup(): helpers.settings.limit = {}\nsetup()",
+    "alias = helpers.Settings\nalias.limit = {}",
+]
+
+
+@pytest.fixture(params=["installed", "neighbour"])
+def compare(request, monkeypatch):
+    """Compares two specs that share the module `helpers`."""
+    installed = request.param == "installed"
+    write("../site-packages/helpers.py" if installed else "helpers.py", HELPERS)
+    monkeypatch.syspath_prepend(os.path.abspath("../site-packages"))
+
+    def run(old: str, new: str) -> tuple[int, str]:
+        write("old.py", old)
+        commit()
+        write("old.py" if installed else "new.py", new)
+        return diff() if installed else diff("old.py", "new.py")
+
+    yield run
+    sys.modules.pop("helpers", None)
+
+
+def with_helpers(line: str, limit: str = "helpers.most()") -> str:
+    return spec(f"import helpers\n{line}", limit=limit)
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [*(("", line.format(5)) for line in MUTATIONS), (MUTATIONS[0].format(3), MUTATIONS[0].format(5))],
+)
+def test_a_call_that_changes_a_shared_module_is_not_a_pass(compare, old, new):
+    code, text = compare(with_helpers(old), with_helpers(new))
+    assert (code, "assigns to helpers." in text) == (3, True)
+
+
+@pytest.mark.parametrize("lines", [("helpers.configure(2)",) * 2, ("helpers.most()", "x = helpers.most()")])
+def test_equal_or_pure_calls_do_not_prevent_a_comparison(compare, lines):
+    assert compare(with_helpers(lines[0]), with_helpers(lines[1], "helpers.most() + 2"))[0] == 1
+
+
+def test_a_change_through_another_shared_module_is_not_a_pass():
+    write("helpers.py", HELPERS)
+    write("facade.py", "from helpers import configure, most")
+    write("old.py", spec("import facade", limit="facade.most()"))
+    write("new.py", spec("import facade\nfacade.configure(5)", limit="facade.most()"))
+    assert_gap("assigns to helpers.L", "old.py", "new.py")
+
+
+def test_a_module_that_a_spec_imports_is_not_reported_on_its_own():
+    write("base.py", SETTABLE)
+    write("parts.py", "from base import configure\nBase = configure(3)\n")
+    write("s.py", spec("import parts", limit=3))
+    assert discover(Path.cwd(), os.listdir()).uncertain == {}
