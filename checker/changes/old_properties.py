@@ -37,7 +37,7 @@ from checker.lang.show import show
 from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
 from checker.result.result import Evidence, PropertyResult, Verdict
 from checker.result.why.explain import explain_false, explain_step
-from checker.temporal.claims import _of_action as action_fairness
+from checker.temporal.claims import action_fairness
 from checker.temporal.refinement.abstract import abstract_of
 
 

@@ -45,7 +45,6 @@ MAX_STATES = 20_000
 SAMPLE_STATES = 50
 """A model that compiles reads nothing in its steps.  A short search runs the code that prepares a check."""
 
-NOT_LOADED = "it may be a spec or a script, so it was not run. If it is a spec, list it in [tool.quorate]"
 
 Models = dict[str, type[Model[Any]]]
 Constants = dict[str, list[tuple[str, ...]]]
@@ -98,7 +97,7 @@ def changed_specs(
             survey.reexports.setdefault(file, set()).update(exported)
     for file in sorted(uncertain - files):
         path = snapshot.repository / file
-        survey.gaps.append(Gap(os.path.relpath(path), GapReason.REFUSED, NOT_LOADED, Location(str(path), 1)))
+        survey.gaps.append(Gap(os.path.relpath(path), GapReason.NOT_LOADED, at=Location(str(path), 1)))
     with _unloaded(snapshot.repository):
         for file in sorted(files):
             with separate_modules() as dependencies:

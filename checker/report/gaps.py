@@ -17,6 +17,7 @@ MESSAGES = {
     GapReason.MARKED_BROKEN: 'is now marked "Broken:", so its properties are no longer expected to hold',
     GapReason.DOES_NOT_LOAD: "does not load: {}",
     GapReason.DID_NOT_LOAD: "does not load in the old revision: {}",
+    GapReason.NOT_LOADED: "may be a spec or a script, so it was not run. If it is a spec, list it in [tool.quorate]",
     GapReason.ERROR: "has an error: {}",
     GapReason.REFUSED: "cannot be compared with these options: {}",
     GapReason.LISTED: "was added to [tool.quorate]",

@@ -17,6 +17,7 @@ class GapReason(Enum):
     MARKED_BROKEN = "marked broken"
     DOES_NOT_LOAD = "does not load"
     DID_NOT_LOAD = "did not load"
+    NOT_LOADED = "not loaded"
     ERROR = "error"
     REFUSED = "refused"
     LISTED = "listed"

@@ -93,7 +93,7 @@ class Claim:
 
 def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumption, ...]:
     """What every behaviour is assumed to be fair to.  Raises SpecError for what is no fairness."""
-    formulas = [fair for action in declaration.actions for fair in _of_action(action)]
+    formulas = [fair for action in declaration.actions for fair in action_fairness(action)]
     found = [_assumed(fair, letters) for fair in formulas]
     for method in declaration.fairness:
         formula = _made(method.function, (declaration.model,))
@@ -111,7 +111,7 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
     return tuple(dict.fromkeys(found))
 
 
-def _of_action(action: Action) -> Iterator[Fair[Any]]:
+def action_fairness(action: Action) -> Iterator[Fair[Any]]:
     """The fairness that an action declares for itself."""
     if action.fair is None:
         return
