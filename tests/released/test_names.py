@@ -19,6 +19,7 @@ from checker.library.imports import MOVED
 
 HERE = Path(__file__).parent
 NAMES: dict[str, dict[str, list[str] | None]] = json.loads((HERE / "names.json").read_text())
+MEMBERS: dict[str, list[str]] = json.loads((HERE / "members.json").read_text())
 OPTIONS: dict[str, list[str]] = json.loads((HERE / "options.json").read_text())
 
 
@@ -54,6 +55,13 @@ def test_every_name_takes_what_it_took(module: str) -> None:
         name: lacks(getattr(there, name), said) for name, said in NAMES[module].items() if said is not None
     }
     assert {name: what for name, what in wrong.items() if what} == {}
+
+
+@pytest.mark.parametrize("path", MEMBERS)
+def test_a_public_class_keeps_its_members(path: str) -> None:
+    module, name = path.split(":")
+    cls = getattr(import_module(module), name)
+    assert [member for member in MEMBERS[path] if not hasattr(cls, member)] == []
 
 
 @pytest.mark.parametrize("command", OPTIONS)
