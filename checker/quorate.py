@@ -1,7 +1,7 @@
-"""The module `quorate` of an installed Quorate: `import quorate` is `import checker`, under a name that no folder of a user's project has by accident.
+"""The top-level module `quorate`: the public API, the command and the pytest plugin.
 
-An installation puts a copy of this file beside the packages, or into site-packages where the packages lie elsewhere.
-So the command and the pytest plugin start here: a project with a folder `checker` of its own keeps it, and still has Quorate.
+Installation copies this file to site-packages. It locates Quorate by path, so it also works in a project that has
+its own `checker` package. An editable install keeps its copy, so anything that may change belongs in another module.
 """
 
 from __future__ import annotations
@@ -12,31 +12,25 @@ if __name__ == "__main__" and not sys.flags.safe_path:
     # `python -m` puts the current folder first, where a project's `random.py` would shadow the standard library's.
     sys.path.append(sys.path.pop(0))
 
+from importlib import import_module
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
-
-if TYPE_CHECKING:
-    from checker.api import check, simulate
-
-__all__ = ["check", "simulate"]
+from typing import Any
 
 __path__: list[str] = []
-"""What lies in `checker` is found under this name too, as in `from quorate.lang import Model`."""
+"""Makes this module a package, so that the import hook can resolve `quorate.lang` to `checker.lang`."""
 
 
 def _root() -> Path:
-    """The folder that holds the library: this one, or the first on Python's path."""
-    for place in (Path(__file__).parent, *map(Path, sys.path)):
-        if (place / "checker" / "lang" / "model.py").is_file():
-            return place
-    raise ImportError(
-        "Quorate is not installed as a whole: the folder `checker` is missing. Install it again."
-    )
+    """Return the folder that contains Quorate's packages: beside or above this file, or the first match on `sys.path`."""
+    for folder in (*Path(__file__).parents[:2], *map(Path, sys.path)):
+        if (folder / "checker" / "lang" / "model.py").is_file():
+            return folder
+    raise ImportError("Quorate's `checker` package is missing. Reinstall Quorate.")
 
 
 def _by_path(name: str) -> Any:
-    """A module of the library, whatever `checker` means at the moment."""
+    """Load one of Quorate's modules by path, without importing a package called `checker`."""
     if name not in sys.modules:
         spec = spec_from_file_location(name, _root().joinpath(*name.split(".")).with_suffix(".py"))
         assert spec is not None
@@ -51,7 +45,7 @@ _imports.finder()
 
 
 def main() -> None:
-    """The command `quorate`."""
+    """Run the `quorate` command."""
     _imports.put_library_first()
     from checker.cli import main as run
 
@@ -59,7 +53,20 @@ def main() -> None:
 
 
 def __getattr__(name: str) -> Any:
-    return _by_path("checker.testing.plugin") if name == "pytest_plugin" else _imports.from_api(name)
+    if name == "pytest_plugin":
+        return _by_path("checker.testing.plugin")
+    # Tools probe modules for attributes such as `__wrapped__`; that must not import anything.
+    if name == "__all__" or not name.startswith("_"):
+        public = import_module("checker.library.public_names")
+        if name == "__all__":
+            return sorted(public.SOURCES.keys() - public.NEED_EXTRAS)
+        if name in public.SOURCES:
+            return public.load(name)
+    raise AttributeError(f"module 'quorate' has no attribute {name!r}")
+
+
+def __dir__() -> list[str]:
+    return sorted(import_module("checker.library.public_names").SOURCES)
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
+from importlib.util import spec_from_file_location
 from types import ModuleType
 from typing import Any, cast
 
@@ -134,6 +135,8 @@ class LibraryFinder(MetaPathFinder):
         top, _, rest = name.partition(".")
         if top == ALIAS and rest:
             return _same(name, "checker." + rest)
+        if name == ALIAS and PathFinder.find_spec(name) is None:  # a bare checkout, or the static site
+            return spec_from_file_location(name, os.path.join(ROOT, "checker", "quorate.py"))
         if top in PACKAGES:
             found = self._inside(name, path or ()) if rest else self._package(name)
             if rest and (found is None or _is_emptied(found)):

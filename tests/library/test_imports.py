@@ -148,8 +148,9 @@ def test_mypy_finds_both(tmp_path: Path) -> None:
     """With the library as it is installed, and the names that the documentation gives."""
     project(tmp_path, "other packages")
     (tmp_path / "typed.py").write_text(
-        "from checker.api import check\nfrom specs.mine import Mine\nreveal_type(check(Mine(rms=1)))\n"
+        "from quorate import check\nfrom specs.mine import Mine\nreveal_type(check(Mine(rms=1)))\n"
+        "from quorate import Modell  # type: ignore[attr-defined]\n"
     )
-    done = python(tmp_path, "-m", "mypy", "typed.py")
+    done = python(tmp_path, "-m", "mypy", "--warn-unused-ignores", "typed.py")
     assert 'Revealed type is "checker.result.result.Result"' in done.stdout
     assert done.returncode == 0, done.stdout

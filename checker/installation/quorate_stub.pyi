@@ -1,0 +1,45 @@
+# Installed as `quorate-stubs/__init__.pyi`: type checkers do not read a single-file module (PEP 561).
+# tests/installation/test_public_api.py compares these names with checker/library/public_names.py.
+
+from checker.api import check as check
+from checker.api import prove as prove
+from checker.api import simulate as simulate
+from checker.browser.stepper import Stepper as Stepper
+from checker.history import Budget as _HistoryBudget
+from checker.history import Judgement as _HistoryResult
+from checker.history import Operation as Operation
+from checker.history import Outcome as Outcome
+from checker.history import Verdict as _HistoryVerdict
+from checker.history import judge as _check_history
+from checker.history import read_history as read_history
+from checker.lang import *  # noqa: F403  # its __all__ lists the language
+from checker.lang.errors import CallError as CallError
+from checker.lang.errors import SpecError as SpecError
+from checker.lang.logged_node import Event as _LogEvent
+from checker.lang.logged_node import LoggedNode as LoggedNode
+from checker.result.result import Evidence as Evidence
+from checker.result.result import PropertyResult as PropertyResult
+from checker.result.result import Result as Result
+from checker.result.result import Verdict as Verdict
+from checker.result.trace import Trace as Trace
+from checker.testing.machine import state_machine as state_machine
+from checker.testing.strategies import values as values
+from impl.node import Batch as Batch
+from impl.node import Environment as Environment
+from impl.node import Event as _NodeEvent
+from impl.node import Input as Input
+from impl.node import Node as Node
+from impl.node import Service as Service
+from impl.node import Step as _NodeStep
+from impl.node import run as _run_node
+
+HistoryBudget = _HistoryBudget
+HistoryResult = _HistoryResult
+HistoryVerdict = _HistoryVerdict
+check_history = _check_history
+LogEvent = _LogEvent
+NodeEvent = _NodeEvent
+NodeStep = _NodeStep
+run_node = _run_node
+
+def main() -> None: ...

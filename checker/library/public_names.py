@@ -1,0 +1,53 @@
+"""The public API: everything that `from quorate import ...` offers.
+
+Each name is imported on first use, so a spec loads only the language.
+"""
+
+from importlib import import_module
+from typing import Any
+
+from checker import lang
+
+SOURCES = {
+    **{name: f"checker.lang:{name}" for name in lang.__all__},
+    "check": "checker.api:check",
+    "prove": "checker.api:prove",
+    "simulate": "checker.api:simulate",
+    "Stepper": "checker.browser.stepper:Stepper",
+    "HistoryBudget": "checker.history:Budget",
+    "HistoryResult": "checker.history:Judgement",
+    "Operation": "checker.history:Operation",
+    "Outcome": "checker.history:Outcome",
+    "HistoryVerdict": "checker.history:Verdict",
+    "check_history": "checker.history:judge",
+    "read_history": "checker.history:read_history",
+    "CallError": "checker.lang.errors:CallError",
+    "SpecError": "checker.lang.errors:SpecError",
+    "LogEvent": "checker.lang.logged_node:Event",
+    "LoggedNode": "checker.lang.logged_node:LoggedNode",
+    "Evidence": "checker.result.result:Evidence",
+    "PropertyResult": "checker.result.result:PropertyResult",
+    "Result": "checker.result.result:Result",
+    "Verdict": "checker.result.result:Verdict",
+    "Trace": "checker.result.trace:Trace",
+    "state_machine": "checker.testing.machine:state_machine",
+    "values": "checker.testing.strategies:values",
+    "Batch": "impl.node:Batch",
+    "Environment": "impl.node:Environment",
+    "NodeEvent": "impl.node:Event",
+    "Input": "impl.node:Input",
+    "Node": "impl.node:Node",
+    "Service": "impl.node:Service",
+    "NodeStep": "impl.node:Step",
+    "run_node": "impl.node:run",
+}
+"""Where each public name is defined, as `module:name`."""
+
+NEED_EXTRAS = frozenset({"Stepper", "state_machine", "values"})
+"""Names that need ipywidgets or Hypothesis. `from quorate import *` omits them."""
+
+
+def load(name: str) -> Any:
+    """Import and return the object with this public name."""
+    module, attribute = SOURCES[name].split(":")
+    return getattr(import_module(module), attribute)
