@@ -46,30 +46,12 @@ def suite(result: Result, exit_code: int | None = None) -> ET.Element:
     cases = [_case(result, prop) for prop in result.properties] or [_exploration(result)]
     if exit_code not in (None, result.exit_code):
         cases.append(_too_strict(result))
-    counts = {"tests": str(len(cases))} | {
-        name: str(sum(case.find(kind) is not None for case in cases))
-        for name, kind in (("failures", "failure"), ("errors", "error"), ("skipped", "skipped"))
-    }
-    named = {"name": clean(result.spec + _constants(result)), **counts, "time": f"{result.seconds:.3f}"}
-    made = ET.Element("testsuite", named | _file(result))
-    made.extend(cases)
+    made = build_suite(result.spec + _constants(result), cases, f"{result.seconds:.3f}")
+    made.attrib.update(_file(result))
     others = _inductions(result, {failure.conjunct for failure in _failures(result)} - _judged(result))
     if others:
-        ET.SubElement(made, "system-out").text = clean(others)
+        add_output(made, others)
     return made
-
-
-def joined(suites: Sequence[ET.Element]) -> str:
-    """Suites as one file, with their sums."""
-    sums = {
-        name: str(sum(int(one.get(name, "0")) for one in suites)) for name in ("tests", "failures", "errors")
-    }
-    time = f"{sum(float(one.get('time', '0')) for one in suites):.3f}"
-    whole = ET.Element("testsuites", {"name": "quorate", **sums, "time": time})
-    whole.extend(suites)
-    ET.indent(whole)
-    text = ET.tostring(whole, encoding="us-ascii", xml_declaration=False).decode("ascii")
-    return f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n'
 
 
 def _constants(result: Result) -> str:
@@ -87,31 +69,22 @@ def _file(result: Result) -> dict[str, str]:
 
 def _blank(result: Result, name: str, time: str = "0") -> ET.Element:
     """A test case of which nothing is said yet."""
-    return ET.Element(
-        "testcase",
-        {"classname": clean(result.spec), "name": clean(name + _constants(result)), "time": time},
-    )
-
-
-def _say(case: ET.Element, tag: str, kind: str, message: str, text: str = "") -> None:
-    """What became of a test case, in its message and again in its text, since viewers show one of the two."""
-    said = clean(message)
-    ET.SubElement(case, tag, {"type": kind, "message": said}).text = clean(f"{said}\n{text}".rstrip())
+    return build_case(result.spec, name + _constants(result), time)
 
 
 def _case(result: Result, prop: PropertyResult) -> ET.Element:
     case = _blank(result, prop.name, _time(result, prop))
     said = f"{prop.verdict}: {prop.evidence}" if prop.evidence else str(prop.verdict)
     if prop.verdict.evidence is Evidence.VIOLATED:
-        _say(case, "failure", "violated", said, _story(result, prop))
+        add_problem(case, "failure", "violated", said, _story(result, prop))
     elif prop.holds:
-        ET.SubElement(case, "system-out").text = clean("\n".join([said, *_reservations(result)]))
+        add_output(case, "\n".join([said, *_reservations(result)]))
     elif result.violated:
         more = _inductions(result, {prop.name}) or _go_on(result)
-        _say(case, "skipped", "inconclusive", f"not settled; {said}", more)
+        add_problem(case, "skipped", "inconclusive", f"not settled; {said}", more)
     else:
         more = _inductions(result, {prop.name}) + "\n".join(_reservations(result))
-        _say(case, "error", "inconclusive", said, more)
+        add_problem(case, "error", "inconclusive", said, more)
     return case
 
 
@@ -126,7 +99,7 @@ def _too_strict(result: Result) -> ET.Element:
     """The case of a pass that is not good enough."""
     case = _blank(result, STRICT)
     message = "every property holds, and what follows puts that in doubt"
-    _say(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
+    add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
     return case
 
 
@@ -165,8 +138,8 @@ def _exploration(result: Result) -> ET.Element:
     case = _blank(result, "exploration")
     if not result.holds:
         message = f"{result.verdict}: {result.stopped or 'no property was looked at'}"
-        _say(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
-    ET.SubElement(case, "system-out").text = clean("\n".join(_reservations(result)))
+        add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
+    add_output(case, "\n".join(_reservations(result)))
     return case
 
 
@@ -187,6 +160,49 @@ def _story(result: Result, prop: PropertyResult) -> str:
 
 def _defined(at: Location | None) -> str:
     return "" if at is None else f", {Path(shorten(at.file)).as_posix()}:{at.line}"
+
+
+# -- XML elements, also used for the findings of other commands --
+
+
+def build_case(classname: str, name: str, time: str = "0") -> ET.Element:
+    """Create a test case, which passes unless `add_problem` is called on it."""
+    return ET.Element("testcase", {"classname": clean(classname), "name": clean(name), "time": time})
+
+
+def add_problem(case: ET.Element, tag: str, kind: str, message: str, text: str = "") -> None:
+    """Add a `failure`, `error` or `skipped` element. Its text repeats the message, since viewers show only one of them."""
+    element = ET.SubElement(case, tag, {"type": kind, "message": clean(message)})
+    element.text = clean(f"{message}\n{text}".rstrip())
+
+
+def add_output(parent: ET.Element, text: str) -> None:
+    """Add standard output to a test case or a suite."""
+    ET.SubElement(parent, "system-out").text = clean(text)
+
+
+def build_suite(name: str, cases: Sequence[ET.Element], time: str = "0") -> ET.Element:
+    """Create a suite that contains and counts the test cases."""
+    counts = {
+        attribute: str(sum(case.find(tag) is not None for case in cases))
+        for attribute, tag in (("failures", "failure"), ("errors", "error"), ("skipped", "skipped"))
+    }
+    element = ET.Element("testsuite", {"name": clean(name), "tests": str(len(cases)), **counts, "time": time})
+    element.extend(cases)
+    return element
+
+
+def joined(suites: Sequence[ET.Element]) -> str:
+    """Suites as one file, with their sums."""
+    sums = {
+        name: str(sum(int(one.get(name, "0")) for one in suites)) for name in ("tests", "failures", "errors")
+    }
+    time = f"{sum(float(one.get('time', '0')) for one in suites):.3f}"
+    whole = ET.Element("testsuites", {"name": "quorate", **sums, "time": time})
+    whole.extend(suites)
+    ET.indent(whole)
+    text = ET.tostring(whole, encoding="us-ascii", xml_declaration=False).decode("ascii")
+    return f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n'
 
 
 def clean(text: str) -> str:
