@@ -18,6 +18,13 @@ class Unclear(ValueError):
     """JSON that can be read in two ways, or that only some programs read."""
 
 
+class NonFinite(Unclear):
+    """NaN or Infinity, which standard JSON does not allow."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__(f"{text} is no number of JSON")
+
+
 class LimitedDecoder(json.JSONDecoder):
     """A decoder that raises OverLimit for deep nesting and huge numbers, and keeps different decimals apart."""
 
@@ -48,7 +55,7 @@ def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
 
 
 def _no_number(text: str) -> Any:
-    raise Unclear(f"{text} is no number of JSON")
+    raise NonFinite(text)
 
 
 DECODER = LimitedDecoder(object_pairs_hook=_once, parse_constant=_no_number)
@@ -77,7 +84,7 @@ def decode_needed(text: str, place: int, needed: Callable[[str], bool]) -> tuple
     for name, each in value.items():
         if (found := _mark(each)) is not None:
             if needed(name):
-                raise Unclear(found.why)
+                raise found.error
             value[name] = None
     return value, end
 
@@ -85,14 +92,14 @@ def decode_needed(text: str, place: int, needed: Callable[[str], bool]) -> tuple
 class _Mark:
     """Stands where something is unclear."""
 
-    def __init__(self, why: str) -> None:
-        self.why = why
+    def __init__(self, error: Unclear) -> None:
+        self.error = error
 
 
 def _marked_once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for name, value in pairs:
-        found[name] = _Mark(f"it gives {json.dumps(name)} twice") if name in found else value
+        found[name] = _Mark(Unclear(f"it gives {json.dumps(name)} twice")) if name in found else value
     return found
 
 
@@ -104,6 +111,4 @@ def _mark(value: Any) -> _Mark | None:
     return next((found for part in parts if (found := _mark(part)) is not None), None)
 
 
-_TOLERANT = LimitedDecoder(
-    object_pairs_hook=_marked_once, parse_constant=lambda text: _Mark(f"{text} is no number of JSON")
-)
+_TOLERANT = LimitedDecoder(object_pairs_hook=_marked_once, parse_constant=lambda text: _Mark(NonFinite(text)))

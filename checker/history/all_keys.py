@@ -15,7 +15,7 @@ from checker.history.operations import Operation, same
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.search import Order, Task
+    from checker.history.objects import Order, Task
 
 
 class Whole(SequentialObject):

@@ -12,11 +12,11 @@ and at last both are tried.
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Container, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from heapq import heapify, heappop, heappush
 from itertools import pairwise
 from math import inf
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from attrs import frozen
 
@@ -26,10 +26,32 @@ from checker.history.wording import named, text
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.objects.transactions import Touch, Transactions
-    from checker.history.search import Order, Task
+    from checker.history.objects import Order, Task
 
 Edge = tuple[int, int]
+
+
+@frozen
+class Touch:
+    """What a transaction did to one key: whether it saw what had been there, what that was, and what it wrote, in order."""
+
+    saw: bool = False
+    found: Hashable = None
+    wrote: tuple[Hashable, ...] = ()
+
+
+class Database(Protocol):
+    """What the dependency analysis needs from the transactional object."""
+
+    @property
+    def lists(self) -> Container[Hashable]:
+        """The keys whose values are append-only lists."""
+
+    def first(self, key: Hashable, /) -> Hashable:
+        """Return the initial value of a key."""
+
+    def touched(self, operation: Operation, /) -> dict[Hashable, Touch] | None:
+        """Return a transaction's reads and writes by key, or None if it contradicts itself."""
 
 
 class _Impossible(Exception):
@@ -45,7 +67,7 @@ class _Repeated(Exception):
 
 
 def arrange(
-    thing: Transactions, given: Task, order: Order, meter: Meter
+    thing: Database, given: Task, order: Order, meter: Meter
 ) -> tuple[Operation, ...] | Undecided | None:
     """An order of all bound transactions and the free ones that were seen; None if there is none."""
     every = (*given.bound, *given.free)
@@ -78,7 +100,7 @@ class _Read:
 class _Dependencies:
     """What is known from the answers alone; _Impossible if an answer cannot be, _Repeated if nothing is known."""
 
-    def __init__(self, thing: Transactions, operations: Sequence[Operation], meter: Meter) -> None:
+    def __init__(self, thing: Database, operations: Sequence[Operation], meter: Meter) -> None:
         self.operations = operations
         self.next: defaultdict[int, dict[int, str]] = defaultdict(dict)
         self.reads: list[_Read] = []
@@ -369,7 +391,7 @@ def _bits(number: int) -> Iterator[int]:
 
 
 def explain(
-    thing: Transactions, given: Task, order: Order, meter: Meter
+    thing: Database, given: Task, order: Order, meter: Meter
 ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
     """Why transactions have no order, and those that show it; None where answers and `order` do not say it at once."""
     every = (*given.bound, *given.free)

@@ -17,7 +17,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.history.budget import Meter
-from checker.history.search import Task
+from checker.history.objects import Task
 
 Clock = tuple[int, ...]
 """For each process how many of its operations have to come first."""

@@ -14,8 +14,8 @@ from math import inf
 from operator import le
 from typing import Any
 
+from checker.history.objects import Task
 from checker.history.operations import Operation
-from checker.history.search import Task
 
 Taken = tuple[int, int, int]
 """The first that is not in order, bits of later ones by their slots, bits of free ones."""
@@ -314,5 +314,5 @@ class AnyOrder:
 
 
 def _who(given: Task, operation: Operation) -> Any:
-    """The process that called the operation, if the object is a lock; otherwise None."""
-    return operation.process if given.object.name == "lock" else None
+    """The process that called the operation, if that matters to the object; otherwise None."""
+    return operation.process if given.object.depends_on_process else None

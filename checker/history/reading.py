@@ -10,6 +10,7 @@ import re
 from collections.abc import Iterator
 from os import PathLike
 
+from checker.files.json_log import blank_prefixes
 from checker.files.text import places, read_text
 from checker.history.edn import forms
 from checker.history.edn_values import BadEdn
@@ -17,7 +18,6 @@ from checker.history.event import Event, event
 from checker.history.events import History, pair
 from checker.history.jepsen_logs import COLOURS, is_printed, no_edn, printed_events
 from checker.history.json_events import FORMAT, holding, json_events
-from checker.history.line_prefixes import BEHIND, without_prefixes
 from checker.history.no_history import told
 from checker.history.tables import header, table_events
 from checker.lang.errors import CallError
@@ -34,6 +34,10 @@ LOOKS_LIKE_EDN = re.compile(
 )
 LOOKS_LIKE_JSON = re.compile(r"\s*+(?:\{|\[(?![^\n\[\]{}]*\][ \t]*[^\s,\]]))")
 """An object or an array; `[10:00] INFO ...` is neither."""
+BEHIND = re.compile(
+    r"""\s*+[^\s{(;\#^"'][^\n{"]*+\{\s*(?:"[^\n]*"type"\s*:|(?=:)[^\n]*:type\b)""", re.IGNORECASE
+)
+"""A text in whose first line an event stands behind something else."""
 
 
 def read_history(path: str | PathLike[str]) -> History:
@@ -66,10 +70,25 @@ def _events(text: str, name: str, *, prefixed: bool = True) -> tuple[str, Iterat
     if (found := header(given)) is not None:
         return "json", table_events(given, name, *found)
     if prefixed and BEHIND.match(given):
-        return _events(without_prefixes(given, places(given, name)), name, prefixed=False)
+        return _events(_strip_prefixes(given, name), name, prefixed=False)
     if not given.strip():
         return "json", iter(())
     raise told(given, name)
+
+
+def _strip_prefixes(text: str, name: str) -> str:
+    """Blank out line prefixes. Raise CallError if they name several containers, whose lines are not in time order."""
+    stripped, containers = blank_prefixes(text)
+    if len(containers) > 1:
+        first, second, *_ = containers
+        raise CallError(
+            "history/syntax",
+            f"these events are of several containers: `{first}` and `{second}`",
+            why="Such lines are merged as they arrive, but a history must be in chronological order.",
+            instead="Sort them first: docker compose logs --no-log-prefix --timestamps | sort",
+            at=places(text, name)(containers[second]),
+        )
+    return stripped
 
 
 def _edn_events(text: str, name: str) -> Iterator[Event]:

@@ -9,11 +9,11 @@ from collections.abc import Callable, Sequence
 
 from checker.history.budget import Meter, RanOut
 from checker.history.lost_values import missed
-from checker.history.objects import SequentialObject
+from checker.history.objects import Order, SequentialObject, Task
 from checker.history.objects.registers import READS, denied, seen, written
 from checker.history.objects.sets import Set
 from checker.history.operations import Operation, Outcome, same
-from checker.history.search import Order, Task, task
+from checker.history.search import task
 from checker.history.wording import named, text
 
 EXPLAINING_S = 5.0

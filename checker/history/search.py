@@ -16,65 +16,13 @@ What may come next is the business of an `Order`: real time, the order of each p
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Iterator, Sequence
-from typing import Any, Protocol
-
-from attrs import field, frozen
+from collections.abc import Hashable, Iterator, Sequence
 
 from checker.history.budget import Meter
-from checker.history.objects import NO, UNDECIDED, Apply, Pending, SequentialObject, State
+from checker.history.objects import NO, UNDECIDED, Done, Order, Pending, SequentialObject, State, Task
 from checker.history.operations import Operation
-from checker.history.pruning.queues import QueuePruning
+from checker.history.pruning import Pruning
 from checker.history.pruning.registers import RegisterPruning
-from checker.history.pruning.texts import TextPruning
-
-Done = Any
-"""What has been put in order, as an `Order` writes it; hashable."""
-
-
-class Order(Protocol):
-    """Which operations may come next.  Bound ones have to be put in order, free ones need not."""
-
-    start: Done
-    in_real_time: bool
-    why: str
-    """Why one of its links has to be kept."""
-
-    def links(self) -> Iterable[tuple[int, int]]:
-        """Pairs of operations, free ones as `~place`, of which the first comes first; the others follow from these."""
-
-    def bound(self, done: Done) -> Sequence[int]:
-        """The bound operations that may come next, those that returned first in front."""
-
-    def free(self, done: Done, among: Sequence[int] | None = None) -> Sequence[int]:
-        """The free operations that may come next, of all or `among` some in their order; of those alike only the first."""
-
-    def after(self, done: Done, place: int) -> Done:
-        """After one more bound operation."""
-
-    def after_free(self, done: Done, place: int) -> Done:
-        """After one more free operation."""
-
-    def has(self, done: Done, place: int) -> bool:
-        """Whether a bound operation is in order."""
-
-    def has_free(self, done: Done, place: int) -> bool:
-        """Whether a free one is."""
-
-    def complete(self, done: Done) -> bool:
-        """Whether all bound operations are in order."""
-
-
-@frozen
-class Task:
-    """Operations as steps of one object."""
-
-    object: SequentialObject
-    bound: tuple[Operation, ...]
-    free: tuple[Operation, ...]
-    steps: tuple[Apply, ...] = field(repr=False)
-    pure: tuple[bool, ...] = field(repr=False)
-    free_steps: tuple[Apply, ...] = field(repr=False)
 
 
 def task(thing: SequentialObject, bound: Sequence[Operation], free: Sequence[Operation]) -> Task:
@@ -145,13 +93,8 @@ class _Moves:
         self.needing: dict[Hashable, list[int]] = {}
         for place, each in enumerate(given.free):
             self.needing.setdefault(given.object.needs(each), []).append(place)
-        self.pruning: RegisterPruning | QueuePruning | TextPruning = RegisterPruning(
-            given.object, given.bound, given.free
-        )
-        if order.in_real_time and given.object.name == "queue" and not given.object.start:
-            self.pruning = QueuePruning(given.bound, given.free)
-        elif order.in_real_time and given.object.name == "text":
-            self.pruning = TextPruning(given.object.start, given.bound, given.free)
+        specialised = given.object.real_time_pruning(given.bound, given.free) if order.in_real_time else None
+        self.pruning: Pruning = specialised or RegisterPruning(given.object, given.bound, given.free)
 
     def of(self, done: Done, state: State) -> Iterator[Move]:
         """Every move that is needed."""

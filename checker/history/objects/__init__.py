@@ -9,16 +9,14 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from enum import Enum
-from typing import TYPE_CHECKING, Any, ClassVar, Final
+from typing import Any, ClassVar, Final, Protocol
 
-from attrs import frozen
+from attrs import field, frozen
 
+from checker.history.budget import Meter
 from checker.history.operations import Operation, freed, refused, same
+from checker.history.pruning import Pruning
 from checker.history.wording import text
-
-if TYPE_CHECKING:
-    from checker.history.budget import Meter
-    from checker.history.search import Order, Task
 
 
 class _No(Enum):
@@ -82,11 +80,62 @@ class Pending(Enum):
     ORDERED = "ordered"
 
 
+Done = Any
+"""What has been put in order, as an `Order` writes it; hashable."""
+
+
+class Order(Protocol):
+    """Which operations may come next.  Bound ones have to be put in order, free ones need not."""
+
+    start: Done
+    in_real_time: bool
+    why: str
+    """Why one of its links has to be kept."""
+
+    def links(self) -> Iterable[tuple[int, int]]:
+        """Pairs of operations, free ones as `~place`, of which the first comes first; the others follow from these."""
+
+    def bound(self, done: Done) -> Sequence[int]:
+        """The bound operations that may come next, those that returned first in front."""
+
+    def free(self, done: Done, among: Sequence[int] | None = None) -> Sequence[int]:
+        """The free operations that may come next, of all or `among` some in their order; of those alike only the first."""
+
+    def after(self, done: Done, place: int) -> Done:
+        """After one more bound operation."""
+
+    def after_free(self, done: Done, place: int) -> Done:
+        """After one more free operation."""
+
+    def has(self, done: Done, place: int) -> bool:
+        """Whether a bound operation is in order."""
+
+    def has_free(self, done: Done, place: int) -> bool:
+        """Whether a free one is."""
+
+    def complete(self, done: Done) -> bool:
+        """Whether all bound operations are in order."""
+
+
+@frozen
+class Task:
+    """Operations as steps of one object."""
+
+    object: SequentialObject
+    bound: tuple[Operation, ...]
+    free: tuple[Operation, ...]
+    steps: tuple[Apply, ...] = field(repr=False)
+    pure: tuple[bool, ...] = field(repr=False)
+    free_steps: tuple[Apply, ...] = field(repr=False)
+
+
 class SequentialObject(ABC):
     """An object by its sequential specification; `f` of its operations are in `operations`."""
 
     name: ClassVar[str]
     operations: ClassVar[tuple[str, ...]]
+    depends_on_process: ClassVar[bool] = False
+    """True if the effect of an operation depends on the process that calls it."""
     pending: Pending = Pending.FORGETS
     initial: Any = None
     """What it begins with, as JSON."""
@@ -148,6 +197,10 @@ class SequentialObject(ABC):
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
         """What a search in real time would find, for an object that needs none; or what has no order."""
         return UNDECIDED
+
+    def real_time_pruning(self, bound: Sequence[Operation], free: Sequence[Operation]) -> Pruning | None:
+        """Return this object's own pruning rule for a search in real-time order, or None to use the generic rule."""
+        return None
 
     def arrange(self, given: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
         """What a search would find, for an object that knows a quicker way."""

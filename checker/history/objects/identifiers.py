@@ -24,7 +24,7 @@ from checker.history.wording import named, text
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.search import Order, Task
+    from checker.history.objects import Order, Task
 
 
 class Identifiers(SequentialObject):

@@ -27,6 +27,7 @@ class Lock(SequentialObject):
     """
 
     name: ClassVar[str] = "lock"
+    depends_on_process: ClassVar[bool] = True
     operations: ClassVar[tuple[str, ...]] = ("acquire", "release")
 
     def __init__(self) -> None:

@@ -22,6 +22,7 @@ from checker.history.objects import (
 )
 from checker.history.operations import Operation, Outcome, refused, same
 from checker.history.pruning.overtaking import overtaken
+from checker.history.pruning.queues import QueuePruning
 from checker.history.wording import text
 
 if TYPE_CHECKING:
@@ -62,6 +63,10 @@ class Queue(SequentialObject):
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
         """What two operations show needs no search."""
         return overtaken(bound, free, self.start)
+
+    def real_time_pruning(self, bound: Sequence[Operation], free: Sequence[Operation]) -> QueuePruning | None:
+        """Prune premature enqueues. The rule assumes that the queue starts empty."""
+        return None if self.start else QueuePruning(bound, free)
 
     def freed(self, operation: Operation) -> Operation:
         """What came out is still known: operations of other values can be left out, and a queue would still be one."""

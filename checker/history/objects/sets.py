@@ -36,7 +36,7 @@ from checker.history.wording import some, text
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.search import Order, Task
+    from checker.history.objects import Order, Task
 
 Members = frozenset[Hashable]
 

@@ -16,6 +16,7 @@ from checker.history.objects import (
     unversioned,
 )
 from checker.history.operations import Operation, refused
+from checker.history.pruning.texts import TextPruning
 from checker.history.wording import text
 
 
@@ -41,6 +42,10 @@ class Text(SequentialObject):
         new = _text(operation, operation.value, "its value")
         echo(operation)
         return Step((lambda state: new) if operation.f == "put" else (lambda state: state + new))
+
+    def real_time_pruning(self, bound: Sequence[Operation], free: Sequence[Operation]) -> TextPruning:
+        """Prune writes that contradict a later read."""
+        return TextPruning(self.start, bound, free)
 
     def alike(self, operation: Operation) -> Any:
         """Two that write the same."""

@@ -11,26 +11,16 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from attrs import frozen
 
-from checker.history.dependencies import arrange, explain
+from checker.history.dependencies import Touch, arrange, explain
 from checker.history.objects import NO, Pending, SequentialObject, State, Step, unversioned
 from checker.history.operations import Operation, at_first, refused, same
 from checker.history.wording import text
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.objects import Undecided
-    from checker.history.search import Order, Task
+    from checker.history.objects import Order, Task, Undecided
 
 FORM = '"value": [["r", "x", null], ["append", "y", 1]]'
-
-
-@frozen
-class Touch:
-    """What a transaction did to one key: whether it saw what had been there, what that was, and what it wrote, in order."""
-
-    saw: bool = False
-    found: Hashable = None
-    wrote: tuple[Hashable, ...] = ()
 
 
 @frozen

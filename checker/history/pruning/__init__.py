@@ -1,1 +1,18 @@
 """Pruning rules for the search for an order of operations, one module for each kind of object."""
+
+from __future__ import annotations
+
+from typing import Any, Protocol
+
+
+class Pruning(Protocol):
+    """A rule that recognises a partial order of operations that cannot be completed."""
+
+    useful: bool
+    """False if the rule does not apply to this history; its methods are then not called."""
+
+    def missed(self, order: Any, done: Any, place: int, state: Any, new: Any) -> bool:
+        """True if taking the completed operation at index `place`, from `state` to `new`, is a dead end."""
+
+    def missed_free(self, order: Any, done: Any, place: int, state: Any, new: Any) -> bool:
+        """True if taking the pending operation at index `place`, from `state` to `new`, is a dead end."""
