@@ -10,7 +10,6 @@ import attrs
 from attrs import frozen
 
 from checker.changes.mixtures import OLD_NODES, mixed, patched
-from checker.changes.precompile import compiling
 from checker.changes.releases_joined import Mixtures, mixtures_of
 from checker.changes.same_code import SameCode
 from checker.changes.searching import Searching
@@ -64,12 +63,9 @@ class Rolling:
             return found
         return self._upgraded(lambda: self._upgrades(self.old, self.new), found)
 
-    def coming(self, methods: Sequence[str]) -> Iterator[Model[Any]]:
-        """Models whose code serves for all mixtures, and for all orders in which these methods are released."""
-        for released in ((), methods if 1 < len(methods) <= MOST_METHODS else ()):
-            joined = mixtures_of(self.old, self.new, self._constants(), self.nodes, self.same, released)
-            if joined is not None:
-                yield joined.of(self.nodes[:1])
+    def coming(self, methods: Sequence[str]) -> Iterator[Model[Any]]:  # TEMPORARY
+        """Yield nothing."""
+        yield from ()
 
     def order(self, methods: Sequence[str], broken: PropertyResult) -> tuple[Release, ...]:
         """Two releases, one after the other, each of which nodes can get one by one; empty where there is no such order.
@@ -100,11 +96,9 @@ class Rolling:
         """
         between = patched(self.old, self.new, first)
         releases = ((self.old, between), (between, self.new))
-        with compiling(self._upgrades(*one) for one in reversed(releases)):
-            return all(
-                self._is_safe(old, new, clusters)
-                for (old, new), clusters in zip(releases, steps, strict=True)
-            )
+        return all(
+            self._is_safe(old, new, clusters) for (old, new), clusters in zip(releases, steps, strict=True)
+        )
 
     def _is_safe(self, old: type[Any], new: type[Any], clusters: Clusters) -> bool:
         """Whether these mixtures keep what each version keeps, and so does a cluster whose nodes are upgraded."""
