@@ -11,8 +11,9 @@ from checker.browser.view import chart
 from checker.lang.changes import ABSENT, changes
 from checker.lang.constants import with_shared_constants
 from checker.lang.errors import CallError
-from checker.lang.model import Model, constants_of
+from checker.lang.model import Model, constants_of, identify
 from checker.lang.show import show
+from checker.library.finding import is_path, variant_of, with_variants
 
 MOST_DIFFERENCES = 12
 
@@ -68,3 +69,17 @@ def _first_difference(moments: Sequence[Moment], played: Played) -> dict[str, An
 
 def _shown(value: Any) -> str:
     return "" if value is ABSENT else show(value)
+
+
+def relatives(name: str, cls: type[Model[Any]]) -> dict[str, type[Model[Any]]]:
+    """Models by name: the one that this is a variant of first, then all its other variants."""
+    base = variant_of(cls)
+    if base is None:
+        return dict(with_variants(name)[1:])
+    if is_path(name):
+        file = name.rpartition(":")[0] if ".py:" in name else name
+        own = f"{file}:{base.__name__}" if base.__module__ == cls.__module__ else identify(base)
+    else:
+        own = identify(base)
+    found = dict(with_variants(own))
+    return {own: base, **{other: kind for other, kind in found.items() if kind is not cls}}

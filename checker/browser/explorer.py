@@ -7,13 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, cast
+from typing import Any
 
-import attrs
 from attrs import define, evolve, field
 
-from checker.browser.beside import alike, beside
-from checker.browser.forbidden import forbidden
+from checker.browser.beside import alike, beside, relatives
 from checker.browser.hunt import Hunt
 from checker.browser.lights import reason
 from checker.browser.links import Run, read, taken_from, written
@@ -21,11 +19,11 @@ from checker.browser.network import without
 from checker.browser.network_capacity import for_search, with_room
 from checker.browser.playing import Game, Moment, Played
 from checker.browser.recorded_runs import steps_of_file, steps_of_property, stories
-from checker.browser.relatives import relatives
+from checker.browser.steps import forbidden
 from checker.browser.view import view
 from checker.explore.budget import ProgressSink
 from checker.lang.cluster import Cluster
-from checker.lang.constants import describe
+from checker.lang.constants import describe, names_of_constants
 from checker.lang.errors import CallError, suggestion
 from checker.lang.model import Model, constants_of
 from checker.lang.show import show
@@ -80,7 +78,7 @@ class Explorer:
     def _chosen(self, run: Run) -> tuple[str, ...]:
         """The constants that somebody has chosen, as NAME=VALUE."""
         known = {name_in(text): text for text in self.assignments}
-        fields = constants_in(self.cls)
+        fields = names_of_constants(self.cls)
         known |= {name: f"{name}={value}" for name, value in run.constants.items() if name in fields}
         return tuple(known.values())
 
@@ -266,11 +264,6 @@ class Explorer:
                 *(each.name for each in declaration.refinements),
             ],
         }
-
-
-def constants_in(cls: type[Any]) -> frozenset[str]:
-    """The names of the constants of a model."""
-    return frozenset(attribute.name for attribute in attrs.fields(cast(Any, cls)))
 
 
 def _starts(game: Game) -> list[dict[str, Any]]:

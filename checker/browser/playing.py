@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Any
 
-from attrs import define, evolve, field, frozen
+from attrs import define, field, frozen
 
 from checker.browser.links import Taken
 from checker.browser.packets import packet_in, under_way
@@ -22,16 +22,15 @@ from checker.explore.reference.witnesses import Enumerator
 from checker.explore.system import Arguments, State
 from checker.lang.declarations import Action, declare
 from checker.lang.drawing import event_drawn
-from checker.lang.errors import CallError, nearest
+from checker.lang.errors import CallError
 from checker.lang.model import Model
-from checker.lang.parameters import Parameter
 from checker.lang.show import call, show
 from checker.lang.types import MapType, SortType
 from checker.lang.values import Sort
 from checker.lang.world import World
-from checker.result.codec import decode, encode
+from checker.result.codec import encode
 from checker.result.trace import Event
-from checker.result.why.refused import explain_refused
+from checker.result.why.refused import StepRefused, decode_arguments, find_action, take_step
 
 MOST_STARTS = 60
 """So many initial states are offered."""
@@ -95,14 +94,6 @@ class Choice:
     bound: str = ""
 
 
-class Impossible(Exception):
-    """A step that cannot be taken, and why."""
-
-    def __init__(self, what: str, why: Sequence[str]) -> None:
-        super().__init__(what)
-        self.parted = Parted(0, what, tuple(why))
-
-
 @define(eq=False)
 class Game:
     """One model, ready to be played."""
@@ -145,12 +136,12 @@ class Game:
         name, given = taken
         source = next((each for each in self.system.declaration.initial if each.name == name), None)
         if source is None:
-            raise Impossible(f"begin with `{name}`", ["the model has no such initial state"])
+            raise StepRefused(f"begin with `{name}`", ["the model has no such initial state"])
         arguments = _read(source, given)
         allowed = Enumerator(self.system.declaration, None).of(source)(None)
         state = self.system.begun(source, arguments) if arguments in allowed else None
         if state is None:
-            raise Impossible("begin like this", [f"`{name}` does not give this initial state here"])
+            raise StepRefused("begin like this", [f"`{name}` does not give this initial state here"])
         return self._begun(source, arguments, state)
 
     # -- runs --
@@ -172,8 +163,8 @@ class Game:
             if moment is None:
                 try:
                     moment = self.after(moments[-1], taken) if moments else self._start(taken)
-                except Impossible as error:
-                    return Played(tuple(moments), evolve(error.parted, step=number))
+                except StepRefused as error:
+                    return Played(tuple(moments), Parted(number, error.what, error.why))
                 known[text] = moment
                 self._remembered += 1
             moments.append(moment)
@@ -181,28 +172,25 @@ class Game:
         return Played(tuple(moments))
 
     def after(self, before: Moment, taken: Taken) -> Moment:
-        """The state after one more step; Impossible where the model does not take it."""
+        """The state after one more step; StepRefused where the model does not take it."""
         name, given = taken
-        actions = self.system.declaration.actions
-        index = next((place for place, action in enumerate(actions) if action.name == name), None)
-        if index is None:
-            known = nearest(name, [action.name for action in actions])
-            raise Impossible(
-                f"take `{name}`", [f"the model has no such action under these constants; {known}"]
-            )
-        arguments = _read(actions[index], given)
+        index = find_action(self.system.declaration, name)
+        arguments = _read(self.system.declaration.actions[index], given)
         described = f"take {self.system.describe(index, arguments)}"
         if self.is_out_of_bounds(before.state):
-            raise Impossible(described, ["the state before lies beyond the bounds of its types"])
+            raise StepRefused(described, ["the state before lies beyond the bounds of its types"])
         if not self.system.inside(before.state):
-            raise Impossible(described, ["the state before lies beyond the declared boundary"])
-        found = next(self.system.transitions(index, before.state, lambda each: each == arguments), None)
-        if found is None:
-            raise Impossible(described, self._refusal(index, before.state, arguments))
-        bound = self._forbidding_bound(before.state, index, arguments, found[1])
-        if bound:
-            raise Impossible(described, [f"a bound of the model ends there: {bound}"])
-        return self._moment(before.state, index, arguments, found[1])
+            raise StepRefused(described, ["the state before lies beyond the declared boundary"])
+        try:
+            state = take_step(self.system, index, arguments, before.state)
+        except StepRefused:
+            for packet in filter(None, map(packet_in, arguments)):
+                if isinstance(before.state, World) and packet not in dict(under_way(before.state)):
+                    raise StepRefused(described, [f"no such message is in flight: {show(packet)}"]) from None
+            raise
+        if bound := self._forbidding_bound(before.state, index, arguments, state):
+            raise StepRefused(described, [f"it would exceed a bound of the model: {bound}"])
+        return self._moment(before.state, index, arguments, state)
 
     def is_out_of_bounds(self, state: State) -> bool:
         """True for the last state of a counterexample that leaves the bounds of a type."""
@@ -218,16 +206,6 @@ class Game:
         old, new = self._truth(None, before), self._truth(before, state)
         return (
             "" if any(old.get(name, True) and not holds for name, holds in new.items()) else bound_text(fault)
-        )
-
-    def _refusal(self, index: int, state: State, arguments: Arguments) -> list[str]:
-        action = self.system.declaration.actions[index]
-        for packet in filter(None, map(packet_in, arguments)):
-            if isinstance(state, World) and packet not in dict(under_way(state)):
-                return [f"no such message is under way here: {show(packet)}"]
-        possible = self.system.available(index, state)
-        return explain_refused(
-            self.system.declaration, action, state, possible, lambda place, value: value == arguments[place]
         )
 
     def _moment(self, before: State, index: int, arguments: Arguments, state: State) -> Moment:
@@ -292,16 +270,8 @@ def taken_by(action: Action, arguments: Arguments) -> Taken:
 
 
 def _read(action: Action, given: Any) -> Arguments:
-    """The arguments of a step; Impossible where they are no values of its parameters."""
-    names = [parameter.name for parameter in action.parameters]
-    if set(given) != set(names):
-        wanted, got = ", ".join(names) or "nothing", ", ".join(given) or "nothing"
-        raise Impossible(f"take `{action.name}`", [f"its parameters are: {wanted}; the run gives: {got}"])
-    return tuple(_argument(action, parameter, given[parameter.name]) for parameter in action.parameters)
-
-
-def _argument(action: Action, parameter: Parameter, data: Any) -> Any:
+    """The arguments of a step; StepRefused where they are no values of its parameters."""
     try:
-        return decode(data, parameter.type, parameter.name)
+        return decode_arguments(action, given)
     except CallError as error:
-        raise Impossible(f"take `{action.name}`", [error.problem.what]) from error
+        raise StepRefused(f"take `{action.name}`", [error.problem.what]) from error

@@ -17,6 +17,7 @@ from checker.lang.model import Model
 from checker.library.finding import SPECS
 from checker.result.codec import decode, encode
 from checker.result.trace import Step, Trace
+from checker.result.why.refused import find_step
 from checker.traces.recorded import Recorded, parse, read_trace
 
 SUFFIX = ".run.json"
@@ -85,10 +86,9 @@ def _beginning(game: Game, state: State) -> Taken:
 
 def _leading(game: Game, before: State, after: State, number: int) -> Taken:
     """A step from one state to another."""
-    for index, action in enumerate(game.system.declaration.actions):
-        for arguments, state in game.system.transitions(index, before):
-            if state == after:
-                return taken_by(action, arguments)
+    move = find_step(game.system, before, after)
+    if move is not None and move.action is not None:
+        return taken_by(game.system.declaration.actions[move.action], move.arguments)
     raise CallError(
         "explore/no-step",
         f"no action leads to state {number} of the trace",

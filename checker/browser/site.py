@@ -18,11 +18,11 @@ from html import escape
 from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
+from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
 from attrs import frozen
 
 from checker.browser import stand_ins
-from checker.browser.archives import archive_of
 from checker.browser.explorer import Explorer
 from checker.browser.recorded_runs import SUFFIX
 from checker.lang.errors import CallError
@@ -38,7 +38,7 @@ SHARED = (
 )
 """Files of the explorer's page that the site has as they are."""
 
-OWN = ("archive.js", "worker.js", "editor.js", "exercise.js", "library.js", "site.css")
+OWN = ("worker.js", "editor.js", "exercise.js", "library.js", "site.css")
 
 PYODIDE = (
     "pyodide.mjs",
@@ -53,13 +53,10 @@ PYODIDE = (
 TESTED = "314.0.7"
 """The version of Pyodide with which the site is tested."""
 
-ROOMS = (
-    *("browser", "checking", "compiler", "exercises", "explore", "files", "lang", "library", "lint"),
-    *("installation", "result", "surveys", "temporal", "traces"),
-)
-"""The rooms of `checker` that answer on the site; the others need a compiler, a solver or a terminal."""
+OMITTED_PACKAGES = ("changes", "cli", "history", "native", "proofs", "report", "testing")
+"""The packages of `checker` that the site does not use. Most need a C compiler, a solver or a terminal."""
 
-LEFT_OUT = ("server.py", "saved.py", "site.py", "site_page.py")
+BUILD_MODULES = ("server.py", "saved.py", "site.py", "site_page.py")
 """Modules that run on the machine that builds the site."""
 
 PACKAGES = ("attr", "attrs", "typing_extensions")
@@ -91,7 +88,7 @@ def write_site(folder: Path, pyodide: Path | None, more: Callable[[], Mapping[st
     for name in (*SHARED, *OWN):
         shutil.copyfile(PAGE / name, folder / name)
     shutil.copyfile(PAGE / "source-in-browser.js", folder / "source.js")
-    (folder / "quorate.zip").write_bytes(archive_of(sources()))
+    _write_archive(folder / "quorate.zip")
     others = more()
     pages = {"index.html": start_page(exercises="exercises.html" in others), "explore.html": explorer_page()}
     for name, text in {**pages, "README.txt": README, **others}.items():
@@ -143,16 +140,25 @@ def _must_be_free(folder: Path) -> None:
 # -- the archive --
 
 
+def _write_archive(path: Path) -> None:
+    """Write the sources sorted and with a fixed timestamp, so that the archive is reproducible."""
+    with ZipFile(path, "w") as archive:
+        for name, data in sorted(sources()):
+            archive.writestr(ZipInfo(name), data, ZIP_DEFLATED)
+
+
 def sources() -> Iterator[tuple[str, bytes]]:
     """The files of the archive by name."""
     root = Path(ROOT)
-    ours = [root / "checker" / "__init__.py", root / "checker" / "api.py"]
-    ours += [file for room in ROOMS for file in (root / "checker" / room).rglob("*.py")]
+    checker = root / "checker"
+    ours = [
+        file for file in checker.rglob("*.py") if file.relative_to(checker).parts[0] not in OMITTED_PACKAGES
+    ]
     ours += [*(root / "specs").rglob("*.py"), *(root / "specs" / "runs").glob("*" + SUFFIX)]
     ours += (root / "specs" / "exercises").glob("*.toml")
     kinds = Path(stand_ins.__file__).parent
     for file in ours:
-        if file.parent != kinds and file.name not in LEFT_OUT:
+        if file.parent != kinds and file.name not in BUILD_MODULES:
             yield file.relative_to(root).as_posix(), file.read_bytes()
     for file in kinds.glob("[!_]*.py"):
         yield f"site-packages/{file.name}", file.read_bytes()

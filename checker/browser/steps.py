@@ -7,14 +7,18 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
+from itertools import islice
 from typing import Any
 
 from checker.browser.drawing import text_of
 from checker.browser.network import INSIDE, messages
 from checker.browser.playing import Choice, Game, Moment
+from checker.explore.system import State
 from checker.lang.cluster import Cluster
+from checker.lang.declarations import Action
 from checker.lang.show import show
 from checker.result.codec import encode
+from checker.result.why.explain import diagnose_disabled, format_guard
 
 ARRIVAL = "network_delivers"
 AGAIN = "network_delivers_a_copy"
@@ -92,3 +96,51 @@ def _messages(
             }
         )
     return found
+
+
+MAX_ARGUMENTS = 40
+"""So many arguments of one action are tried."""
+
+
+CLUSTER_GUARDS = {
+    "timer_fires": "this timer is not set",
+    "client_requests": "the node takes no such request now",
+    "node_crashes": "the node is down already",
+    "node_restarts": "the node is not down",
+}
+"""The guards of a cluster, whose source says little to a reader of the protocol."""
+
+
+def _known(game: Game, action: Action) -> str | None:
+    """What a guard of `Cluster` means; None for one that a model has written itself."""
+    own = vars(Cluster).get(action.name)
+    return (
+        CLUSTER_GUARDS.get(action.name)
+        if isinstance(game.model, Cluster) and own is action.function
+        else None
+    )
+
+
+def forbidden(game: Game, state: State) -> list[dict[str, Any]]:
+    """For each reason, the steps that it forbids in a state."""
+    declaration = game.system.declaration
+    if game.is_out_of_bounds(state):
+        return [{"why": "this state lies beyond the bounds of its types", "steps": ["every step"]}]
+    if not game.system.inside(state):
+        doc = " ".join(each.doc or each.name for each in declaration.boundary)
+        return [{"why": f"this state lies beyond the boundary of the model: {doc}", "steps": ["every step"]}]
+    found: dict[str, list[str]] = {}
+    for index, action in enumerate(declaration.actions):
+        if isinstance(game.model, Cluster) and action.name in INSIDE:
+            continue
+        possible = list(islice(game.system.available(index, state), MAX_ARGUMENTS))
+        if not possible and action.parameters:
+            found.setdefault("there is nothing for it to range over", []).append(action.name)
+        for arguments in possible:
+            if game.system.apply(index, state, arguments) is None:
+                why = _known(game, action)
+                if why is None:
+                    disabled = diagnose_disabled(declaration, action, state, arguments)
+                    why = disabled.lines[0] if disabled.guard is None else format_guard(disabled.guard)
+                found.setdefault(why, []).append(game.system.describe(index, arguments))
+    return [{"why": why, "steps": steps} for why, steps in found.items()]

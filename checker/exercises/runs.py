@@ -8,7 +8,7 @@ from itertools import islice
 from pathlib import Path
 
 from checker.browser.links import Taken, read
-from checker.browser.playing import Game, Impossible, Moment, Parted, Played, taken_by
+from checker.browser.playing import Game, Moment, Parted, Played, taken_by
 from checker.browser.recorded_runs import steps_of_file, steps_of_property
 from checker.checking.drawn_trace import trace_of
 from checker.exercises.exercise import Exercise
@@ -19,6 +19,7 @@ from checker.lang.show import show
 from checker.library.constants import instantiate_recorded
 from checker.library.finding import find
 from checker.result.trace import Trace
+from checker.result.why.refused import StepRefused
 from checker.traces.recorded import Recorded, parse, read_trace
 
 STEP = re.compile(r"\s*+(?:\d++\s++)?([a-z_]\w*+\(.*\)|\w++: .+)\s*+", re.IGNORECASE)
@@ -79,8 +80,8 @@ def typed(game: Game, texts: Iterable[str], after: Sequence[Moment] = ()) -> tup
             )
         try:
             moments.append(game.after(moments[-1], found))
-        except Impossible as error:
-            raise _ends(number, error.parted) from error
+        except StepRefused as error:
+            raise _ends(Parted(number, error.what, error.why)) from error
     return tuple(moment.taken for moment in moments)
 
 
@@ -137,14 +138,14 @@ def answered_run(game: Game, answer: str) -> tuple[Moment, ...]:
 def whole(played: Played) -> Played:
     """A run to its end; CallError where a step is impossible."""
     if played.parted is not None:
-        raise _ends(played.parted.step, played.parted)
+        raise _ends(played.parted)
     return played
 
 
-def _ends(step: int, parted: Parted) -> CallError:
+def _ends(parted: Parted) -> CallError:
     return CallError(
         "exercise/no-step",
-        f"the run ends before step {step}: the model cannot {parted.what}",
+        f"the run ends before step {parted.step}: the model cannot {parted.what}",
         why="; ".join(parted.why) + ".",
         instead="Take another step there.",
     )

@@ -8,9 +8,11 @@ others go on.  So one file with all nodes serves, and one file for each node.  E
 from __future__ import annotations
 
 import json
+import sys
 import traceback
 from collections import deque
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from types import FrameType
 from typing import Any
 
 from attrs import define, field, frozen
@@ -18,12 +20,12 @@ from attrs import define, field, frozen
 from checker.explore.budget import Meter
 from checker.explore.reference.watchdog import Watchdog
 from checker.explore.system import OutOfBudget
-from checker.lang import source
+from checker.lang import NodeProtocol, source
 from checker.lang.changes import Change
 from checker.lang.errors import CallError, SpecError
 from checker.lang.logged_node import Event, Incomplete, LoggedNode, NotExplained, NotSent, Together
 from checker.lang.model import identify
-from checker.traces.guards import guards
+from checker.lang.show import show
 from checker.traces.outcome import Refusal, Validation
 from checker.traces.pieces import Line, Log, polled
 from checker.traces.refusal import SEEN_FROM_THE_LOG
@@ -212,7 +214,7 @@ class _Run:
     def _refused(self, told: Told, error: Exception) -> Refusal:
         """A line that the rules do not explain, with the conditions that say no."""
         node = self.nodes[told.node]
-        why = () if node.asked is None else guards(node.asked)
+        why = () if node.asked is None else _find_false_guards(node.asked)
         if not isinstance(error, NotExplained):
             place = traceback.extract_tb(error.__traceback__)[-1]
             at = f"{place.filename.rpartition('/')[2]}:{place.lineno}"
@@ -260,3 +262,37 @@ def _flat(said: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
             yield from _flat(value, f"{path}{name}.")
         else:
             yield f"{path}{name}", value
+
+
+MAX_ARGUMENT_LENGTH = 60
+"""Letters of an argument that is shown; states and logs are longer."""
+MAX_GUARDS = 4
+"""So many conditions are named."""
+
+
+def _find_false_guards(rule: Callable[[], Any]) -> tuple[str, ...]:
+    """The conditions that are false when a rule is asked, each with its arguments, innermost first."""
+    found: dict[str, None] = {}
+
+    def listen(frame: FrameType, event: str, result: Any) -> None:
+        if event == "return" and result is False and isinstance(frame.f_locals.get("self"), NodeProtocol):
+            found[_call(frame)] = None
+
+    before = sys.getprofile()
+    sys.setprofile(listen)
+    try:
+        rule()
+    except Exception:  # noqa: S110 - whatever it is, the line has been refused for it
+        pass
+    finally:
+        sys.setprofile(before)
+    return tuple(f"{call} is false" for call in [*found][:MAX_GUARDS])
+
+
+def _call(frame: FrameType) -> str:
+    """A call as a reader writes it, without what is too long to read."""
+    code = frame.f_code
+    names = code.co_varnames[1 : code.co_argcount]
+    shown = [(name, show(frame.f_locals[name])) for name in names if name in frame.f_locals]
+    given = ", ".join(f"{name}={text}" for name, text in shown if len(text) <= MAX_ARGUMENT_LENGTH)
+    return f"{code.co_name}({given})"

@@ -31,6 +31,8 @@ class Refusal:
     differences: tuple[Change, ...] = ()
     missing: tuple[str, ...] = ()
     others: tuple[str, ...] = ()
+    guard_attributes: frozenset[str] = frozenset()
+    """The attribute names that the failed guards mention."""
 
 
 @frozen

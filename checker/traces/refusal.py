@@ -31,7 +31,7 @@ def refusal(system: ReferenceSystem, event: Event, state: State) -> Refusal:
     """Why a line is not explained by a step out of this state."""
     nearest = min(_nearly(system, event, state), key=lambda found: len(found[1]), default=None)
     if nearest is None:
-        return _refused(event.line, *_not_enabled(system, event, state))
+        return _not_enabled(system, event, state)
     what, differences = nearest
     if not differences:
         return _refused(event.line, what, [])
@@ -64,17 +64,21 @@ def _nearly(system: ReferenceSystem, event: Event, state: State) -> Iterator[tup
                 yield f"{step} would leave the bounds of a type: {fault.path}: {fault.bound}", ()
 
 
-def _not_enabled(system: ReferenceSystem, event: Event, state: State) -> tuple[str, list[str]]:
-    """Why none of the actions can be taken with arguments like these."""
-    why = []
-    for index, known in event.actions.items():
-        action = system.declaration.actions[index]
-        possible = system.available(index, state)
-        lines = explain_refused(system.declaration, action, state, possible, partial(_may_be, known))
-        if len(event.actions) == 1:
-            return f"the spec cannot take `{action.name}` here", lines
-        why.append(f"{action.name}: {lines[0]}")
-    return "the spec cannot take a step with these arguments here", why
+def _not_enabled(system: ReferenceSystem, event: Event, state: State) -> Refusal:
+    """Explain why none of the line's candidate actions is enabled with the logged arguments."""
+    disabled = {
+        system.action_names[index]: explain_refused(system, index, state, partial(_may_be, known))
+        for index, known in event.actions.items()
+    }
+    if len(disabled) == 1:
+        [(name, reason)] = disabled.items()
+        what, why = f"the spec cannot take `{name}` here", reason.lines
+    else:
+        what = "the spec cannot take a step with these arguments here"
+        why = tuple(f"{name}: {reason.lines[0]}" for name, reason in disabled.items())
+    guards = [reason.guard for reason in disabled.values() if reason.guard is not None]
+    attributes = frozenset(name for guard in guards for name in guard.attributes)
+    return evolve(_refused(event.line, what, why), guard_attributes=attributes)
 
 
 def _may_be(known: KnownArguments, place: int, value: Any) -> bool:
@@ -118,8 +122,8 @@ def what_matters(
     declaration: Declaration, state: State, refusals: Sequence[Refusal]
 ) -> tuple[tuple[str, Any], ...]:
     """The fields of a state that the reasons speak of, or all of them where they speak of none."""
-    told = "\n".join(text for one in refusals for text in one.why)
+    guarded = {name for one in refusals for name in one.guard_attributes}
     differing = {re.split(r"[.\[]", change.path)[0] for one in refusals for change in one.differences}
     fields = [(name, getattr(state, name)) for name, _ in declaration.state.fields]
-    chosen = [(n, v) for n, v in fields if n in differing or re.search(rf"\.{n}\b", told)]
+    chosen = [(n, v) for n, v in fields if n in differing or n in guarded]
     return tuple(chosen or fields)

@@ -6,22 +6,28 @@ do, why, and what it could have done instead.  A lasso must also come round, as 
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from itertools import pairwise
 from typing import Any
 
 from attrs import frozen
 
 from checker.explore.exploration import Move
-from checker.explore.reference import faults
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.watchdog import in_time
 from checker.explore.system import Arguments, State
 from checker.lang.changes import Change, changes
 from checker.lang.declarations import Declaration
-from checker.lang.errors import CallError, nearest
+from checker.lang.errors import CallError
 from checker.result.codec import decode, within
-from checker.result.why.refused import available_instead, explain_refused
+from checker.result.why.refused import (
+    StepRefused,
+    available_instead,
+    decode_arguments,
+    find_action,
+    find_step,
+    take_step,
+)
 from checker.traces.conclusion import conclusion
 from checker.traces.recorded import RESULT_SCHEMA as RESULT_SCHEMA
 from checker.traces.recorded import RUN_SCHEMA as RUN_SCHEMA
@@ -140,42 +146,21 @@ class _Run:
         if name is None:
             assert state is not None, "the reader has refused a step with neither"
             return self._take_any(number, state)
-        index = next((i for i, a in enumerate(self.declaration.actions) if a.name == name), None)
-        if index is None:
-            known = nearest(str(name), [action.name for action in self.declaration.actions])
-            return self._cannot(
-                number, f"take `{name}`", ["the spec has no such action under these constants; " + known]
+        try:
+            index = find_action(self.declaration, str(name))
+            action = self.declaration.actions[index]
+            arguments = decode_arguments(action, step.get("arguments", {}), f"steps[{number}].arguments.")
+            return self._take(number, index, arguments, state)
+        except StepRefused as refusal:
+            available = available_instead(self.system, self.behaviour[-1].state)
+            return Divergence(
+                number, f"the spec cannot {refusal.what}", refusal.why, (), available, refused=True
             )
-        action = self.declaration.actions[index]
-        given = step.get("arguments", {})
-        names = [parameter.name for parameter in action.parameters]
-        if set(given) != set(names):
-            wanted, got = ", ".join(names) or "nothing", ", ".join(given) or "nothing"
-            return self._cannot(
-                number, f"take `{name}`", [f"its parameters are: {wanted}; the trace gives: {got}"]
-            )
-        arguments = tuple(
-            decode(given[parameter.name], parameter.type, f"steps[{number}].arguments.{parameter.name}")
-            for parameter in action.parameters
-        )
-        return self._take(number, index, arguments, state)
 
     def _take(self, number: int, index: int, arguments: Arguments, state: State | None) -> Divergence | None:
-        """Take a step, which leads to the recorded state, or wherever it leads where none was recorded."""
-        action, before = self.declaration.actions[index], self.behaviour[-1].state
-        possible = self.system.available(index, before)
-        try:
-            successor = self.system.apply(index, before, arguments) if arguments in possible else None
-        except Exception as error:
-            raise faults.raised(self.declaration, action, error, before, arguments) from error
-        if successor is None:
-            described = f"take {self.system.describe(index, arguments)}"
-            why = explain_refused(
-                self.declaration, action, before, possible, lambda place, value: value == arguments[place]
-            )
-            return self._cannot(number, described, why)
-        if type(successor) is not self.declaration.state.cls:
-            raise faults.wrong_type(self.declaration, action, successor, before, arguments)
+        """Take a step and compare its successor with the recorded state, if there is one."""
+        before = self.behaviour[-1].state
+        successor = take_step(self.system, index, arguments, before)
         if state is None:
             fault = self.system.fault(successor, before)
             ends_counterexample = number == len(self.recorded.steps) - 1 and self.recorded.property
@@ -195,22 +180,16 @@ class _Run:
         before = self.behaviour[-1].state
         if state == before:
             return None
-        closest: tuple[Change, ...] | None = None
-        for index, arguments, after in self.system.successors(before):
-            if after == state:
-                self.behaviour.append(Move(state, index, arguments))
-                return None
-            differences = tuple(changes(state, after))
-            closest = differences if closest is None or len(differences) < len(closest) else closest
+        if (move := find_step(self.system, before, state)) is not None:
+            self.behaviour.append(move)
+            return None
+        differences = (tuple(changes(state, after)) for _, _, after in self.system.successors(before))
+        closest = min(differences, key=len, default=None)
         differs = () if closest is None else ("the nearest next state of the spec differs:",)
         what = "no action leads to the recorded state"
         return Divergence(
             number, what, differs, closest or (), available_instead(self.system, before), refused=True
         )
-
-    def _cannot(self, number: int, what: str, why: Sequence[str]) -> Divergence:
-        available = available_instead(self.system, self.behaviour[-1].state)
-        return Divergence(number, f"the spec cannot {what}", tuple(why), (), available, refused=True)
 
     # -- lassos --
 

@@ -15,8 +15,7 @@ from tempfile import TemporaryDirectory
 from threading import Lock
 from typing import Any
 
-from checker.browser.archives import files_in
-from tests.browser.test_site import IN_BROWSER
+from tests.browser.test_site import IN_BROWSER, files_in
 
 LOADS = """
 const me = Math.random(); // each worker has a Python of its own
@@ -32,7 +31,7 @@ const modules = {
   "checker.exercises.on_site": { answer: (name, text) => ask("judge", "-", JSON.stringify({ name, text })) },
 };
 export async function loadPyodide() {
-  return { FS: { mkdirTree() {}, writeFile() {} }, _module: { HEAPU8: [] }, runPython() {}, pyimport: (name) => modules[name] };
+  return { unpackArchive() {}, _module: { HEAPU8: [] }, runPython() {}, pyimport: (name) => modules[name] };
 }
 """
 
@@ -48,7 +47,7 @@ def pythons(site: Path) -> Iterator[type[SimpleHTTPRequestHandler]]:
             with starting:
                 if name not in running:
                     own = Path(folder) / str(len(running))
-                    for file, data in files_in((site / "quorate.zip").read_bytes()).items():
+                    for file, data in files_in(site).items():
                         (own / file).parent.mkdir(parents=True, exist_ok=True)
                         (own / file).write_bytes(data)
                     command = [sys.executable, "-I", "-S", "-c", IN_BROWSER, str(own)]

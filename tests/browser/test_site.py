@@ -10,13 +10,12 @@ from collections.abc import Callable
 from pathlib import Path
 from random import Random
 from typing import Any
+from zipfile import ZipFile
 
 import networkx
 import pytest
 from click.testing import CliRunner, Result
 
-from checker.browser.archives import files_in
-from checker.browser.bytecode import library_with_bytecode
 from checker.browser.links import Run, written
 from checker.browser.site import PAGE, PYODIDE, TESTED, write_site
 from checker.browser.stand_ins import networkx as stand_in
@@ -36,7 +35,6 @@ sys.platform = "emscripten"                # where there are no threads
 def no_threads(self): raise RuntimeError("can't start new thread")
 threading.Thread.start = no_threads
 sys.path[:0] = [sys.argv[1], sys.argv[1] + "/site-packages"]
-sys.dont_write_bytecode = True
 from checker.browser.in_browser import Worker
 from checker.exercises.on_site import answer
 worker = Worker(lambda states, depth: None)
@@ -47,6 +45,12 @@ for line in sys.stdin:
 """
 
 Ask = Callable[..., Any]
+
+
+def files_in(site: Path) -> dict[str, bytes]:
+    """Return the files in the site's archive, by name."""
+    with ZipFile(site / "quorate.zip") as archive:
+        return {name: archive.read(name) for name in archive.namelist()}
 
 
 def copy_of_pyodide(folder: Path, version: str = TESTED) -> Path:
@@ -66,9 +70,9 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def ask(site: Path, tmp_path_factory: pytest.TempPathFactory) -> Any:
-    """Asks Python as the page does: with the files of the archive and their bytecode alone, and without threads."""
+    """Asks Python as the page does: with the files of the archive alone, and without threads."""
     folder = tmp_path_factory.mktemp("unpacked")
-    for name, data in files_in(library_with_bytecode((site / "quorate.zip").read_bytes())).items():
+    for name, data in files_in(site).items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(data)
     command = [sys.executable, "-I", "-S", "-c", IN_BROWSER, str(folder)]
@@ -108,13 +112,13 @@ def test_it_holds_no_path_of_this_machine_and_names_no_other_host(site: Path) ->
             text = file.read_text()
             assert not any(path in text for path in own)
             assert "https://" not in text
-    for name, data in files_in(library_with_bytecode((site / "quorate.zip").read_bytes())).items():
+    for name, data in files_in(site).items():
         assert not name.startswith("/")
         assert ROOT.encode() not in data
 
 
 def test_it_holds_the_sources_that_answer_and_no_others(site: Path) -> None:
-    names = list(files_in((site / "quorate.zip").read_bytes()))
+    names = list(files_in(site))
     rooms = {"/".join(name.split("/")[:2]) for name in names}
     assert "checker/lang" in rooms
     assert rooms.isdisjoint({"checker/native", "checker/cli", "checker/proofs", "checker/testing"})

@@ -18,7 +18,6 @@ from typing import Any
 
 import pytest
 
-from checker.browser.bytecode import NO_NODE, add_bytecode
 from checker.browser.site import write_site
 from checker.exercises.site_page import files_of_course
 from tests.browser.python_beside import LOADS, pythons
@@ -46,7 +45,6 @@ def address(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[str]:
         if not python:
             pytest.skip("QUORATE_PYODIDE names no copy of Pyodide")
         write_site(site, Path(python), files_of_course)
-        assert add_bytecode(site) in ("", NO_NODE)
         with serving(Quiet, site) as found:
             yield found
         return

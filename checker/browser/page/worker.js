@@ -1,5 +1,4 @@
 // Runs Python for the static site, beside the page: the library is unpacked once, then questions are answered in turn.
-import { unpacked } from "./archive.js";
 import { loadPyodide } from "./pyodide/pyodide.mjs";
 
 const ready = start();
@@ -8,18 +7,11 @@ ready.then(() => postMessage({ ready: true }), () => {}); // who asks is told of
 async function start() {
   const library = fetch(new URL("quorate.zip", import.meta.url)).then((answer) => {
     if (!answer.ok) throw new Error("the file quorate.zip is missing: " + answer.status);
-    return answer.arrayBuffer().then(unpacked);
+    return answer.arrayBuffer();
   });
   library.catch(() => {}); // who waits for it below is told
   const python = await loadPyodide({ indexURL: new URL("pyodide/", import.meta.url).href });
-  const folders = new Set();
-  for (const [name, bytes] of await library) {
-    const path = "/quorate/" + name;
-    const folder = path.slice(0, path.lastIndexOf("/"));
-    if (!folders.has(folder)) python.FS.mkdirTree(folder);
-    folders.add(folder);
-    python.FS.writeFile(path, bytes);
-  }
+  python.unpackArchive(await library, "zip", { extractDir: "/quorate" });
   python.runPython('import sys; sys.path[:0] = ["/quorate", "/quorate/site-packages"]; sys.dont_write_bytecode = True');
   python.pyimport("psutil").heap = () => python._module.HEAPU8.length;
   const worker = python.pyimport("checker.browser.in_browser").Worker((states, depth) => postMessage({ states, depth }));

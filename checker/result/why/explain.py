@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Container, Sequence
 from functools import wraps
+from itertools import chain
 from typing import Any, ParamSpec
+
+from attrs import frozen
 
 from checker.explore.exploration import Move
 from checker.explore.system import OutOfBudget
@@ -18,6 +21,9 @@ P = ParamSpec("P")
 MAX_VALUE = 160
 """Longer values are cut in explanations; the trace has them in full."""
 
+MAX_OPERAND = 40
+"""Maximum length of an operand that is shown on the line of its comparison."""
+
 
 def left_out_late(explain: Callable[P, list[str]]) -> Callable[P, list[str]]:
     """An explanation that gives way when time runs out: what it explains was found, and stays so."""
@@ -27,7 +33,7 @@ def left_out_late(explain: Callable[P, list[str]]) -> Callable[P, list[str]]:
         try:
             return explain(*args, **given)
         except OutOfBudget as spent:
-            return [f"the reason is left out: {spent.reason}"]
+            return [_format_timeout(spent)]
 
     return explained
 
@@ -77,43 +83,86 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
     return lines
 
 
-@left_out_late
+@frozen
+class Disabled:
+    """Why a step is disabled: the explanation, and the guard that decided it, if one was found."""
+
+    lines: tuple[str, ...]
+    guard: Reason | None = None
+
+
+def diagnose_disabled(
+    declaration: Declaration, action: Action, state: Any, arguments: tuple[Any, ...]
+) -> Disabled:
+    """Find the guard that disables an action for these arguments."""
+    try:
+        outcome = walk(action.function, (declaration.model, state, *arguments))
+        if outcome is not None and not outcome.returned:
+            return Disabled(("not enabled: it ends without returning anything; is a `return` missing?",))
+        if outcome is not None and outcome.value is not None:
+            return Disabled(("a fault, which the bounds rule out here",))
+        if outcome is None or not outcome.tests:
+            return Disabled(("not enabled",))
+        guard = outcome.tests[-1]
+        return Disabled((f"not enabled, since {format_guard(guard)}", *_format_details(guard)), guard)
+    except OutOfBudget as error:
+        return Disabled((_format_timeout(error),))
+
+
 def explain_disabled(
     declaration: Declaration, action: Action, state: Any, arguments: tuple[Any, ...]
 ) -> list[str]:
-    """Why an action is not enabled with these arguments: the guard that was decisive."""
-    walked = walk(action.function, (declaration.model, state, *arguments))
-    if walked is not None and not walked.returned:
-        return ["not enabled: it ends without returning anything; is a `return` missing?"]
-    if walked is not None and walked.value is not None:
-        return ["a fault, which the bounds rule out here"]
-    if walked is None or not walked.tests:
-        return ["not enabled"]
-    guard = walked.tests[-1]
-    truth = "true" if guard.value else "false"
-    return [f"not enabled, since `{guard.text}` is {truth}", *reasons(guard)[1:]]
+    """Explain which guard disables an action for these arguments."""
+    return list(diagnose_disabled(declaration, action, state, arguments).lines)
+
+
+def format_guard(guard: Reason) -> str:
+    """Format a guard with its truth value."""
+    return f"`{guard.text}` is {str(guard.value).lower()}"
 
 
 def reasons(reason: Reason) -> list[str]:
-    """A tree of reasons as indented lines."""
-    return list(_lines(reason, 0))
+    """Format a tree of reasons as indented lines.
+
+    A false comparison has the values of its operands on its own line, because brief reports omit the lines below it.
+    """
+    note = reason.note
+    inlined: list[str] = []
+    if reason.operands and reason.values and not reason.value:
+        values = [show(value) for _, value in reason.operands]
+        first, *rest = (_shorten(value, MAX_OPERAND) for value in values)
+        note = " ".join([first, *chain.from_iterable(zip(reason.operators, rest, strict=True))])
+        inlined = [
+            name
+            for (name, _), value in zip(reason.operands, values, strict=True)
+            if len(value) <= MAX_OPERAND
+        ]
+    heading = f"{str(reason.value).lower()}: {reason.text}" + (f"   ({note})" if note else "")
+    return [heading, *_format_details(reason, omit=inlined)]
 
 
-def _lines(reason: Reason, depth: int) -> list[str]:
-    pad = "  " * depth
-    truth = "true" if reason.value else "false"
-    lines = [f"{pad}{truth}: {reason.text}" + (f"   ({reason.note})" if reason.note else "")]
+def _format_details(reason: Reason, omit: Container[str] = ()) -> list[str]:
+    """Format the indented lines below a reason: its witnesses, its values except `omit`, and its parts."""
+    lines = []
     if reason.bindings:
-        lines.append(f"{pad}  with " + ", ".join(f"{n} = {_cut(show(v))}" for n, v in reason.bindings))
-    for name, value in reason.values:
-        lines.append(f"{pad}  where {name} = {_cut(show(value))}")
-    for part in reason.parts:
-        lines += _lines(part, depth + 1)
-    return lines
+        lines.append(
+            "with " + ", ".join(f"{name} = {_shorten(show(value))}" for name, value in reason.bindings)
+        )
+    lines += [f"where {name} = {_shorten(show(value))}" for name, value in reason.values if name not in omit]
+    lines += [line for part in reason.parts for line in reasons(part)]
+    return [f"  {line}" for line in lines]
 
 
-def _cut(text: str) -> str:
-    return text if len(text) <= MAX_VALUE else text[: MAX_VALUE - 1] + "…"
+def _shorten(text: str, limit: int = MAX_VALUE) -> str:
+    """Drop the middle of a long text. The end stays, since that is where two logs usually differ."""
+    if len(text) <= limit:
+        return text
+    tail = (limit - 1) // 2
+    return f"{text[: limit - 1 - tail]}…{text[-tail:]}"
+
+
+def _format_timeout(error: OutOfBudget) -> str:
+    return f"the reason is left out: {error.reason}"
 
 
 def _taken(declaration: Declaration, move: Move) -> str:

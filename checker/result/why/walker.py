@@ -12,6 +12,7 @@ from __future__ import annotations
 import ast
 import builtins
 import linecache
+import re
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -23,6 +24,19 @@ from checker.lang.values import order
 
 MAX_CALLS = 6
 """Calls of predicates are followed so deep."""
+
+_OPERATORS: dict[type[ast.cmpop], str] = {
+    ast.Eq: "==",
+    ast.NotEq: "!=",
+    ast.Lt: "<",
+    ast.LtE: "<=",
+    ast.Gt: ">",
+    ast.GtE: ">=",
+    ast.Is: "is",
+    ast.IsNot: "is not",
+    ast.In: "in",
+    ast.NotIn: "not in",
+}
 
 
 @frozen
@@ -39,6 +53,13 @@ class Reason:
     values: tuple[tuple[str, Any], ...] = ()
     parts: tuple[Reason, ...] = ()
     note: str = ""
+    operands: tuple[tuple[str, Any], ...] = ()
+    operators: tuple[str, ...] = ()
+
+    @property
+    def attributes(self) -> frozenset[str]:
+        """The attribute names that the source code of this expression and of its parts mentions."""
+        return frozenset(re.findall(r"\.(\w+)", self.text)).union(*(part.attributes for part in self.parts))
 
 
 class Returned(Exception):
@@ -272,8 +293,13 @@ class Walker:
 
     def comparison(self, node: ast.Compare) -> Reason:
         """A comparison with the values of its sides."""
-        value = bool(self.value(node))
-        return Reason(self.text(node), value, values=self.parts_of(node))
+        return Reason(
+            self.text(node),
+            bool(self.value(node)),
+            values=self.parts_of(node),
+            operands=tuple((self.text(side), self.value(side)) for side in (node.left, *node.comparators)),
+            operators=tuple(_OPERATORS[type(operator)] for operator in node.ops),
+        )
 
     def parts_of(self, node: ast.expr) -> tuple[tuple[str, Any], ...]:
         """The values of the operands, other than those that are plain to see."""
@@ -345,3 +371,52 @@ def _is_empty(node: ast.expr) -> bool:
 
 def _is_short(value: Any) -> bool:
     return not hasattr(value, "__attrs_attrs__")
+
+
+def without_guards(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+    """What a function returns when no guard stops it; None where that cannot be found out."""
+    found = source.function_node(function)
+    if found is None:
+        return None
+    try:
+        given = signature(function).bind(*arguments)
+        given.apply_defaults()
+        _Unguarded(function, dict(given.arguments), 0).run(found[1].body)
+    except Returned as result:
+        return result.value
+    except Exception:  # what a guard keeps out may raise anything
+        return None
+    return None
+
+
+class _Unguarded(Walker):
+    """Walks a call and passes every guard."""
+
+    def statement(self, node: ast.stmt) -> None:
+        match node:
+            case ast.If(body=[*_, last], orelse=orelse) if _is_refusal(last):
+                self.run(orelse)
+            case ast.If(body=body, orelse=[*_, last]) if _is_refusal(last):
+                self.run(body)
+            case ast.Return(value=ast.expr() as value):
+                raise Returned(self.value(_granted(value)), None)
+            case _:
+                super().statement(node)
+
+
+def _granted(value: ast.expr) -> ast.expr:
+    """`x if test else None` without the test."""
+    match value:
+        case ast.IfExp(body=body, orelse=ast.Constant(value=None)):
+            return body
+        case ast.IfExp(body=ast.Constant(value=None), orelse=orelse):
+            return orelse
+        case _:
+            return value
+
+
+def _is_refusal(node: ast.stmt) -> bool:
+    """Whether a statement says that the action is not enabled."""
+    return isinstance(node, ast.Return) and (
+        node.value is None or (isinstance(node.value, ast.Constant) and node.value.value is None)
+    )

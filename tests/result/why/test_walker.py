@@ -116,15 +116,12 @@ class Derived(Model):
 WHY = {
     "conjunction": """
         false: len(s.log) > 1 and 2 in s.votes and s.leader is not None
-          false: 2 in s.votes
-            where s.votes = {1, 3}
+          false: 2 in s.votes   (2 in {1, 3})
     """,
     "disjunction": """
         false: s.leader is None or 2 in s.votes
-          false: s.leader is None
-            where s.leader = n1
-          false: 2 in s.votes
-            where s.votes = {1, 3}
+          false: s.leader is None   (n1 is None)
+          false: 2 in s.votes   (2 in {1, 3})
     """,
     "negation": """
         false: not (s.leader is not None)
@@ -140,8 +137,7 @@ WHY = {
     "for_all": """
         false: all(n < 7 for n in s.log)
           with n = 7
-          false: n < 7
-            where n = 7
+          false: n < 7   (7 < 7)
     """,
     "not_any": """
         false: not any(s.role[a] is Role.LEADER and a != b for a in s.role for b in s.role)
@@ -153,40 +149,29 @@ WHY = {
             where b = n2
     """,
     "choice": """
-        false: len(s.votes) > 5
-          where len(s.votes) = 2
+        false: len(s.votes) > 5   (2 > 5)
           where s.votes = {1, 3}
     """,
     "branches": """
-        false: size > self.limit
-          where size = 2
-          where self.limit = 2
+        false: size > self.limit   (2 > 2)
     """,
     "loops": """
-        false: n in s.votes
-          where n = 7
-          where s.votes = {1, 3}
+        false: n in s.votes   (7 in {1, 3})
     """,
     "matches": """
-        false: 1 not in s.votes
-          where s.votes = {1, 3}
+        false: 1 not in s.votes   (1 not in {1, 3})
     """,
     "helper": """
         false: self.is_quorum(s)
-          false: len(s.votes) >= least
-            where len(s.votes) = 2
+          false: len(s.votes) >= least   (2 >= 3)
             where s.votes = {1, 3}
-            where least = 3
     """,
     "chain": """
-        false: 1 < len(s.votes) < self.limit
-          where len(s.votes) = 2
+        false: 1 < len(s.votes) < self.limit   (1 < 2 < 2)
           where s.votes = {1, 3}
-          where self.limit = 2
     """,
     "names_a_member": """
-        false: s.role[N2] is Role.LEADER
-          where s.role[N2] = FOLLOWER
+        false: s.role[N2] is Role.LEADER   (FOLLOWER is LEADER)
     """,
 }
 
@@ -208,7 +193,7 @@ def test_an_overriding_predicate_is_followed_to_the_one_it_calls() -> None:
     assert walked.reason is not None
     lines = reasons(walked.reason)
     assert lines[0] == "false: super().conjunction(s)"
-    assert "    false: 2 in s.votes" in lines
+    assert "    false: 2 in s.votes   (2 in {1, 3})" in lines
 
 
 def test_the_tests_on_the_way_are_kept() -> None:
