@@ -4,7 +4,7 @@
     state/<instance>/<field>/<position>    an item of a field that is a sequence
     state/<instance>/<field>/<key>         an item of a field that is a table
     state/<instance>/<field>/<piece>       a piece of a field that is stored in pieces (`impl.codec.Divided`)
-    state/<instance>/<field>/unfinished    the pieces of this field were written ahead, and do not count yet
+    state/<instance>/<field>/unfinished    an earlier version crashed while writing this field; its pieces are discarded
 
 If a sequence grows, or is cut at either end, only the records of the changed items are written.  The same holds for a table.
 The protocol's `recover` decides the state after a restart.  A state may be written as another record (`impl.codec.Form`).  This module does not know how records are stored.
@@ -12,26 +12,21 @@ The protocol's `recover` decides the state after a restart.  A state may be writ
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
 from functools import cache
 from itertools import groupby
 from typing import Annotated, Any, get_args, get_origin
 
 from checker.lang import NodeProtocol, evolve
 from checker.lang.hints import durability, field_hints
+from checker.lang.shared_tuple import SharedTuple
 from impl.codec import Codec, Divided
 from impl.node import Batch, Changes, Instance, Records
-from impl.prefixes import Prefix, share_a_list
 from impl.tables import Table
 
 PREFIX = "state/"
 UNFINISHED = "unfinished"
-PORTION_BYTES = 1 << 19
-"""Bytes of the pieces that are written ahead at once, roughly."""
-RECORD = 500
-"""Bytes that each piece counts besides its own: to write a short one takes about as long."""
-Items = tuple[Any, ...] | Prefix[Any]
-SEQUENCES = (tuple, Prefix)
+Items = tuple[Any, ...] | SharedTuple[Any]
+SEQUENCES = (tuple, SharedTuple)
 
 
 class Archive:
@@ -58,8 +53,7 @@ class Archive:
         self._item_type = cache(lambda name: item_type(fields[name]))
         self._written: dict[Instance, Any] = {}
         self._first: dict[tuple[Instance, str], int] = {}
-        self._ahead: set[str] = set()  # the fields whose pieces were written ahead of the next changes
-        self._left_over: list[str] = []  # records that were written ahead before a restart, in vain
+        self._left_over: list[str] = []  # pieces of an unfinished field, deleted with the next write
 
     # -- from records --
 
@@ -118,30 +112,10 @@ class Archive:
             for name in self._kept
         )
 
-    def ahead(self, batch: Batch) -> Iterator[Changes]:
-        """The first value of a field that is stored in pieces, in portions.  Write all of them in their order, and then `changes`.
-
-        The portions count only with that last write.  After a crash before it, the field has its value of before.
-        """
-        for instance, state in latest_states(batch).items():
-            before, after = self._written.get(instance, self._fresh), self._form.written(state)
-            for name in self._fields:
-                old, new = getattr(before, name), getattr(after, name)
-                divided = self._divided(name, new)
-                if divided and divided.all_pieces and new != old == getattr(self._fresh, name):
-                    key = f"{PREFIX}{instance}/{name}"
-                    yield {**self._sweep(), f"{key}/{UNFINISHED}": b""}
-                    yield from in_portions(key, divided.all_pieces(new))
-                    self._ahead.add(key)
-
-    def _sweep(self) -> dict[str, bytes | None]:
-        """The changes that delete what was written ahead in vain."""
-        keys, self._left_over = self._left_over, []
-        return dict.fromkeys(keys)
-
     def changes(self, batch: Batch) -> dict[str, bytes | None]:
         """The records in which durable fields differ from what was written last, and those of forgotten instances."""
-        changes = self._sweep()
+        changes: dict[str, bytes | None] = dict.fromkeys(self._left_over)
+        self._left_over = []
         for instance in batch.forgotten:
             changes.update(dict.fromkeys(self._keys(instance)))
             self._written.pop(instance, None)
@@ -170,9 +144,6 @@ class Archive:
             return self._items((instance, name), key, old, new)
         if isinstance(old, Table) and isinstance(new, Table):
             return self._entries(name, key, old, new)
-        if key in self._ahead:
-            self._ahead.remove(key)
-            return {f"{key}/{UNFINISHED}": None}
         if divided := self._divided(name, new):
             return {f"{key}/{piece}": packed for piece, packed in divided.pieces(new, old).items()}
         return {} if old == new else {key: self._codec.pack(new, self._fields[name])}
@@ -190,11 +161,8 @@ class Archive:
     def _items(self, place: tuple[Instance, str], key: str, old: Items, new: Items) -> Changes:
         """The items that were removed at both ends of a sequence, and the items that were appended."""
         first = self._first.get(place, 0)
-        if share_a_list(old, new):
-            cut, same = 0, min(len(old), len(new))
-        else:
-            cut = removed_in_front(old, new)
-            same = common(old[cut:], new)
+        cut = removed_in_front(old, new)
+        same = common(old[cut:], new)
         gone = [*range(cut), *range(cut + same, len(old))]
         changes: dict[str, bytes | None] = {f"{key}/{first + position:012}": None for position in gone}
         kind = self._item_type(place[1])
@@ -207,19 +175,6 @@ class Archive:
 def latest_states(batch: Batch) -> dict[Instance, Any]:
     """The states after a batch, of the instances that took steps and are not forgotten."""
     return {step.instance: step.after for step in batch.steps if step.instance not in batch.forgotten}
-
-
-def in_portions(key: str, pieces: Iterable[tuple[str, bytes]]) -> Iterator[Changes]:
-    """The pieces of a field as records, a few at a time."""
-    portion, length = dict[str, bytes](), 0
-    for piece, packed in pieces:
-        portion[f"{key}/{piece}"] = packed
-        length += RECORD + len(packed)
-        if length >= PORTION_BYTES:
-            yield portion
-            portion, length = {}, 0
-    if portion:
-        yield portion
 
 
 def _kept(record: type[Any], *, whole: bool) -> dict[str, Any]:

@@ -14,7 +14,7 @@ limit.  Data that do not fit the annotations raise `Malformed`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import cached_property, partial
 from operator import eq
 from threading import get_ident
@@ -49,14 +49,10 @@ class NotYet(Exception):
 
 @frozen
 class Divided(Generic[V]):
-    """How a large value is stored in pieces: `pieces` returns the changes against an older value, and `joined` returns the value.
-
-    With `all_pieces`, which makes the pieces of a value one after another, the first value can be written in portions.
-    """
+    """How a large value is stored in pieces: `pieces` returns the changes against an older value, and `joined` returns the value."""
 
     pieces: Callable[[V, V], Mapping[str, bytes | None]]
     joined: Callable[[Mapping[str, bytes]], V]
-    all_pieces: Callable[[V], Iterable[tuple[str, bytes]]] | None = None
 
 
 @frozen

@@ -24,7 +24,6 @@ from enum import IntEnum
 from typing import Any, cast
 
 from impl.codec import Malformed
-from impl.throttle import PORTION_S, UNTHROTTLED, Throttle
 
 HEADER = 4
 """Bytes of the length of a frame."""
@@ -40,8 +39,6 @@ REST_S = 1.0
 """Seconds, at least, before the same long message is sent again: the receiver has to read and to store it."""
 READS = 4 << 20
 """Bytes that a slow receiver reads and stores in a second."""
-SLOWER_BY = 30
-"""How many times as long a receiver may take if the message can wait: that receiver throttles its work too."""
 
 
 class Holds(IntEnum):
@@ -76,12 +73,8 @@ def cut(parts: Sequence[bytes]) -> Iterator[memoryview]:
 class FrameWriter:
     """Writes frames to one peer."""
 
-    def __init__(
-        self, writer: asyncio.StreamWriter, throttle: Callable[[], Throttle | None] = lambda: None
-    ) -> None:
-        """`throttle` returns the throttle for the next long message, if that message can wait."""
+    def __init__(self, writer: asyncio.StreamWriter) -> None:
         self.progress = 0, 0  # of the last message in pieces: the bytes that are sent, and all its bytes
-        self._throttle = throttle
         self.takes_pieces = False  # whether the peer knows pieces of messages
         self._writer = writer
         self._long: Any = None  # the last long message, and ...
@@ -103,12 +96,8 @@ class FrameWriter:
         if self._pouring is not None:
             return False
         self._long = message
-        throttle = self._throttle()
-        pouring = (
-            self._pour_pieces(parts, throttle or UNTHROTTLED) if self.takes_pieces else self._pour(parts)
-        )
-        reads_s = length / READS * (SLOWER_BY if throttle else 1)
-        self._pouring = asyncio.create_task(self._rest_after(pouring, reads_s))
+        pouring = self._pour_pieces(parts) if self.takes_pieces else self._pour(parts)
+        self._pouring = asyncio.create_task(self._rest_after(pouring, length / READS))
         return True
 
     def end(self) -> None:
@@ -134,19 +123,15 @@ class FrameWriter:
             self._writer.write(piece)
             await self._writer.drain()
 
-    async def _pour_pieces(self, parts: Sequence[bytes], throttle: Throttle) -> None:
+    async def _pour_pieces(self, parts: Sequence[bytes]) -> None:
         length = checksum = 0
-        whole, worked_s = sum(map(len, parts)), 0.0
+        whole = sum(map(len, parts))
         for piece in cut(parts):
-            began = time.thread_time()
             length, checksum = length + len(piece), zlib.crc32(piece, checksum)
             self._writer.writelines([header(len(piece), Holds.PIECE), piece])
             self.progress = length, whole
-            worked_s += time.thread_time() - began
             await self._writer.drain()
-            if worked_s >= PORTION_S:
-                await asyncio.sleep(throttle.rest_s(worked_s))
-                worked_s = 0.0
+            await asyncio.sleep(0)  # `drain` does not yield on a fast link, and heartbeats must get through
         self._writer.writelines([header(2 * HEADER, Holds.END), ending(length, checksum)])
 
     def announce(self) -> None:

@@ -1,37 +1,32 @@
 """The environment of a node on a real machine: sockets, a disk, clocks.
 
-One asyncio loop does all the work, except for writing to the disk (`impl.disk_thread`).  Events that arrive during a
+One asyncio loop does all the work, except that an executor thread writes to the disk. Events that arrive during a
 write become the next batch.  So a busy node writes more at once, and not more often.
 
 New entries of a leader leave while they are written, and earlier ones are answered (`early` and `during_write` of
-`impl.node.Service`).  Messages that the service calls `unhurried` wait a moment, and later ones replace them (`impl.pacing`).
+`impl.node.Service`).
 
 A large write can take longer than the other nodes wait for a heartbeat, and a node sends nothing new before the write
 is complete.  So the node repeats its last heartbeats meanwhile.  Networks repeat messages too, and protocols with
 heartbeats allow that.
-
-A new node writes its first snapshot in portions, and may rest in between (`Archive.ahead`).  One long write would hold up all others on
-the same disk.
 """
 
 from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable, Collection, Container, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from random import SystemRandom
 from typing import Any
 
 from checker.lang import CancelTimer, Receive, Send, SetTimer, Sort
 from impl.archive import Archive
 from impl.disk import Disk
-from impl.disk_thread import DiskThread
 from impl.gc_tuning import lasting_values
 from impl.journal import Journal, Silence
 from impl.metrics import Figures
 from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
-from impl.pacing import PACE_S, Pacing
-from impl.throttle import Throttle
 from impl.timers import Delays, Timers
 
 MAX_WAITING = 10_000
@@ -39,8 +34,6 @@ MAX_WAITING = 10_000
 MAX_BYTES = 16 << 20
 """The same limit in bytes of messages: a leader repeats messages until they are confirmed, and a slow disk confirms late."""
 
-FEW_STEPS = 2
-"""Steps in a batch of a node that is not busy: a request and its heartbeat, say.  A busy node reads requests during its writes."""
 LONGEST_WRITE_S = 10
 """Seconds for which a node sends heartbeats during a write.  After that its disk is probably broken, and another node should take over."""
 
@@ -64,15 +57,14 @@ class Host:
         journal: Journal | Silence,
         patient: Collection[Any] = (),
         heartbeat: Any = None,
-        throttle: Callable[[], Throttle | None] = lambda: None,
     ) -> None:
         """`send` gives a message to the network: the receiver's name, the instance, the message.
 
         `patient` are the timers that wait for messages of other nodes.  `heartbeat` is the timer upon which the node
-        sends its heartbeats.  `throttle` returns a throttle as long as the node is new.
+        sends its heartbeats.
         """
         self._patient = patient
-        self._throttle = throttle
+        self._send = send
         self._journal = journal
         self.node = node
         self.service = service
@@ -89,12 +81,9 @@ class Host:
         self._takes_part = asyncio.Event()
         self._takes_part.set()
         self.halted = False
-        self._thread = DiskThread()
+        self._writer = ThreadPoolExecutor(1, thread_name_prefix="disk")  # one thread keeps writes in order
         self._loop = loop = asyncio.get_running_loop()
         self._timers = Timers(delays, SystemRandom(), loop.time, loop.call_later, self._happens)
-        # No node may hear this one more seldom than by its heartbeats.
-        interval = min([PACE_S, *delays.get(heartbeat, ())])
-        self._pacing = Pacing(send, interval, loop.time, loop.call_later)
         self._heartbeat = heartbeat
         _, self._pause = delays.get(heartbeat, (0, 0))
         self._heartbeats: dict[Instance, Sequence[Send[Any, Any]]] = {}
@@ -114,8 +103,7 @@ class Host:
             await run(self.node, self.service, records, self)
         finally:
             self._timers.stop()
-            self._pacing.stop()
-            self._thread.close()
+            self._writer.shutdown()
             self._disk.close()
 
     # -- whether the node takes part --
@@ -132,12 +120,12 @@ class Host:
     def halt(self) -> None:
         """Send and answer nothing any more, and refuse all requests: another node has to take the place of this one."""
         self.halted = True
-        self._pacing.stop()
         self._takes_part.clear()
 
     async def keep(self, records: Changes) -> None:
         """Write records that belong to no step, and wait until they are on the disk."""
-        await self._thread.run(self._disk.write, records)
+        # Shielded: the caller has already updated its memory, so the write must survive cancellation.
+        await asyncio.shield(self._loop.run_in_executor(self._writer, self._disk.write, records))
 
     # -- inputs --
 
@@ -192,11 +180,9 @@ class Host:
         records = {**self._journal.add(batch), **records}
         if not records and not self._archive.may_change(batch):
             return
-        if throttle := self._throttle():
-            await self._write_ahead(self._archive.ahead(batch), throttle)
         self._send_early(batch.early)
         began = self.figures.write_began = time.perf_counter()
-        writing = self._thread.run(self._store, batch, records, brief=len(batch.steps) <= FEW_STEPS)
+        writing = self._loop.run_in_executor(self._writer, self._store, batch, records)
         self._repeat_later(writing, began + LONGEST_WRITE_S)
         if self._takes_part.is_set():
             self.service.during_write(batch)
@@ -205,26 +191,12 @@ class Host:
         if has_written:
             self._loop.call_soon(self.figures.writes.took, time.perf_counter() - began)  # messages go first
 
-    async def _write_ahead(self, portions: Iterator[Changes], throttle: Throttle) -> None:
-        """Write some portions, with a rest after each."""
-
-        def write_next() -> bool:
-            portion = next(portions, {})
-            self._disk.write(portion)
-            return bool(portion)
-
-        while True:
-            began = self.figures.write_began = time.perf_counter()
-            if not await self._thread.run(write_next):
-                return
-            await asyncio.sleep(throttle.rest_s(time.perf_counter() - began))
-
     def _send_early(self, steps: Sequence[Step]) -> None:
         """Send the messages that need not wait for the write, if this node takes part."""
         if self._takes_part.is_set():
             self._early = [*steps]
             for step in steps:
-                self._send_all(step.instance, sent_in(step), self.service.unhurried(step))
+                self._send_all(step.instance, sent_in(step))
 
     def _store(self, batch: Batch, records: Changes) -> bool:
         """Write the changes; returns whether there were any."""
@@ -243,12 +215,9 @@ class Host:
                 self._send_all(instance, sent)
             self._repeat_later(writing, until)
 
-    def _send_all(
-        self, instance: Instance, sent: Sequence[Send[Any, Any]], unhurried: Container[Any] = ()
-    ) -> None:
+    def _send_all(self, instance: Instance, sent: Sequence[Send[Any, Any]]) -> None:
         for effect in () if self.halted else sent:
-            send = self._pacing.send_paced if effect.to in unhurried else self._pacing.send
-            send(self._names[effect.to], instance, effect.message)
+            self._send(self._names[effect.to], instance, effect.message)
 
     async def inputs(self) -> Sequence[Input]:
         """Wait for inputs, and return all of them."""
@@ -265,7 +234,7 @@ class Host:
         if self._early and self._early[0] is step:
             del self._early[0]
         elif sent:
-            self._send_all(instance, sent, self.service.unhurried(step))
+            self._send_all(instance, sent)
         self._timers.follow(instance, step.effects)
         for effect in step.effects:
             match effect:

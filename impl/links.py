@@ -40,7 +40,6 @@ from impl.outbox import Outbox
 from impl.peers import TRUSTING, Guard, Namesake, Roster
 from impl.reconnection import Reconnection
 from impl.system import limit_queue, limit_silence
-from impl.throttle import Throttle
 from impl.tls import ENDS, SAYS, Refused, Security, owner
 
 CONNECT_S = 3
@@ -67,12 +66,8 @@ class Links:
         log: Log,
         guard: Guard = TRUSTING,
         for_released: Callable[[Any], Any] = lambda message: message,
-        throttle_of: Callable[[str], Throttle | None] = lambda name: None,
     ) -> None:
-        """Messages are of type `kind`.  `for_released` says what nodes of a released version get in place of a message; None is nothing.
-
-        `throttle_of` returns the throttle for long messages to a node, if these can wait.
-        """
+        """Messages are of type `kind`.  `for_released` says what nodes of a released version get in place of a message; None is nothing."""
         self.me = me
         self.traffic = Traffic()
         self._peers: Mapping[str, Address] = peers
@@ -84,7 +79,6 @@ class Links:
         self._log = log
         self._guard = guard
         self._for_released = for_released
-        self._throttle_of = throttle_of
         self.released: dict[str, Any] = {}  # the connections of nodes that run an earlier version
         self._is_released = defaultdict[str, asyncio.Event](asyncio.Event)
         self._lines: dict[str, FrameWriter] = {}
@@ -181,7 +175,7 @@ class Links:
             )
         try:
             self._check(name, writer)
-            line = FrameWriter(writer, partial(self._throttle_of, name))
+            line = FrameWriter(writer)
             line.write(None, greeting(self.me, self._address))
             limit_silence(writer.get_extra_info("socket"), SILENCE_MS)
             limit_queue(writer.get_extra_info("socket"), MAX_QUEUED)

@@ -184,7 +184,7 @@ class Service:
         return ()
 
     def unhurried(self, step: Step) -> Container[Any]:
-        """Returns the nodes for which the message of a step may wait a moment, and be replaced by the next such message."""
+        """Deprecated and never called: every message is sent at once. Kept for subclasses that override it."""
         return ()
 
     def during_write(self, batch: Batch) -> None:

@@ -165,23 +165,16 @@ async def mistaken(request: Request, error: Exception) -> Response:
 
 
 async def refused(request: Request, error: Exception) -> Response:
-    """The answer to a request that the node has refused."""
+    """Answer a refused request: the outcome is unknown (504), try again (503), or another node leads (307)."""
     assert isinstance(error, Refused)
-    query = request.scope["query_string"]
-    return refusal(error.done, error.instead, request.scope["raw_path"] + b"?" * bool(query) + query)
-
-
-def refusal(done: bool | None, instead: str | None, place: bytes) -> Response:
-    """The outcome is unknown (504), another node leads (307), or the client should try again (503).
-
-    `done` and `instead` are as in `Refused`, and `place` is the path of the request, with its query.
-    """
-    if done is None:
+    if error.done is None:
         return JSONResponse({"error": "it is not known yet whether the operation was done"}, 504)
-    if instead is None:
+    if error.instead is None:
         return JSONResponse(
             {"error": "not done: send the request again, to another node if this lasts"},
             503,
             {"Retry-After": "1"},
         )
-    return Response(status_code=307, headers={"Location": instead + place.decode()})
+    query = request.scope["query_string"]
+    target = request.scope["raw_path"] + b"?" * bool(query) + query
+    return Response(status_code=307, headers={"Location": error.instead + target.decode()})

@@ -20,7 +20,6 @@ from impl.labels import number_in
 from impl.logs import Log, unread
 from impl.node import Node, Service
 from impl.peers import Roster
-from impl.throttle import Throttle
 from impl.timers import Delays
 
 P = TypeVar("P")
@@ -80,7 +79,6 @@ class Assembly:
     forgets: bool = False  # whether nodes may lose their disks, since they promise nothing
     runs: type[Any] | None = None  # the most general protocol that the service runs, if not the usual one
     roster: Roster | None = None  # who the nodes are, if that can change
-    throttle_of: Callable[[str], Throttle | None] = lambda label: None  # for the snapshot of a new node
 
     @property
     def message(self) -> Any:

@@ -6,11 +6,9 @@ The rule it keeps: a client never has to guess whether a request was done becaus
 from __future__ import annotations
 
 import asyncio
-import time
 from collections import Counter
 from contextlib import suppress
 from email.utils import formatdate
-from functools import lru_cache
 
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
@@ -27,19 +25,12 @@ Headers = tuple[tuple[bytes, bytes], ...]
 
 def usual_headers() -> Headers:
     """The headers of every answer.  No cache may store it, since the data can change."""
-    return _usual(int(time.time()))[0]
+    return (b"date", formatdate(usegmt=True).encode()), (b"cache-control", b"no-store")
 
 
 def usual_lines() -> bytes:
     """The same headers as lines."""
-    return _usual(int(time.time()))[1]
-
-
-@lru_cache(maxsize=1)
-def _usual(second: int) -> tuple[Headers, bytes]:
-    """The headers within a second, which many answers share."""
-    headers = (b"date", formatdate(second, usegmt=True).encode()), (b"cache-control", b"no-store")
-    return headers, b"".join(b"%b: %b\r\n" % header for header in headers)
+    return b"".join(b"%b: %b\r\n" % header for header in usual_headers())
 
 
 class Draining:

@@ -44,7 +44,6 @@ from impl.journal import Journal, Silence
 from impl.labels import name_in
 from impl.links import Links
 from impl.logs import Log, logger
-from impl.loop_driver import drive, on_signal
 from impl.peers import TRUSTING, Guard
 from impl.system import allow_files, end_with
 from impl.tls import Security
@@ -114,7 +113,6 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
         journal_of(folder / name, cluster, label, parts, log),
         parts.patient,
         parts.heartbeat,
-        partial(parts.throttle_of, label),
     )
     guard = TRUSTING if parts.forgets else guard_of(host, disk, owner, log)
     links = await opened_links(cluster, label, parts, host, secure, guard, log)
@@ -150,18 +148,7 @@ async def opened_links(
     name = name_in(label)
     own, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
-    links = Links(
-        label,
-        peers,
-        secure,
-        parts.codec,
-        parts.message,
-        host,
-        log,
-        guard,
-        parts.for_released,
-        parts.throttle_of,
-    )
+    links = Links(label, peers, secure, parts.codec, parts.message, host, log, guard, parts.for_released)
     parts.service.released = links.released
     with listening(name, "peers", own):
         await links.open(own)
@@ -245,7 +232,7 @@ async def told_to_stop() -> None:
     """Wait for a signal to stop."""
     told = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
-        on_signal(number, told.set)
+        asyncio.get_running_loop().add_signal_handler(number, told.set)
     await told.wait()
 
 
@@ -259,7 +246,8 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
     sys.setswitchinterval(SWITCHES_S)
     SHORT_PAUSES.install()
     try:
-        drive(live(folder, settings.read(folder), name, log), uvloop.new_event_loop)
+        with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
+            runner.run(live(folder, settings.read(folder), name, log))
     except DiskError as error:
         log(DISK_FAILS, level="error", why=str(error))
         return 1

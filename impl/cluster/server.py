@@ -22,7 +22,7 @@ import uvicorn
 from uvicorn.server import ServerState
 
 from impl.addresses import Address
-from impl.cluster.connection import Connection, ShortWay
+from impl.cluster.connection import Connection
 from impl.cluster.draining import ANSWERED, Draining
 from impl.web import WELCOME
 
@@ -37,7 +37,7 @@ IDLE_S = 0.5
 OTHERS_S = 0.3
 """Seconds, at least, for which it goes on with its protocol: if all nodes stop at once, another one may still have to answer."""
 KEPT_S = 365 * 24 * 3600
-"""Seconds for which uvicorn keeps an idle connection.  It does not see all requests, so `Connection` closes those that are idle."""
+"""Seconds for which uvicorn keeps an idle connection.  Effectively forever: `Connection` enforces the idle timeout."""
 CLOSES_S = 1
 """Seconds for which connections may stay open after the server was closed."""
 FULL_S = 0.1
@@ -51,18 +51,11 @@ class Server:
     An honest client shows its token within moments.  So an attacker cannot keep it out with idle or repeated connections.
     """
 
-    def __init__(
-        self,
-        config: uvicorn.Config,
-        door: socket.socket,
-        draining: Draining,
-        short_way: ShortWay | None = None,
-    ) -> None:
+    def __init__(self, config: uvicorn.Config, door: socket.socket, draining: Draining) -> None:
         config.load()
         self.door = door
         self._config = config
         self._draining = draining
-        self._short_way = short_way
         self._http = ServerState()
         self._strangers: dict[
             socket.socket, str
@@ -180,7 +173,6 @@ class Server:
             http(config=self._config, server_state=self._http, app_state=state),
             self._connections,
             self._draining,
-            self._short_way,
         )
         state[ANSWERED] = connection.answered
         return connection
@@ -207,5 +199,4 @@ def server_at(address: Address, application: Any, stem: Path | None) -> Server:
         ssl_keyfile=stem and stem.with_suffix(".key"),
     )
     door = socket.create_server((address.host, address.port), family=address.family, backlog=config.backlog)
-    short_way = getattr(getattr(application, "state", None), "short_way", None)
-    return Server(config, door, draining, short_way)
+    return Server(config, door, draining)

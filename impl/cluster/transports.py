@@ -36,11 +36,6 @@ class JoinedWrites:
             asyncio.get_running_loop().call_soon(self._send)
         self._written.append(data)
 
-    def write_at_once(self, data: bytes) -> None:
-        """Send some bytes, after those that wait."""
-        self._written.append(data)
-        self._send()
-
     def close(self) -> None:
         """Send what is left, and close the connection."""
         self._send()

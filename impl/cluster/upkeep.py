@@ -14,7 +14,6 @@ from impl.cluster.renewal import Renewal
 from impl.cluster.supervisor import notify
 from impl.disk import SQLiteDisk
 from impl.logs import ERR
-from impl.loop_driver import on_signal
 from impl.metrics import Figures
 from impl.vitals import Vitals
 
@@ -50,7 +49,7 @@ class Upkeep:
         """
         told = asyncio.Event()
         if not any(map(os.isatty, (0, OUT, ERR))):  # a node in a terminal ends with the terminal
-            on_signal(signal.SIGHUP, told.set)
+            asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, told.set)
         while True:
             await self.look()
             with suppress(TimeoutError):

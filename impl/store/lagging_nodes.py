@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any
 
 from checker.lang import evolve
 from impl.journal import PROBING, SPARING_LEARNERS
-from impl.store.spare_followers import portion
 from specs.consensus.raft_server import Node
 from specs.consensus.raft_store import StoreServer, StoreState
 
@@ -20,6 +19,20 @@ else:
 
 BEHIND = 16
 """Committed entries that a follower lacks, at least, when its leader begins to probe it."""
+PORTION_ENTRIES = 256
+"""Entries in the first message to a learner that lags behind."""
+GROWS_AFTER = 64
+"""A portion grows by one entry whenever the learner has taken so many."""
+
+
+def portion(leader: StoreState, learner: Node) -> int:
+    """How many entries a learner gets in one message.
+
+    A learner takes one portion in each round trip, and clients may write more than a small portion in that time.  So portions grow with the
+    leader's new entries, and with the learner's progress.
+    """
+    new, taken = len(leader.log) - leader.commit_index, leader.next_index[learner] - leader.covered
+    return PORTION_ENTRIES + 2 * new + taken // GROWS_AFTER
 
 
 class Probing(Rules):

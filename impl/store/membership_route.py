@@ -23,7 +23,7 @@ from impl.cluster.settings import address_of, check_host, check_name
 from impl.http_requests import fields, given, named
 from impl.store.members import Joined, Members, members
 from impl.store.server import StoreNode, hand_over
-from impl.store.spare_followers import NEARLY
+from impl.store.timing import NEARLY
 from impl.web import Exactly, Resource
 from specs.consensus.raft_server import Node, Role
 

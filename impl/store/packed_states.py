@@ -1,6 +1,6 @@
 """The state of the store as bytes in a message, and back.
 
-A large state takes seconds to pack and to unpack, so that happens in threads, and may be throttled.  The rule it keeps: the bytes are
+A large state takes seconds to pack and to unpack, so that happens in threads.  The rule it keeps: the bytes are
 those that released versions write and read.
 """
 
@@ -14,14 +14,12 @@ from typing import Any
 
 from checker.lang import evolve
 from impl.codec import Codec, NotYet, Values, exactly, unpacked
-from impl.frames import MAX_UNSENT
 from impl.packing import MANY, Parts, Rows, in_parts
 from impl.store import machine
 from impl.store.digests import AT_ONCE
 from impl.store.pieces import HINTS, TABLES
 from impl.store.snapshot import Applied, Apply
 from impl.tables import Table
-from impl.throttle import UNTHROTTLED, Throttle
 
 PLAIN = Codec({})
 
@@ -41,8 +39,7 @@ class Packing:
     The snapshot cannot be sent meanwhile.  For the leader that is a lost message, and it sends the snapshot again.
     """
 
-    def __init__(self, throttle: Throttle = UNTHROTTLED) -> None:
-        self._throttle = throttle
+    def __init__(self) -> None:
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="packing")
         self._snapshot: Applied | None = None
         self._packed = Future[Parts]()
@@ -62,8 +59,7 @@ class Packing:
         return self._packed.result()
 
     def _pack(self, state: machine.State) -> Parts:
-        throttle = self._throttle if state.size > AT_ONCE else UNTHROTTLED  # the loop waits for a small state
-        return Parts([*throttle.slowly(in_parts(plain_rows(state)))])
+        return Parts([*in_parts(plain_rows(state))])
 
 
 def plain_rows(state: machine.State) -> dict[str, Any]:
@@ -82,26 +78,22 @@ def row(table: Table[Any, Any], key_kind: Any, value_kind: Any) -> Iterator[tupl
         yield plain_key(key), plain_value(value)
 
 
-def unpack_state(apply: Apply, throttle: Throttle, data: Any) -> Applied:
+def unpack_state(apply: Apply, data: Any) -> Applied:
     """The state that a message has in these bytes.  The items of its tables are converted in groups, since there are many."""
     plain = exactly(dict, unpacked(exactly(bytes, data)))
     rows = {name: exactly(list, plain[name]) for name in TABLES if name in plain}
     rest = PLAIN.value({**plain, **dict.fromkeys(rows, ())}, machine.State)
-    if len(data) <= MAX_UNSENT:  # the loop unpacks a short message itself
-        throttle = UNTHROTTLED
-    tables: dict[str, Any] = {name: table_of(found, name, throttle) for name, found in rows.items()}
+    tables: dict[str, Any] = {name: table_of(found, name) for name, found in rows.items()}
     return Applied(apply, evolve(rest, **tables))
 
 
-def table_of(rows: list[Any], name: str, throttle: Throttle) -> Table[Any, Any]:
+def table_of(rows: list[Any], name: str) -> Table[Any, Any]:
     """A table of the state, from its items as plain data."""
     kind: Any = tuple[tuple[TABLES[name]], ...]  # type: ignore[valid-type]  # the types of key and value
     groups = (rows[start : start + MANY] for start in range(0, len(rows), MANY))
-    return Table(chain.from_iterable(PLAIN.value(group, kind) for group in throttle.slowly(groups)))
+    return Table(chain.from_iterable(PLAIN.value(group, kind) for group in groups))
 
 
-def whole_states(
-    apply: Apply, packing: Throttle = UNTHROTTLED, unpacking: Throttle = UNTHROTTLED
-) -> Values[Applied]:
+def whole_states(apply: Apply) -> Values[Applied]:
     """How the state of a snapshot is written in a message, and read."""
-    return Values(Packing(packing), partial(unpack_state, apply, unpacking))
+    return Values(Packing(), partial(unpack_state, apply))

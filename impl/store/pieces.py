@@ -44,16 +44,6 @@ def pieces(snapshot: Applied, older: Applied) -> Changes:
     return changes
 
 
-def all_pieces(snapshot: Applied) -> Iterator[tuple[str, bytes]]:
-    """The pieces of a snapshot, one after another.  Keys come in their order, so that a few pieces change few pages of the database."""
-    yield HEAD, _head(snapshot)
-    if snapshot.configuration is not None:
-        yield MEMBERS, CODEC.pack(snapshot.configuration, Command)
-    for name in TABLES:
-        table = getattr(snapshot.state, name)
-        yield from _items(name, table, sorted(table))
-
-
 def _items(name: str, table: Table[Any, Any], keys: Iterable[Any]) -> Iterator[tuple[str, Any]]:
     """The pieces for some keys of a table; None for a key that is absent."""
     pack_key, pack_value = map(CODEC.packer, TABLES[name])

@@ -15,7 +15,7 @@ from impl.store import operations as op
 from impl.store.lagging_nodes import rules_of
 from impl.store.members import COMMANDS, nodes_named, size_of
 from impl.store.packed_states import STATES, whole_states
-from impl.store.pieces import all_pieces, joined, pieces
+from impl.store.pieces import joined, pieces
 from impl.store.running_membership import RunningMembership
 from impl.store.snapshot import Applied, CompactedLog
 from impl.store.stored import form_of
@@ -168,9 +168,7 @@ def codec_of(names: Names, content: Values[Applied] = WHOLE) -> Codec:
         Command: COMMANDS,
         Node: nodes,
         Entries: Values(log_to_data, log_from_data),
-        Applied: Values(
-            snapshot_to_data, snapshot_from_data, Divided(pieces, partial(joined, apply), all_pieces)
-        ),
+        Applied: Values(snapshot_to_data, snapshot_from_data, Divided(pieces, partial(joined, apply))),
         Command | Read: REQUESTED,
         StoreRequest: REQUESTED,
         Timer | Compaction: TIMERS,

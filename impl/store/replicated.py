@@ -7,9 +7,9 @@ committed.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Container, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import count
-from typing import Any, cast
+from typing import Any
 
 from checker.lang import Receive, Request, Timeout
 from impl.calls import Caller
@@ -20,7 +20,6 @@ from impl.store.machine import State
 from impl.store.members import size_of
 from impl.store.roster import Roster
 from impl.store.snapshot import Applied
-from impl.store.spare_followers import NEARLY, FollowerCompactions, late_learners, spare_followers
 from impl.store.timing import (
     KEY_BYTES,
     MANY_KEYS,
@@ -29,7 +28,6 @@ from impl.store.timing import (
     MOST_KEPT,
     PATIENCE,
     compactions,
-    compacts_soon,
     heartbeats,
     is_better_candidate,
     only_gathers,
@@ -73,7 +71,6 @@ class Replicated(Service):
         self._earlier_keys = 0  # how many of them before the last commit: followers have compacted these
         self._sent = 0  # up to which index a leader has sent its log
         self._offered_at: int | None = None  # `covered` at the last attempt to hand over
-        self._follower_compactions = FollowerCompactions()
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
         """The log is applied again, from the snapshot on."""
@@ -110,21 +107,6 @@ class Replicated(Service):
         """A leader sends new entries while it writes them."""
         return early_steps(batch)
 
-    def unhurried(self, step: Step) -> Container[Any]:
-        """Followers that the next commit does not need.  Reads and compactions need all voters."""
-        me, leader, protocol = self._node.me, step.after, cast(Any, self._node.protocol)
-        if step.event != HEARTBEAT or leader.role is not Role.LEADER:
-            return ()
-        if compacts_soon(me, leader, *self._limits(leader, lacking=NEARLY)):
-            return ()
-        members = protocol.configuration(leader)
-        late = late_learners(leader, members, self._sent) if members.learners else ()
-        if leader.read_index is not None or self._follower_compactions.may_follow(
-            leader.commit_index, self.max_log
-        ):
-            return late
-        return [*spare_followers(me, leader, members), *late]
-
     def during_write(self, batch: Batch) -> None:
         """A leader answers the clients whose requests are committed: all of these are on its disk if it sends early."""
         if batch.early:
@@ -148,13 +130,10 @@ class Replicated(Service):
                 log = step.after.log
                 size = size_of(log[-1].command)
                 self.waiting.request(len(log), step.after.current_term, size, step.caller)
-                if size * self.max_log >= MAX_BYTES:
-                    self._follower_compactions.saw_long_entry(len(log))
             elif isinstance(step.event, Receive):
                 self._notice(step)
             elif step.event == HEARTBEAT:
                 self._sent = len(step.after.log)
-                self._follower_compactions.told(step.after.commit_index)
             reads += self.waiting.confirmed(step.effects)
         server = self._node.states[""]
         self._apply(server)
@@ -186,29 +165,28 @@ class Replicated(Service):
         names, voters, connected = self._roster.names, self._roster.members.voters, self.connected()
         return 2 * sum(names.get(node) in connected for node in voters - {self._node.me}) > len(voters)
 
-    def _limits(self, server: Any, lacking: int = 0) -> tuple[int, int, int, int]:
+    def _limits(self, server: Any) -> tuple[int, int, int, int]:
         """What `compactions` needs to know besides the server."""
         for_keys = KEY_BYTES * len(self._keys)
-        if for_keys > MAX_BYTES and self._one_catches_up(server, lacking):
+        if for_keys > MAX_BYTES and self._one_catches_up(server):
             for_keys = MAX_BYTES  # the compaction is due, and the leader is as patient as ever
-        return self._bytes + for_keys, self.max_log, self.patience, self._worth_of_snapshot(server, lacking)
+        return self._bytes + for_keys, self.max_log, self.patience, self._worth_of_snapshot(server)
 
-    def _one_catches_up(self, server: Any, lacking: int) -> bool:
-        """Whether a server is connected that is `lacking` more than so many committed entries."""
+    def _one_catches_up(self, server: Any) -> bool:
+        """True if a connected server is missing committed entries."""
         if self._roster is None:
             return False
         names, connected = self._roster.names, self.connected()
-        late = (node for node, index in server.match_index.items() if index < server.commit_index - lacking)
+        late = (node for node, index in server.match_index.items() if index < server.commit_index)
         return any(names.get(node) in connected for node in late)
 
-    def _worth_of_snapshot(self, server: Any, lacking: int) -> int:
+    def _worth_of_snapshot(self, server: Any) -> int:
         """How many entries a leader should rather keep than send another snapshot: two for each key or kilobyte of the store.
 
         A server that takes over a large store would otherwise need the next snapshot as soon as it has the last one.
-        Only servers count that are `lacking` more than so many committed entries.
         """
         is_short = 2 * (server.commit_index - server.covered) < self.max_log * self.patience
-        if is_short or not self._one_catches_up(server, lacking):
+        if is_short or not self._one_catches_up(server):
             return 0
         state = self.applied.state
         return min(MOST_KEPT, 2 * max(len(state.entries), state.size // 1000))
@@ -250,8 +228,6 @@ class Replicated(Service):
         """Keep the changes of a request, and count what they add to the next compaction."""
         if len(changes := self.changes.add(before, after)) > 1:
             self._keys.update(change.key for change in changes)
-            if KEY_BYTES * len(changes) * self.max_log >= MAX_BYTES:
-                self._follower_compactions.saw_long_entry(self._node.states[""].commit_index)
 
     def _skip(self, snapshot: Applied) -> None:
         """Take over another server's state.  The outcome of the requests in between is unknown here."""

@@ -20,8 +20,6 @@ from impl.store.packed_states import whole_states
 from impl.store.protocol import EMPTY, apply, codec_of, storing
 from impl.store.roster import Roster
 from impl.store.server import StoreNode, leave
-from impl.store.short_way import ShortWay
-from impl.store.takeover import Takeover
 from impl.store.watch_route import Watch
 from impl.web import application
 from specs.consensus.raft_server import Node as Server
@@ -40,19 +38,17 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
     roster = Roster(names, place.urls)
     service = Observed(EMPTY, Leadership(name_in(place.name), roster.name, place.log), roster)
     node = Node(protocol, place.member(Server))
-    takeover = Takeover(node, service, roster)
 
     def app(host: Host) -> Any:
         store = StoreNode(host, service, roster)
         service.connected = lambda: host.figures.connected()
-        takeover.answers = lambda: host.figures.answers.count
         routes = [
             *http.Store(store.ask, service.changes).routes,
             *Watch(store).routes,
             *ExportRoute(store, {"cluster": place.cluster}).routes,
             *Membership(store).routes,
         ]
-        made = application(
+        return application(
             "Quorate store",
             http.__doc__ or "",
             routes,
@@ -61,17 +57,11 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
             place.token,
             partial(service.vitals, host),
         )
-        made.state.short_way = ShortWay(store, place.token)
-        return made
-
-    async def stop(host: Host) -> None:
-        takeover.end()
-        await leave(host)
 
     return Assembly(
         node=node,
         service=service,
-        codec=codec_of(names, whole_states(apply, takeover.sending, takeover.storing)),
+        codec=codec_of(names, whole_states(apply)),
         noted=codec_of(names, DIGEST),
         brief=codec_of(names, NOTHING),
         names=roster.names,
@@ -84,8 +74,7 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
         heartbeat=Timer.HEARTBEAT,
         application=app,
         for_released=readable,
-        leave=stop,
+        leave=leave,
         runs=SnapshotServer,
         roster=roster,
-        throttle_of=takeover.throttle_of,
     )

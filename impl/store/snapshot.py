@@ -15,7 +15,7 @@ from typing import Any
 
 from attrs import field, frozen
 
-from impl.prefixes import Prefix
+from checker.lang.shared_tuple import SharedTuple
 from specs.consensus.raft_membership import Configuration
 from specs.consensus.raft_server import Entry
 
@@ -89,8 +89,8 @@ def changes_in(entries: Iterable[Entry], before: int) -> Changes:
     )
 
 
-def _prefix(entries: Iterable[Entry]) -> Prefix[Entry]:
-    return entries if isinstance(entries, Prefix) else Prefix.of(entries)
+def _shared(entries: Iterable[Entry]) -> SharedTuple[Entry]:
+    return entries if isinstance(entries, SharedTuple) else SharedTuple(entries)
 
 
 @frozen(eq=False)
@@ -98,7 +98,7 @@ class CompactedLog:
     """A log as a server holds it: a snapshot, and the entries that follow.  It stands for the tuple of all entries."""
 
     snapshot: Applied
-    entries: Prefix[Entry] = field(default=(), converter=_prefix)
+    entries: SharedTuple[Entry] = field(default=(), converter=_shared)
     changes: Changes = field(repr=False)
 
     @changes.default
@@ -116,7 +116,7 @@ class CompactedLog:
         return self.changes[-1][0] if self.changes else 0
 
     def __len__(self) -> int:
-        return self.snapshot.length + self.entries.length
+        return self.snapshot.length + len(self.entries)
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, CompactedLog):
@@ -130,18 +130,21 @@ class CompactedLog:
         """The last covered entry and those that follow; slices of what follows; and the log up to an entry."""
         covered, entries = self.snapshot.length, self.entries
         if isinstance(part, int):
-            place = entries.length - 1 if part == -1 else part - covered
-            if 0 <= place < entries.length:
-                return entries.items[place]
-            if place >= entries.length:
+            place = len(entries) - 1 if part == -1 else part - covered
+            if 0 <= place < len(entries):
+                return entries[place]
+            if place >= len(entries):
                 raise IndexError(f"{part} of a log of {len(self)} entries")
             if part in (-1, covered - 1) and self.snapshot.last is not None:
                 return self.snapshot.last
         elif part.step is None and part.start is None and part.stop is not None and part.stop >= covered:
             changes = tuple([change for change in self.changes if change[0] <= part.stop])
-            return CompactedLog(self.snapshot, entries.first(part.stop - covered), changes)
+            # An empty slice would keep all entries in memory for as long as a snapshot is in flight.
+            return CompactedLog(self.snapshot, entries[: part.stop - covered] or (), changes)
         elif part.step is None and part.start is not None and part.start >= covered:
-            return entries[part.start - covered : None if part.stop is None else max(0, part.stop - covered)]
+            return tuple(
+                entries[part.start - covered : None if part.stop is None else max(0, part.stop - covered)]
+            )
         raise IndexError(f"{part} of a log whose first {covered} entries are in its snapshot")
 
     __iter__ = None  # otherwise Python would iterate over the indices
@@ -157,4 +160,7 @@ class CompactedLog:
         if not 0 <= new <= len(self.entries):
             raise IndexError(f"a snapshot of {end} entries cannot be made of a log of {len(self)}")
         changes = tuple([change for change in self.changes if change[0] > end])
-        return CompactedLog(self.snapshot.after(self.entries[:new]), self.entries[new:], changes)
+        # Copied, because a slice would keep the compacted entries in memory.
+        return CompactedLog(
+            self.snapshot.after(tuple(self.entries[:new])), tuple(self.entries[new:]), changes
+        )

@@ -218,7 +218,7 @@ def _read(folder: Path, files: Files) -> StoppedNode:
         me=node.node.me,
         protocol=node.node.protocol,
         server=server,
-        after=server.log.snapshot.after(server.log.entries[:]),
+        after=server.log.snapshot.after(tuple(server.log.entries)),
         is_whole=is_whole,
         label=place.name,
         memories={label: frozenset(identity.born) for label, identity in known.items()},

@@ -12,7 +12,6 @@ from typing import Any
 from checker.lang import Receive, Request, Send, Timeout
 from checker.lang.values import number_of
 from impl.node import Input, Node, Step
-from impl.store.spare_followers import NEARLY
 from specs.consensus.raft_server import AppendEntries, RequestVote, Role, Timer, VoteReply
 from specs.consensus.raft_snapshots import Compaction
 
@@ -28,6 +27,8 @@ MANY_KEYS = 50_000
 """Changed keys that take about a second to write.  A leader that has kept its log for another server may have far more."""
 MOST_KEPT = 1 << 18
 """Entries, at most, that a leader keeps for a server that is about to get them."""
+NEARLY = 1000
+"""Entries that a node may lack, and soon have: clients may add entries all the time."""
 MOST_GATHERED = 256
 """Requests at which a leader writes, although it cannot send them yet."""
 
@@ -80,29 +81,12 @@ def compactions(me: Any, server: Any, size: int, max_log: int, patience: int, wo
     """Compaction, once the log is long, or has so many bytes (`size`).
 
     A leader waits until no server lacks a committed entry: it would have to send such a server the whole snapshot.  That is `worth`
-    so many entries, if the server can take them now.  A follower compacts at each multiple of `max_log`, so that its leader knows when.
+    so many entries, if the server can take them now.
     """
     length = server.commit_index - server.covered
-    leads = server.role is Role.LEADER
-    is_due = length >= max_log if leads else server.commit_index // max_log > server.covered // max_log
-    if not is_due and size < MAX_BYTES:
+    if length < max_log and size < MAX_BYTES:
         return []
     others = (index for node, index in server.match_index.items() if node != me)
-    complete = not leads or all(index >= server.commit_index for index in others)
-    waits = not complete and not is_too_long(length, size, max_log, patience, worth)
-    return [] if waits else [Input("", Timeout(Compaction.COMPACTION))]
-
-
-def compacts_soon(me: Any, leader: Any, size: int, max_log: int, patience: int, worth: int = 0) -> bool:
-    """Whether a leader compacts once its followers have the last few entries, or is in the last quarter of its patience."""
-    length = leader.commit_index - leader.covered
-    if length < max_log and size < MAX_BYTES:
-        return False
-    others = (index for node, index in leader.match_index.items() if node != me)
-    all_near = all(index >= leader.commit_index - NEARLY for index in others)
-    return all_near or is_too_long(length * 4 // 3, size * 4 // 3, max_log, patience, worth)
-
-
-def is_too_long(length: int, size: int, max_log: int, patience: int, worth: int) -> bool:
-    """Whether a leader compacts a log of so many entries and bytes, although another server lacks some of them."""
-    return length >= max(patience * max_log, worth) or size >= patience * MAX_BYTES
+    complete = server.role is not Role.LEADER or all(index >= server.commit_index for index in others)
+    too_long = length >= max(patience * max_log, worth) or size >= patience * MAX_BYTES
+    return [Input("", Timeout(Compaction.COMPACTION))] if complete or too_long else []

@@ -117,13 +117,11 @@ def test_a_leader_compacts_when_nobody_lacks_anything() -> None:
     [(1, False, False), (100, False, False), (1000, False, True), (1000, True, False)],
 )
 def test_a_log_is_compacted_before_very_many_keys_have_changed(keys: int, same: bool, compacts: bool) -> None:
-    """All clients wait while a compaction writes these keys.  The followers compact then as well, so none is spare."""
+    """All clients wait while a compaction writes these keys."""
     parts = leading(1000)
-    service: Any = parts.service
     due(parts, *[transaction(keys, "" if same else str(number)) for number in range(10)])
     events = due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])
     assert (Timeout(Compaction.COMPACTION) in events) is compacts
-    assert service._follower_compactions.may_follow(11, 1000) is (keys > 1)
 
 
 def leading_with(connected: list[str], transactions: int, patience: int = 16, max_log: int = 1000) -> Parts:

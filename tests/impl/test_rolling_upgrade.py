@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import psutil
 import pytest
 
 from checker.cli.client_histories import violation_seen
@@ -23,21 +24,24 @@ from impl.store.client import StoreClient
 from impl.torture.clients import Clients
 
 ROOT = Path(__file__).parents[2]
-RELEASED = "ae7fa3a"
+FIRST = "ae7fa3a"
+"""The release that knows neither pre-votes, transactions nor membership changes."""
+LATEST = "56017d89"
 NODES = ("n1", "n2", "n3")
 ANSWERS = 60
 """Answers that clients get between two steps of an upgrade."""
 
 
 @pytest.fixture(scope="module")
-def released(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The source of the released version."""
+def released(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The source of a released version: the first one, unless the test names another commit."""
+    commit = getattr(request, "param", FIRST)
     git = shutil.which("git")
     packed = git and subprocess.run(
-        [git, "archive", RELEASED, "impl", "specs", "checker"], cwd=ROOT, capture_output=True, check=False
+        [git, "archive", commit, "impl", "specs", "checker"], cwd=ROOT, capture_output=True, check=False
     )
     if not packed or packed.returncode:
-        pytest.skip(f"commit {RELEASED} is not in this clone, which is shallow perhaps")
+        pytest.skip(f"commit {commit} is not in this clone, which is shallow perhaps")
     folder = tmp_path_factory.mktemp("released")
     with tarfile.open(fileobj=io.BytesIO(packed.stdout)) as source:
         source.extractall(folder, filter="data")
@@ -82,10 +86,12 @@ def mixed(folder: Path, released: Path) -> Iterator[Mixed]:
 
 
 @pytest.mark.slow
-def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path) -> None:
+@pytest.mark.parametrize(("released", "is_first"), [(FIRST, True), (LATEST, False)], indirect=["released"])
+def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, is_first: bool) -> None:
     """And back again: what they saw is linearizable."""
     with mixed(tmp_path / "cluster", released) as cluster:
         cluster.start(*NODES, released=True)
+        assert psutil.Process(local.running(cluster.folder, "n1")).environ()["PYTHONPATH"] == str(released)
         clients = Clients(cluster.folder, 3, 1)
         clients.start()
         try:
@@ -96,7 +102,7 @@ def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path) 
             wait_for_answers(clients)
         finally:
             clients.stop()
-        assert cluster.knows("n2")
+        assert cluster.knows("n2") is is_first
     assert violation_seen(clients.history) is None
 
 

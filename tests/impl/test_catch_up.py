@@ -1,9 +1,8 @@
-"""A new node takes over the store in portions, gives way to clients, and has all of a snapshot or nothing of it."""
+"""A new node catches up: it stores a snapshot atomically, then gets the rest of the log in batches."""
 
 from __future__ import annotations
 
 import asyncio
-import time
 from collections import deque
 from random import Random
 from types import SimpleNamespace
@@ -13,7 +12,7 @@ import pytest
 
 from checker.lang import Map, Receive, Send, Start, evolve
 from checker.lang.errors import CallError
-from impl import archive, frames
+from impl import frames
 from impl.archive import Archive
 from impl.cluster import local, membership
 from impl.cluster.assembly import Place, assemble
@@ -25,15 +24,14 @@ from impl.host import Host
 from impl.journal import SPARING_LEARNERS, VERSION, Silence
 from impl.node import Input
 from impl.store import operations as op
-from impl.store import takeover
+from impl.store.lagging_nodes import PORTION_ENTRIES
 from impl.store.leadership import TAKES_OVER
 from impl.store.members import Joined, members
 from impl.store.packed_states import unpack_state
 from impl.store.pieces import pieces
 from impl.store.protocol import EMPTY, NOTHING_TO_DO, REQUESTS, WHOLE, apply, command_of
 from impl.store.snapshot import CompactedLog
-from impl.store.spare_followers import NEARLY, PORTION_ENTRIES, late_learners
-from impl.throttle import Throttle
+from impl.store.timing import NEARLY
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role
 from specs.consensus.raft_snapshots import InstallSnapshot
@@ -73,48 +71,41 @@ def written(records, changes):
     return {key: value for key, value in {**records, **changes}.items() if value is not None}
 
 
-def writes_of(records, made, *, ahead=True):
-    """The disk of a new node after each write for a snapshot."""
+def installed(records, made):
+    """The records of a new node after it has installed a snapshot."""
     parts, stored = node("n4.4"), Archive(PROTOCOL, NEW, CODEC)
     parts.node.states.update(stored.states(records))
-    batch = parts.node.handle([Input("", installs(made))])
-    for portion in stored.ahead(batch) if ahead else ():
-        yield (records := written(records, portion))
-    yield written(records, stored.changes(batch))
+    return written(records, stored.changes(parts.node.handle([Input("", installs(made))])))
 
 
 def on_disk(records):
     return Archive(PROTOCOL, NEW, CODEC).states(records)[""].log.snapshot
 
 
-@pytest.mark.parametrize("ahead", [True, False])
-def test_after_a_crash_between_portions_nothing_of_the_snapshot_counts(ahead, monkeypatch):
-    """The next snapshot has other keys, and none of the first remains."""
-    monkeypatch.setattr(archive, "PORTION_BYTES", 3 * archive.RECORD)
+def test_an_unfinished_snapshot_of_an_earlier_version_is_discarded():
+    """Commit 56017d89 wrote a first snapshot in several transactions, and marked it as unfinished until the last."""
     first, second = snapshot(range(10)), snapshot(range(5, 20))
-    *crashes, whole = writes_of({}, first)
-    assert len(crashes) == 5
+    whole = installed({}, first)
     assert (on_disk(whole), on_disk(whole).configuration) == (first, LEARNS)
-    assert [whole] == [*writes_of({}, first, ahead=False)]
-    (expected,) = writes_of({}, second, ahead=False)
-    for records in crashes:
-        *again, after = writes_of(records, second, ahead=ahead)
-        assert all(on_disk(disk) == EMPTY for disk in (records, *again))
-        assert after == expected
+    prefix = "state//snapshot/"
+    keys = [key for key in whole if key.startswith(prefix)]
+    assert len(keys) == 12
+    for count in range(len(keys) + 1):
+        crashed = {f"{prefix}unfinished": b"", **{key: whole[key] for key in keys[:count]}}
+        assert on_disk(crashed) == EMPTY
+        assert installed(crashed, second) == installed({}, second)
 
 
-def test_a_snapshot_that_replaces_another_is_one_write():
-    *_, records = writes_of({}, snapshot(range(10)))
-    (after,) = writes_of(records, snapshot(range(5, 20)))
-    assert on_disk(after) == snapshot(range(5, 20))
+def test_a_snapshot_replaces_another():
+    records = installed(installed({}, snapshot(range(10))), snapshot(range(5, 20)))
+    assert on_disk(records) == snapshot(range(5, 20))
 
 
 def test_values_that_a_follower_has_are_not_written_again():
     assert len(pieces(snapshot(range(103)), snapshot(range(100)))) == 1 + 3
 
 
-def test_a_node_answers_only_after_the_last_portion(tmp_path, monkeypatch):
-    monkeypatch.setattr(archive, "PORTION_BYTES", 3 * archive.RECORD)
+def test_a_node_answers_only_after_it_has_written_the_snapshot(tmp_path):
     made, happened = snapshot(range(10)), []
 
     class Disk(SQLiteDisk):
@@ -124,23 +115,20 @@ def test_a_node_answers_only_after_the_last_portion(tmp_path, monkeypatch):
 
     async def live():
         parts = node("n4.4")
-        slow = Throttle(0.5, lambda: happened.append("r"))
         host = Host(
             *(parts.node, parts.service, Archive(PROTOCOL, NEW, CODEC), Disk(tmp_path), {}, parts.names),
             *(lambda to, instance, message: happened.append(message), Silence(tmp_path)),
-            throttle=lambda: parts.throttle_of("n4.4") and slow,
         )
         runs = asyncio.create_task(host.run())
-        await until(lambda: happened and host.figures.write_began is None)
+        await until(lambda: host.figures.turns and host.figures.write_began is None)
         happened.clear()
         host.ask(Input("", installs(made)))
         await until(lambda: len(parts.service.applied))
-        assert parts.throttle_of("n4.4") is None
         runs.cancel()
         await asyncio.gather(runs, return_exceptions=True)
 
     asyncio.run(live())
-    assert happened == [*"wr" * 5, "w", AppendReply(1, True, len(made))]
+    assert happened == ["w", AppendReply(1, True, len(made))]
     disk = SQLiteDisk(tmp_path)
     assert on_disk(disk.load()) == made
     disk.close()
@@ -149,13 +137,9 @@ def test_a_node_answers_only_after_the_last_portion(tmp_path, monkeypatch):
 # -- the message ------------------------------------------------------------------------------------
 
 
-def test_a_large_state_is_unpacked_slowly_and_whole(monkeypatch):
-    monkeypatch.setattr("impl.throttle.PORTION_S", 0)
-    for keys, groups in ((250, 0), (1250, 13)):
-        state, rests = snapshot(range(keys), 1000).state, []
-        slow = Throttle(1.0, lambda rests=rests: rests.append(1))
-        assert unpack_state(apply, slow, REQUESTS.pack(state, type(state))).state == state
-        assert len(rests) == groups
+def test_a_large_state_is_unpacked_whole():
+    state = snapshot(range(1250), 1000).state
+    assert unpack_state(apply, REQUESTS.pack(state, type(state))).state == state
 
 
 @pytest.mark.parametrize(
@@ -168,22 +152,19 @@ def test_a_state_of_another_form_is_malformed(plain):
         CODEC.value({"term": 1, "snapshot": log}, InstallSnapshot)
 
 
-@pytest.mark.parametrize("is_new", [True, False])
-def test_a_new_node_gets_its_snapshot_slowly_and_has_longer_to_store_it(is_new, monkeypatch):
-    monkeypatch.setattr(frames, "PORTION_S", 0)
-    monkeypatch.setattr(frames, "READS", len(LONG) / 1000)
-    seen = []
-
+def test_other_tasks_run_between_the_pieces_of_a_long_message():
     async def pour():
-        slow = Throttle(1.0, lambda: seen.append(line.progress))
-        line = frames.FrameWriter(Wire(), lambda: slow if is_new else None)
+        line, seen = frames.FrameWriter(Wire()), set()
         line.takes_pieces = True
         line.write("long", LONG)
-        await line._pouring
-        return line._rests_until - time.monotonic()
+        while line._pouring:
+            await asyncio.sleep(0)
+            seen.add(line.progress)
+        return seen
 
-    assert (asyncio.run(pour()) > 1001) is is_new
-    assert seen == [(min(len(LONG), frames.PART * (piece + 1)), len(LONG)) for piece in range(17 * is_new)]
+    assert asyncio.run(pour()) == {
+        (min(len(LONG), frames.PART * (piece + 1)), len(LONG)) for piece in range(17)
+    }
 
 
 @pytest.mark.slow
@@ -223,7 +204,7 @@ def test_a_connection_that_ends_at_once_repeats_no_message(secured, monkeypatch)
     asyncio.run(talk())
 
 
-# -- who waits --------------------------------------------------------------------------------------
+# -- the entries after the snapshot -----------------------------------------------------------------
 
 
 def leader(length, has, *, covered=0, journal=VERSION, uncommitted=0):
@@ -248,58 +229,6 @@ def leader(length, has, *, covered=0, journal=VERSION, uncommitted=0):
 
 
 @pytest.mark.parametrize(
-    ("has", "slow"),
-    [
-        ({NEW: 0}, True),
-        ({NEW: 0, THREE: 0}, True),  # has no connection
-        ({NEW: 0, TWO: 1}, False),
-        ({NEW: 0, TWO: 5}, True),  # needs no snapshot
-    ],
-)
-def test_packing_is_slow_unless_a_voter_needs_the_snapshot(has, slow):
-    parts = leader(10, has, covered=5)
-    assert parts.throttle_of("n4.4").applies() is slow
-    assert parts.throttle_of("n2") is parts.throttle_of("n3") is None
-
-
-def test_a_second_snapshot_is_not_throttled():
-    """Also if the node has not confirmed the first: otherwise no snapshot might ever be packed in time."""
-    assert leader(10, {NEW: 1}, covered=5).throttle_of("n4.4") is None
-    parts = leader(10, {NEW: 0}, covered=5)
-    throttle = parts.throttle_of("n4.4")
-    assert throttle.applies()
-    parts.node.states[""] = parts.node.protocol.compacted(parts.node.states[""])
-    assert (parts.throttle_of("n4.4"), throttle.applies()) == (None, False)
-
-
-def test_a_snapshot_that_is_under_way_hurries_once_no_node_needs_it():
-    parts = leader(10, {NEW: 0}, covered=5)
-    throttle = parts.throttle_of("n4.4")
-    parts.node.states[""] = parts.node.protocol.matched(parts.node.states[""], NEW, 5)
-    assert not throttle.applies()
-
-
-def test_a_voter_that_has_joined_is_not_throttled():
-    parts = leader(10, {NEW: 0})
-    parts.roster.follow(members(LEARNS.all, (), 4, LEARNS.joined), is_settled=True)
-    assert parts.throttle_of("n4.4") is None
-
-
-@pytest.mark.parametrize("label", ["n1", "n4.4"])
-def test_without_other_work_nothing_rests(label, monkeypatch):
-    """The leader has no clients, and the machine of the new node has no other programs."""
-    monkeypatch.setattr("impl.throttle.SAMPLE_S", 0)
-    monkeypatch.setattr("impl.throttle.STALE_S", 3600)
-    monkeypatch.setattr(takeover, "time_of_others", float)
-    throttle = (leader(10, {NEW: 0}, covered=5) if label == "n1" else node(label)).throttle_of("n4.4")
-    assert throttle.share == (takeover.SENDING if label == "n1" else takeover.STORING)
-    assert [throttle.applies(), throttle.applies()] == [True, False]
-
-
-# -- the entries after the snapshot -----------------------------------------------------------------
-
-
-@pytest.mark.parametrize(
     ("peer", "journal", "uncommitted", "entries"),
     [
         (NEW, VERSION, 0, PORTION_ENTRIES),
@@ -313,24 +242,15 @@ def test_a_learner_gets_a_long_log_in_portions(peer, journal, uncommitted, entri
     assert len(parts.node.protocol.append_to(parts.node.states[""], peer).message.entries) == entries
 
 
-@pytest.mark.parametrize(("lacks", "late"), [(NEARLY, []), (NEARLY + 1, [NEW])])
-def test_portions_wait_until_the_learner_is_about_to_get_its_vote(lacks, late):
-    assert late_learners(leader(2000, {NEW: 2000 - lacks}).node.states[""], LEARNS, 2000) == late
-
-
 @pytest.mark.parametrize(("most", "round_trip"), [(1, 1), (50, 1), (3000, 1), (100, 8), (40, 16)])
 def test_a_learner_catches_up_with_clients(most, round_trip):
-    """No message that can wait ever leaves here.  Each round has up to `most` new entries, and answers come some rounds later."""
+    """Each round has up to `most` new entries, and answers come some rounds later."""
     chance, parts = Random(most), leader(3 * NEARLY, {NEW: 1})
     protocol, server = parts.node.protocol, parts.node.states[""]
     answers = deque([0] * (round_trip - 1))
     while server.commit_index - server.match_index[NEW] > NEARLY:
-        sent = len(server.log)
         server = evolve(server, log=server.log + (NOTHING,) * chance.randint(1, most))
-        waits = NEW in late_learners(server, LEARNS, sent)
-        answers.append(
-            0 if waits else server.match_index[NEW] + len(protocol.append_to(server, NEW).message.entries)
-        )
+        answers.append(server.match_index[NEW] + len(protocol.append_to(server, NEW).message.entries))
         server = evolve(protocol.matched(server, NEW, answers.popleft()), commit_index=len(server.log))
         assert len(server.log) < 100_000
 
@@ -339,7 +259,6 @@ def test_a_learner_catches_up_with_clients(most, round_trip):
     ("journal", "asked"), [(VERSION, {TWO, THREE}), (SPARING_LEARNERS - 1, {TWO, THREE, NEW})]
 )
 def test_a_learner_confirms_no_reads(journal, asked):
-    """A question would also take the place of a portion that waits."""
     parts = leader(10, {}, journal=journal)
     _, effects = parts.node.protocol.request(ONE, parts.node.states[""], Read())
     assert {effect.to for effect in effects if isinstance(effect, Send)} == asked
@@ -347,7 +266,7 @@ def test_a_learner_confirms_no_reads(journal, asked):
 
 def test_a_snapshot_in_a_message_keeps_no_entries_in_memory():
     parts = leader(10, {NEW: 0}, covered=5)
-    assert parts.node.protocol.append_to(parts.node.states[""], NEW).message.snapshot.entries.items == []
+    assert parts.node.protocol.append_to(parts.node.states[""], NEW).message.snapshot.entries._items == []
 
 
 @pytest.mark.parametrize(

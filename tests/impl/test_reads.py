@@ -1,0 +1,69 @@
+"""Linearizable reads share rounds of confirmation, and time out if the leader gets none."""
+
+from __future__ import annotations
+
+import asyncio
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from impl.calls import Pending, Refused
+from impl.metrics import Figures
+from impl.store import reads
+
+
+def test_reads_that_come_during_a_round_share_the_next() -> None:
+    async def ask() -> None:
+        given: list[Any] = []
+        said: list[Any] = []
+        node: Any = SimpleNamespace(ask=given.append, figures=Figures())
+        waiting = reads.Reads(node)
+
+        def reader(name: str) -> Any:
+            return SimpleNamespace(
+                answer=lambda state: said.append((name, state)),
+                refuse=lambda *, done: said.append((name, done)),
+            )
+
+        for name in "ab":
+            waiting.add(reader(name))
+        assert given == []  # others may arrive in the same moment
+        await asyncio.sleep(0)
+        assert len(given) == 1
+        for name in "cd":
+            waiting.add(reader(name))
+        await asyncio.sleep(0)
+        assert (len(given), len(waiting)) == (1, 4)
+        given[0].caller.answer("then")
+        await asyncio.sleep(0)
+        assert said == [("a", "then"), ("b", "then")]
+        assert (len(given), len(waiting)) == (2, 2)
+        given[1].caller.refuse(done=False)
+        await asyncio.sleep(0)
+        assert said[2:] == [("c", False), ("d", False)]
+        assert len(waiting) == 0
+
+    asyncio.run(ask())
+
+
+def test_a_read_times_out_and_a_late_answer_is_not_given_to_the_next(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(reads, "PATIENCE_S", 0.01)
+
+    async def ask() -> None:
+        rounds: list[Any] = []
+        node: Any = SimpleNamespace(ask=rounds.append, figures=Figures())
+        waiting, first, second = reads.Reads(node), Pending(lambda: None), Pending(lambda: None)
+        waiting.add(first)
+        with pytest.raises(Refused) as refusal:
+            await first.future
+        assert (refusal.value.done, len(waiting)) == (None, 0)
+        monkeypatch.setattr(reads, "PATIENCE_S", 60)
+        waiting.add(second)
+        while len(rounds) < 2:
+            await asyncio.sleep(0)
+        rounds[0].caller.answer("stale")
+        rounds[1].caller.answer("current")
+        assert await second.future == "current"
+
+    asyncio.run(asyncio.wait_for(ask(), 60))
