@@ -10,7 +10,7 @@ from typing import Any, Protocol
 
 from checker.lang import Request
 from impl.host import Busy, Host
-from impl.metrics import Figures
+from impl.monitoring.metrics import Figures
 from impl.node import Input, Instance
 
 PATIENCE_S = 5.0

@@ -21,12 +21,12 @@ from random import SystemRandom
 from typing import Any
 
 from checker.lang import CancelTimer, Receive, Send, SetTimer, Sort
-from impl.archive import Archive
-from impl.disk import Disk
 from impl.gc_tuning import lasting_values
-from impl.journal import Journal, Silence
-from impl.metrics import Figures
+from impl.monitoring.metrics import Figures
 from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
+from impl.storage.archive import Archive
+from impl.storage.disk import Disk
+from impl.storage.journal import Journal, Silence
 from impl.timers import Delays, Timers
 
 MAX_WAITING = 10_000

@@ -1,4 +1,4 @@
-"""Histories of the clients of a cluster, judged for `quorate sim` and `quorate torture`."""
+"""Histories of the clients of a cluster, judged for `quorate cluster simulate` and `quorate cluster torture`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ def judged(history: list[dict[str, Any]], model: str, seconds: float = 60.0) -> 
     from checker.history import Budget, judge
     from checker.history.events import event, pair
     from checker.lang.errors import Location
-    from impl.store.histories import by_object, wrong_token, wrong_watch
+    from impl.services.store.histories import by_object, wrong_token, wrong_watch
 
     unknown = None
     for name, events in by_object(history).items():

@@ -8,6 +8,7 @@ from typing import Any, NoReturn
 import click
 from click.core import ParameterSource
 
+from checker.cli import simulate_cluster, torture
 from checker.cli.cluster_certify import certify
 from checker.cli.cluster_deployment import containerfile, health, unit
 from checker.cli.cluster_export import export, make_from
@@ -51,8 +52,8 @@ def init(
     ctx: click.Context, folder: Path, count: int, places: tuple[str, ...], service: str, source: str | None
 ) -> None:
     """Make a cluster: settings, certificates, and a token for clients."""
-    from impl.cluster.assembly import check_service
     from impl.cluster.creation import make
+    from impl.services.registry import check_service
 
     if places and ctx.get_parameter_source("count") is not ParameterSource.DEFAULT:
         _refuse_both(count)
@@ -215,3 +216,5 @@ command.add_command(folder(names(health)))
 command.add_command(folder(add))
 command.add_command(folder(remove))
 command.add_command(folder(replace))
+command.add_command(simulate_cluster.command, "simulate")
+command.add_command(torture.command)

@@ -41,7 +41,7 @@ def health(ctx: click.Context, /, folder: Path, names: tuple[str, ...], live: bo
     """
     from impl.cluster import local, settings
     from impl.cluster.client import Client
-    from impl.health import LIVE, READY
+    from impl.http.health import LIVE, READY
 
     cluster = settings.read(folder)
     nodes = local.chosen(cluster, names)

@@ -32,7 +32,7 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
 
     `quorate cluster init --from FILE` makes a new cluster with it.  With - as FILE, it goes to standard output.
     """
-    from impl.store.export_file import check_new, export_to
+    from impl.services.store.export_file import check_new, export_to
 
     if file in STANDARD_OUTPUT:
         stream: Any = reports()
@@ -54,7 +54,7 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
     """Write what a running store has, or end with 3."""
     from impl.cluster import settings
     from impl.cluster.client import Client, Unanswered
-    from impl.store.export_client import fetch
+    from impl.services.store.export_client import fetch
 
     check_service(settings.read(folder).service)
     try:
@@ -71,9 +71,9 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
 
 def _write_stopped(out: IO[bytes], folders: Sequence[Path]) -> Mapping[str, Any]:
     """Write what stopped nodes have, and say what may be missing."""
-    from impl.store.export_file import Told, copy
-    from impl.store.export_lines import head_of, lines
-    from impl.store.stopped_nodes import folders_of_nodes, read_best
+    from impl.services.store.export_file import Told, copy
+    from impl.services.store.export_lines import head_of, lines
+    from impl.services.store.stopped_nodes import folders_of_nodes, read_best
 
     found = read_best([node for each in folders for node in folders_of_nodes(each)])
     head = head_of(found.state, {"cluster": found.best.cluster, "node": found.best.name})
@@ -109,9 +109,9 @@ def contents(counts: Mapping[str, int]) -> str:
 def make_from(source: str, folder: Path, nodes: Sequence[str], service: str, hosts: Mapping[str, str]) -> str:
     """Make a cluster whose nodes begin with an export.  Returns a summary of the export's contents."""
     from impl.cluster.creation import check_empty, make
-    from impl.store.export_file import read
-    from impl.store.export_lines import counts_of
-    from impl.store.first_snapshot import begin, renewed
+    from impl.services.store.export_file import read
+    from impl.services.store.export_lines import counts_of
+    from impl.services.store.first_snapshot import begin, renewed
 
     check_importing(service)
     check_empty(folder)  # before a large file is read

@@ -79,9 +79,10 @@ def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]
 
 def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
     """Read the journals of nodes of one cluster, which run a protocol that fits the spec."""
-    from impl import journal_reader
-    from impl.cluster.assembly import Place, assemble
     from impl.cluster.settings import Timing
+    from impl.services.assembly import Place
+    from impl.services.registry import assemble
+    from impl.storage import journal_reader
 
     for path in journals:
         _check_file(path)

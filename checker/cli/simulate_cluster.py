@@ -1,4 +1,4 @@
-"""`quorate sim`: many runs of a cluster under faults, in simulated time.
+"""`quorate cluster simulate`: many runs of a cluster under faults, in simulated time.
 
 Each run is judged twice: the journals of the nodes by their protocol, and the answers to the clients by their consistency model.
 """
@@ -82,7 +82,7 @@ def command(
 
     from checker.surveys.processes import side_by_side
     from impl.simulation.faults import Faults
-    from impl.simulation.services import SUBJECTS
+    from impl.simulation.subjects import SUBJECTS
 
     chosen = evolve(Faults(), **{name: value for name, value in faults.items() if value is not None})
     judge(subject)  # raises an error for an unknown subject before any process starts
@@ -152,7 +152,7 @@ def judge(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
 
 def _subject(name: str) -> tuple[Subject, Any, str]:
     """The subject of a name, the protocol of its nodes, and the consistency model of its clients."""
-    from impl.simulation.services import SUBJECTS, WITHOUT_USERS, served
+    from impl.simulation.subjects import SUBJECTS, WITHOUT_USERS, served
 
     if name in SUBJECTS:
         service = served(name)
@@ -168,7 +168,7 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
             "sim/no-users",
             f"the service `{name}` has no clients to simulate",
             why="Its nodes answer no requests, so there is no history to judge.",
-            instead=f"Take the protocol of its nodes: quorate sim {WITHOUT_USERS[name]}",
+            instead=f"Take the protocol of its nodes: quorate cluster simulate {WITHOUT_USERS[name]}",
         )
     try:
         cls = find(name)
@@ -179,7 +179,7 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
         raise CallError(
             "call/unknown-spec",
             f"there is no service and no spec `{name}`",
-            why="`quorate sim` runs a service, or a spec of nodes, also a broken variant. `quorate list` shows the specs.",
+            why="`quorate cluster simulate` runs a service, or a spec of nodes, also a broken variant. `quorate list` shows the specs.",
             instead=suggestion(name, [*SUBJECTS, *protocols]),
             at=error.problem.at,
         ) from error
@@ -226,6 +226,6 @@ def _failure(subject: str, faults: Faults, seed: int, seconds: float) -> str:
             f"the run, reduced {extent}: {counted(len(small.strikes), 'fault')}, {counted(len(small.work), 'request')}",
             *events[:SHOWN],
             *([f"  and {len(events) - SHOWN} more"] if len(events) > SHOWN else []),
-            f"to repeat the run: quorate sim {subject} --seed {seed} --runs 1 --seconds {seconds:g}{_options(faults)}",
+            f"to repeat the run: quorate cluster simulate {subject} --seed {seed} --runs 1 --seconds {seconds:g}{_options(faults)}",
         ]
     )

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     import httpx
 
     from impl.cluster.client import Unanswered
-    from impl.store.client import StoreClient
+    from impl.services.store.client import StoreClient
 
 KEEP = ("store", "causal-store", "failover")
 """The services that keep keys."""
@@ -47,7 +47,7 @@ def ask_store(
 ) -> httpx.Response:
     """Ask the store, or end with 3."""
     from impl.cluster import local, settings
-    from impl.store.client import StoreClient
+    from impl.services.store.client import StoreClient
 
     cluster = settings.read(folder)
     serves(cluster.service, *services)

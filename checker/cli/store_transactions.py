@@ -79,7 +79,7 @@ def txn(
 
     All writes happen together, with one revision.  The keys of --get are read at the same moment, whether the conditions hold or not.
     """
-    from impl.store.operations import Condition
+    from impl.services.store.operations import Condition
 
     conditions = [
         *(Condition(key, value=os.fsencode(value)) for key, value in if_),

@@ -44,8 +44,8 @@ def watch(
     it has printed, misses nothing.  With --format json, each line has a revision and all of its changes.
     """
     from impl.cluster import local, settings
-    from impl.store.client import StoreClient
-    from impl.store.watch_client import Forgotten, Refused, Watching
+    from impl.services.store.client import StoreClient
+    from impl.services.store.watch_client import Forgotten, Refused, Watching
 
     if (key is None) is (prefix is None):
         raise click.UsageError("say which keys: KEY for one, or --prefix TEXT for all that begin with it")

@@ -1,4 +1,4 @@
-"""`quorate torture`: a cluster of real processes under faults."""
+"""`quorate cluster torture`: a cluster of real processes under faults."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
     from checker.cli.journals import explain
     from checker.cli.watch import listening
     from checker.lang.errors import counted
-    from impl.store.histories import by_object
+    from impl.services.store.histories import by_object
     from impl.torture.run import answers, torture
 
     folder = unused(folder)

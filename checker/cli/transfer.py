@@ -32,11 +32,11 @@ def command(
     The account `cash` of a bank is where money comes from, and may be overdrawn.  Exit code 0: it is done; 1: it is
     not, at neither end; 3: the outcome is unknown; repeat the call with --number, which never transfers twice.
     """
-    from impl.bank.client import BankClient
-    from impl.bank.ledger import Transfer
-    from impl.bank.numbers import new_number
     from impl.cluster import local, settings
     from impl.cluster.client import Unanswered, reason
+    from impl.services.bank.client import BankClient
+    from impl.services.bank.ledger import Transfer
+    from impl.services.bank.numbers import new_number
 
     cluster = settings.read(folder)
     serves(cluster.service, "two-phase-bank", "three-phase-bank")

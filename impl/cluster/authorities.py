@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from checker.lang.errors import CallError
 from impl.cluster import certificates
 from impl.cluster.files import AUTHORITY, content
-from impl.whole_files import write_whole
+from impl.storage.atomic_files import write_whole
 
 
 def begin(folder: Path) -> None:

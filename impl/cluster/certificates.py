@@ -30,8 +30,8 @@ from cryptography.hazmat.primitives.serialization import (
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from checker.lang.errors import CallError
-from impl.tls import Security, ShownCertificate
-from impl.whole_files import write_whole
+from impl.network.tls import Security, ShownCertificate
+from impl.storage.atomic_files import write_whole
 
 VALID = timedelta(days=3650)
 SIGNS = x509.KeyUsage(

@@ -17,8 +17,8 @@ import httpx
 
 from checker.lang.errors import CallError
 from impl.cluster import files, local, settings
-from impl.cluster.assembly import Place
 from impl.cluster.places import place_of
+from impl.services.assembly import Place
 
 ABSENT_S = 1.0
 """Seconds after which a client gives up if every node refuses connections, and none starts on this machine."""

@@ -9,12 +9,12 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from checker.lang.errors import CallError
-from impl.addresses import Address
 from impl.cluster import certificates
 from impl.cluster.files import AUTHORITY, TOKEN
 from impl.cluster.ports import LOCAL, free_ports, reserved
 from impl.cluster.settings import FILE, NodeSettings, Settings, write
-from impl.file_errors import reason
+from impl.network.addresses import Address
+from impl.storage.file_errors import reason
 
 __all__ = ["LOCAL", "free_ports", "make"]
 

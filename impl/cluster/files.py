@@ -8,7 +8,7 @@ from pathlib import Path
 
 from checker.lang.errors import CallError
 from impl.cluster.settings import Settings
-from impl.integrity import NEW_NODE
+from impl.storage.integrity import NEW_NODE
 
 AUTHORITY = "authority.pem"
 TOKEN = "token"  # noqa: S105 - the name of the file that holds it
@@ -23,6 +23,12 @@ ABOUT = {
     "node.key": ("It belongs to the certificate that the node shows to others.", NEW_KEY),
 }
 """The purpose of each file, and what to do if it is missing."""
+PID = "pid"
+"""Written when the process has the data of the node."""
+LISTENS = "listens"
+"""Written when the node serves clients."""
+REFUSED = "refused"
+"""Why the node takes no part, if the others have refused it before it served clients."""
 
 
 def content(file: Path) -> str:

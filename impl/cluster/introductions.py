@@ -9,13 +9,13 @@ from typing import Any
 
 from impl.cluster.identity import PREFIX, Forgotten, Identities, Introduction
 from impl.codec import Malformed
-from impl.disk import SQLiteDisk
 from impl.host import Host
-from impl.integrity import Owner
 from impl.labels import are_namesakes
-from impl.logs import Log
+from impl.monitoring.logs import Log
+from impl.network.peers import Namesake
 from impl.node import Changes
-from impl.peers import Namesake
+from impl.storage.disk import SQLiteDisk
+from impl.storage.integrity import Owner
 
 BITS = 64
 """The length of a `born`, which is drawn at random."""

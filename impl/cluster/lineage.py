@@ -10,10 +10,10 @@ from pathlib import Path
 
 from checker.lang.errors import CallError
 from impl.cluster.settings import Settings
-from impl.disk import DiskError
-from impl.integrity import INSTEAD, Files
 from impl.labels import label_of
-from impl.whole_files import write_whole
+from impl.storage.atomic_files import write_whole
+from impl.storage.disk import DiskError
+from impl.storage.integrity import INSTEAD, Files
 
 BORN = "born"
 """The file in a node's folder with the service of its first run, the names of the first nodes, and its own number, one a line."""

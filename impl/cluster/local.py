@@ -19,11 +19,11 @@ import psutil
 from checker.installation.processes import module_command, parse_module_command
 from checker.lang.errors import CallError, suggestion
 from impl.cluster import files
+from impl.cluster.files import LISTENS, PID, REFUSED
 from impl.cluster.log_file import FILE as LOG
-from impl.cluster.pid_files import LISTENS, PID, REFUSED
 from impl.cluster.settings import FILE, Settings
-from impl.file_errors import REASONS, hindrance, reason
-from impl.whole_files import write_whole
+from impl.storage.atomic_files import write_whole
+from impl.storage.file_errors import REASONS, hindrance, reason
 
 STARTS_S = 60.0
 """Seconds within which a node has to listen."""

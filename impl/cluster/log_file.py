@@ -9,7 +9,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from impl.logs import ERR, put_away
+from impl.monitoring.logs import ERR, put_away
 
 FILE = "log.jsonl"
 OUT = 1

@@ -19,8 +19,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.lang.errors import CallError, counted
-from impl.addresses import Address
-from impl.cluster import certificates, files, lineage, local, settings, settings_text
+from impl.cluster import certificates, files, lineage, local, settings, settings_editor
 from impl.cluster.client import Client, is_of_earlier_version, reason
 from impl.cluster.creation import CLIENTS, PEERS
 from impl.cluster.lineage import NUMBER, REMOVED
@@ -28,6 +27,7 @@ from impl.cluster.log_file import FILE as LOG
 from impl.cluster.ports import LOCAL, reserved
 from impl.cluster.settings import NodeSettings, Settings
 from impl.labels import name_in, number_in
+from impl.network.addresses import Address
 
 Say = Callable[[str], None]
 """Prints a part of a line."""
@@ -173,7 +173,7 @@ def remove(folder: Path, name: str, say: Say) -> None:
             operator.dismiss(label)
         left = operator.standing()
     rest = {other: node for other, node in cluster.nodes.items() if other != name}
-    settings_text.update(folder, evolve(cluster, nodes=rest, began_with=there.began_with))
+    settings_editor.update(folder, evolve(cluster, nodes=rest, began_with=there.began_with))
     if (folder / name).is_dir():
         end = time.monotonic() + ENDS_S
         while local.running(folder, name) is not None and time.monotonic() < end:
@@ -207,7 +207,7 @@ def _bring_in(
             (folder / name / NUMBER).write_text(str(number_in(label)), encoding="utf-8")
             say("certificate and folder made; ")
         nodes = {**cluster.nodes, name: place}
-        settings_text.update(folder, evolve(cluster, nodes=nodes, began_with=there.began_with))
+        settings_editor.update(folder, evolve(cluster, nodes=nodes, began_with=there.began_with))
     say("joins without a vote ... ")
     if place.peers.host == LOCAL:
         local.start(folder, operator.cluster, [name], tied=tied)

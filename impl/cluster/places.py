@@ -6,8 +6,8 @@ from contextlib import suppress
 from pathlib import Path
 
 from impl.cluster import certificates, files, lineage
-from impl.cluster.assembly import Place
 from impl.cluster.settings import Settings
+from impl.services.assembly import Place
 
 
 def place_of(folder: Path, cluster: Settings, label: str) -> Place:

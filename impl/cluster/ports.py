@@ -21,8 +21,8 @@ from typing import IO
 import psutil
 
 from checker.lang.errors import CallError
-from impl.addresses import Address
 from impl.cluster.settings import FILE
+from impl.network.addresses import Address
 
 LOCAL = "127.0.0.1"
 LENT = Path("/proc/sys/net/ipv4/ip_local_port_range")

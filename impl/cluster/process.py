@@ -20,34 +20,34 @@ import uvloop
 from attrs import evolve, frozen
 
 from checker.lang.errors import CallError
-from impl.addresses import Address
-from impl.archive import Archive
 from impl.cluster import certificates, files, lineage, settings
-from impl.cluster.assembly import Assembly, assemble
+from impl.cluster.files import LISTENS, PID, REFUSED
 from impl.cluster.introductions import guard_of
 from impl.cluster.log_file import LogFile
-from impl.cluster.notices import Notices
-from impl.cluster.pid_files import LISTENS, PID, REFUSED
 from impl.cluster.places import place_of
 from impl.cluster.ports import listening
 from impl.cluster.renewal import Renewal
-from impl.cluster.server import Server, server_at
 from impl.cluster.settings import Settings
 from impl.cluster.supervisor import notify
-from impl.cluster.upkeep import Upkeep
-from impl.disk import DiskError, SQLiteDisk
-from impl.file_errors import REASONS, reason
+from impl.cluster.upkeep import Notices, Upkeep
 from impl.gc_tuning import SHORT_PAUSES
 from impl.host import Host
-from impl.integrity import Owner
-from impl.journal import Journal, Silence
+from impl.http.server import Server, server_at
 from impl.labels import name_in
-from impl.links import Links
-from impl.logs import Log, logger
-from impl.peers import TRUSTING, Guard
+from impl.monitoring.logs import Log, logger
+from impl.network.addresses import Address
+from impl.network.links import Links
+from impl.network.peers import TRUSTING, Guard
+from impl.network.tls import Security
+from impl.services.assembly import Assembly
+from impl.services.registry import assemble
+from impl.storage.archive import Archive
+from impl.storage.atomic_files import write_whole
+from impl.storage.disk import DiskError, SQLiteDisk
+from impl.storage.file_errors import REASONS, reason
+from impl.storage.integrity import Owner
+from impl.storage.journal import Journal, Silence
 from impl.system import allow_files, end_with
-from impl.tls import Security
-from impl.whole_files import write_whole
 
 OTHERS_S = 2.0
 """Seconds for which a node that starts waits for the other nodes, which may start as well."""

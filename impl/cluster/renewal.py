@@ -13,8 +13,8 @@ from typing import Any
 
 from impl.cluster import certificates
 from impl.cluster.files import stamp
-from impl.logs import Log, News
-from impl.tls import Security
+from impl.monitoring.logs import Log, News
+from impl.network.tls import Security
 
 Stamps = tuple[tuple[int, ...], ...]
 

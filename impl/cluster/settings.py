@@ -24,8 +24,8 @@ from attrs import Factory, fields, frozen
 
 from checker.files.text import read_text
 from checker.lang.errors import CallError, nearest
-from impl.addresses import Address
 from impl.cluster.toml_places import place_of
+from impl.network.addresses import Address
 
 FILE = "cluster.toml"
 SHOWN = "docs/running.md shows what it may hold."

@@ -14,12 +14,12 @@ from typing import Any, Protocol, TypeVar
 from attrs import frozen
 
 from checker.lang import Receive, Send
-from impl.archive import Archive
 from impl.cluster.identity import Introduction
 from impl.node import Batch, Changes, Input, Node, Service, Step, run
 from impl.simulation.clockwork import Clockwork, pause
 from impl.simulation.faults import Crash, Fault, Faults, LostDisk, Partition, Pause
 from impl.simulation.lost_disks import Memory
+from impl.storage.archive import Archive
 from impl.timers import Delays, Timers
 
 T = TypeVar("T")

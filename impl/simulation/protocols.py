@@ -19,10 +19,10 @@ from checker.lang import Between, NodeProtocol, Request
 from checker.lang.hints import field_hints, given_parameters, sort_sizes
 from checker.lang.protocol import C, N, T
 from checker.lang.values import order
-from impl.archive import Archive
 from impl.codec import Codec
 from impl.node import Input, Node, Service
 from impl.simulation.cluster import Cluster, Parts
+from impl.storage.archive import Archive
 from impl.timers import Delays
 
 WAITS = (0.02, 0.2)

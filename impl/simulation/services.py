@@ -1,37 +1,27 @@
-"""The services of `impl.cluster.assembly` in simulated time: the parts of real nodes, and users that behave as real
+"""The services of `impl.services.registry` in simulated time: the parts of real nodes, and users that behave as real
 clients do.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from importlib import import_module
 from random import Random
 from typing import Any
 
 from checker.lang import NodeProtocol
 from checker.lang.values import number_of
-from impl.archive import Archive
-from impl.cluster.assembly import Assembly, Place, assemble
 from impl.cluster.settings import Timing
+from impl.services.assembly import Assembly, Place
+from impl.services.registry import assemble
 from impl.simulation.cluster import Cluster, Parts
 from impl.simulation.users import History, User, all_begin
+from impl.storage.archive import Archive
 from impl.timers import Delays
 
 NODES = ("n1", "n2", "n3")
 USERS = 3
 OPERATIONS = 6
 """Operations of each user."""
-SUBJECTS = {
-    "store": "impl.store.simulated:SimulatedStore",
-    "causal-store": "impl.replicas.simulated:causal_store",
-    "failover": "impl.replicas.simulated:registers",
-    "two-phase-bank": "impl.bank.simulated:two_phase_bank",
-    "three-phase-bank": "impl.bank.simulated:three_phase_bank",
-}
-"""The services that can be simulated, by their names in `cluster.toml`, each with a function that makes the subject."""
-WITHOUT_USERS = {"failure-detector": "heartbeat-nodes"}
-"""Services without requests, and the specs of their nodes, which can be simulated instead."""
 TIMING = Timing(heartbeat=(0.04, 0.05), patience=(0.15, 0.3))
 
 
@@ -88,10 +78,3 @@ class Served:
             return over
 
         return done
-
-
-def served(service: str) -> Served:
-    """A service with its users."""
-    module, _, name = SUBJECTS[service].partition(":")
-    made: Served = getattr(import_module(module), name)()
-    return made

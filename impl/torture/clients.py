@@ -11,9 +11,9 @@ from random import Random
 import httpx
 
 from impl.cluster.client import Unanswered
-from impl.store import operations as op
-from impl.store.client import StoreClient
-from impl.store.histories import Event, answered, called
+from impl.services.store import operations as op
+from impl.services.store.client import StoreClient
+from impl.services.store.histories import Event, answered, called
 
 KEYS = 5
 LEASE_MS = 500

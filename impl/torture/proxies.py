@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import define
 
-from impl.addresses import Address
+from impl.network.addresses import Address
 
 CHUNK = 1 << 16
 Place = Address | Callable[[], Address | None]

@@ -12,13 +12,13 @@ from random import Random
 from attrs import evolve, frozen
 
 from checker.lang.errors import CallError
-from impl.addresses import Address
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import LOCAL, free_ports, make
 from impl.cluster.membership import Unchanged
-from impl.journal import FILE
-from impl.store.histories import WATCH, Event
+from impl.network.addresses import Address
+from impl.services.store.histories import WATCH, Event
+from impl.storage.journal import FILE
 from impl.torture.clients import Clients, drawn_with_transactions
 from impl.torture.nemesis import Nemesis
 from impl.torture.proxies import Place, Proxies, Way
@@ -66,9 +66,9 @@ def torture(
     if not hasattr(resource, "prlimit"):
         raise CallError(
             "torture/system",
-            "`quorate torture` cannot run on this system",
+            "`quorate cluster torture` cannot run on this system",
             why="It fills the disk of a running node with `prlimit`, which only Linux has.",
-            instead="Run it on Linux, also in a container.  `quorate sim store` injects faults in simulated time on every system.",
+            instead="Run it on Linux, also in a container.  `quorate cluster simulate store` injects faults in simulated time on every system.",
         )
     names = [f"n{number}" for number in range(1, nodes + 1)]
     make(folder, names, "store")

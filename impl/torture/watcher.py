@@ -9,11 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from impl.cluster.client import Unanswered
-from impl.store.changes import Change
-from impl.store.client import StoreClient
-from impl.store.histories import Event, watched
-from impl.store.json_values import value_from_json
-from impl.store.watch_client import Forgotten, Watching
+from impl.services.store.changes import Change
+from impl.services.store.client import StoreClient
+from impl.services.store.histories import Event, watched
+from impl.services.store.json_values import value_from_json
+from impl.services.store.watch_client import Forgotten, Watching
 
 LAST = "the last write"
 """A key that is written once the clients have stopped: a watcher that has seen it has seen all writes."""

@@ -19,16 +19,15 @@ from typing import Any
 import psutil
 
 from checker.lang import Receive, Request, Send
-from impl.archive import Archive
 from impl.cluster import certificates, local, settings
-from impl.cluster.assembly import assemble
 from impl.cluster.creation import make
-from impl.cluster.files import AUTHORITY
-from impl.cluster.pid_files import PID
+from impl.cluster.files import AUTHORITY, PID
 from impl.cluster.places import place_of
-from impl.disk import SQLiteDisk
-from impl.integrity import Owner
 from impl.node import Input
+from impl.services.registry import assemble
+from impl.storage.archive import Archive
+from impl.storage.disk import SQLiteDisk
+from impl.storage.integrity import Owner
 
 NODES = ("n1", "n2", "n3")
 AT_ONCE = 100

@@ -14,8 +14,7 @@ import sys
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from impl.cluster.files import TOKEN
-from impl.cluster.pid_files import PID
+from impl.cluster.files import PID, TOKEN
 from tests.benchmarks.stores import NODES, Store, load, ours
 
 CLIENTS = 64

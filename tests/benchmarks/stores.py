@@ -28,7 +28,7 @@ from impl.cluster import local, settings
 from impl.cluster.creation import LOCAL, free_ports, make
 from impl.cluster.files import AUTHORITY, TOKEN
 from impl.cluster.status import leader
-from impl.store.client import StoreClient
+from impl.services.store.client import StoreClient
 from tests.benchmarks.measure import Unavailable
 from tests.benchmarks.table import head, row
 

@@ -13,7 +13,7 @@ from impl.cluster import membership, settings
 from impl.cluster.client import SILENT, Unanswered
 from impl.cluster.creation import make
 from impl.cluster.status import without_majority
-from impl.store.client import StoreClient
+from impl.services.store.client import StoreClient
 
 
 def test_ctrl_c_names_no_line_of_quorate(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -274,7 +274,7 @@ def test_a_large_history_may_be_on_one_line(template: str, tmp_path: Path) -> No
 
 def test_a_compressed_journal_may_have_a_long_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from checker.cli.journals import is_journal
-    from impl.journal_reader import _lines
+    from impl.storage.journal_reader import _lines
 
     monkeypatch.setattr(text, "MAX_LINE", 100)
     lines = [{"format": "quorate-journal"}, {"snapshot": "x" * 1000}]

@@ -10,16 +10,17 @@ from pathlib import Path
 from typing import Any
 
 from checker.lang import Timeout
-from impl.archive import Archive
 from impl.calls import ask
-from impl.cluster.assembly import Assembly, Place, assemble
 from impl.cluster.settings import Timing
-from impl.disk import SQLiteDisk
 from impl.host import Host
-from impl.journal import FILE, Journal, Silence
 from impl.node import Input
-from impl.store import operations as op
-from impl.store.protocol import command_of
+from impl.services.assembly import Assembly, Place
+from impl.services.registry import assemble
+from impl.services.store import operations as op
+from impl.services.store.protocol import command_of
+from impl.storage.archive import Archive
+from impl.storage.disk import SQLiteDisk
+from impl.storage.journal import FILE, Journal, Silence
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_server import Timer
 

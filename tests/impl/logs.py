@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from impl.store import machine
-from impl.store import operations as op
-from impl.store.changes import Change, Changes
-from impl.store.watching import Keys, Watcher, Watchers
+from impl.services.store import machine
+from impl.services.store import operations as op
+from impl.services.store.changes import Change, Changes
+from impl.services.store.watching import Keys, Watcher, Watchers
 
 
 class Log:

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from impl.archive import Archive
 from impl.node import Node, Service
+from impl.services.store.protocol import EMPTY, codec_of, storing
+from impl.services.store.replicated import Replicated
 from impl.simulation.cluster import Parts
-from impl.store.protocol import EMPTY, codec_of, storing
-from impl.store.replicated import Replicated
+from impl.storage.archive import Archive
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_store import StoreServer
 

@@ -1,4 +1,4 @@
-"""Raft whose leaders send new entries while they write them, as `impl.store.early_entries` lets them.
+"""Raft whose leaders send new entries while they write them, as `impl.services.store.early_entries` lets them.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section 10.2.1.
 

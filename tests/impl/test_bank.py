@@ -12,14 +12,14 @@ from attrs import frozen
 from checker.lang import Request
 from checker.lang.values import number_of
 from checker.traces.nodes import Explained, validate
-from impl.archive import Archive
-from impl.bank.ledger import Ledger, Transfer, transfer_of
-from impl.bank.service import PREFIX, BankService
 from impl.codec import Codec
 from impl.node import Input, Node
+from impl.services.bank.ledger import Ledger, Transfer, transfer_of
+from impl.services.bank.service import PREFIX, BankService
 from impl.simulation.cluster import Cluster, Parts
 from impl.simulation.faults import NONE, Crash
-from impl.simulation.journal import Notes
+from impl.simulation.schedules import Notes
+from impl.storage.archive import Archive
 from specs.transactions import three_phase_commit_site as three_phase
 from specs.transactions import two_phase_commit_site as two_phase
 from specs.transactions.three_phase_commit_site import ThreePhaseCommitSite

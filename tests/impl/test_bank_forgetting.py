@@ -17,16 +17,17 @@ from checker.cli.app import group
 from checker.cli.client_histories import violation_seen
 from checker.lang import Request
 from checker.traces.nodes import Explained, Unexplained, validate
-from impl.bank.client import BankClient
-from impl.bank.forgetting import Forgetting
-from impl.bank.http import FORGOTTEN
-from impl.bank.ledger import Transfer, number_of
-from impl.bank.numbers import DATED, date_of, new_number, seconds_of
-from impl.bank.simulated import Customer
-from impl.cluster.assembly import Place, assemble
 from impl.cluster.creation import make
 from impl.cluster.settings import Timing
 from impl.node import Input
+from impl.services.assembly import Place
+from impl.services.bank.client import BankClient
+from impl.services.bank.forgetting import Forgetting
+from impl.services.bank.http import FORGOTTEN
+from impl.services.bank.ledger import Transfer, number_of
+from impl.services.bank.numbers import DATED, date_of, new_number, seconds_of
+from impl.services.bank.simulated import Customer
+from impl.services.registry import assemble
 from impl.simulation.cluster import Cluster, Parts
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import Run, play, schedule

@@ -9,12 +9,12 @@ import pytest
 
 from checker.lang import Receive, Request, frozen
 from impl.calls import ask
-from impl.disk import SQLiteDisk
 from impl.node import Input
+from impl.services.store.simulated import SimulatedStore
+from impl.services.store.timing import MOST_GATHERED
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
-from impl.store.simulated import SimulatedStore
-from impl.store.timing import MOST_GATHERED
+from impl.storage.disk import SQLiteDisk
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import AppendReply, Timer
 from specs.consensus.raft_store import StoreServer

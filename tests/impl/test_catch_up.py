@@ -12,26 +12,27 @@ import pytest
 
 from checker.lang import Map, Receive, Send, Start, evolve
 from checker.lang.errors import CallError
-from impl import frames
-from impl.archive import Archive
 from impl.cluster import local, membership
-from impl.cluster.assembly import Place, assemble
 from impl.cluster.membership import Standing
 from impl.cluster.settings import Timing
 from impl.codec import Malformed
-from impl.disk import SQLiteDisk
 from impl.host import Host
-from impl.journal import SPARING_LEARNERS, VERSION, Silence
+from impl.network import frames
 from impl.node import Input
-from impl.store import operations as op
-from impl.store.lagging_nodes import PORTION_ENTRIES
-from impl.store.leadership import TAKES_OVER
-from impl.store.members import Joined, members
-from impl.store.packed_states import unpack_state
-from impl.store.pieces import pieces
-from impl.store.protocol import EMPTY, NOTHING_TO_DO, REQUESTS, WHOLE, apply, command_of
-from impl.store.snapshot import CompactedLog
-from impl.store.timing import NEARLY
+from impl.services.assembly import Place
+from impl.services.registry import assemble
+from impl.services.store import operations as op
+from impl.services.store.lagging_nodes import PORTION_ENTRIES
+from impl.services.store.leadership import TAKES_OVER
+from impl.services.store.members import Joined, members
+from impl.services.store.packed_states import unpack_state
+from impl.services.store.pieces import pieces
+from impl.services.store.protocol import EMPTY, NOTHING_TO_DO, REQUESTS, WHOLE, apply, command_of
+from impl.services.store.snapshot import CompactedLog
+from impl.services.store.timing import NEARLY
+from impl.storage.archive import Archive
+from impl.storage.disk import SQLiteDisk
+from impl.storage.journal import SPARING_LEARNERS, VERSION, Silence
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role
 from specs.consensus.raft_snapshots import InstallSnapshot
@@ -187,7 +188,7 @@ def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatc
 def test_a_connection_that_ends_at_once_repeats_no_message(secured, monkeypatch):  # noqa: F811 - the fixture
     """A new node calls all first nodes, and hangs up where another node has taken the place of one."""
     monkeypatch.setattr(frames, "REST_S", 3600)
-    monkeypatch.setattr("impl.links.LASTS_S", 3600)
+    monkeypatch.setattr("impl.network.links.LASTS_S", 3600)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
 
     async def talk():

@@ -12,13 +12,14 @@ import httpx
 import pytest
 
 from checker.lang import Map
-from impl.archive import Archive
-from impl.cluster.assembly import Place, assemble
 from impl.cluster.settings import Timing
-from impl.disk import SQLiteDisk
 from impl.host import Host
-from impl.journal import Silence
-from impl.replicas import causal
+from impl.services.assembly import Place
+from impl.services.registry import assemble
+from impl.services.replicas import causal
+from impl.storage.archive import Archive
+from impl.storage.disk import SQLiteDisk
+from impl.storage.journal import Silence
 from specs.consistency.causal_replica import Progress
 from specs.consistency.histories import Replica
 

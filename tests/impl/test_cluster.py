@@ -19,10 +19,10 @@ from attrs import evolve
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from impl.bank.client import BankClient
 from impl.cluster import local, settings
 from impl.cluster.creation import make
-from impl.store.client import StoreClient
+from impl.services.bank.client import BankClient
+from impl.services.store.client import StoreClient
 
 NODES = ("n1", "n2", "n3")
 

@@ -12,10 +12,10 @@ from hypothesis import strategies as st
 
 from checker.lang import Map
 from impl.codec import BYTES, MOST_HOOKS, Codec, Malformed
-from impl.store import machine
-from impl.store import operations as op
-from impl.store.protocol import EMPTY, REQUESTS
-from impl.store.snapshot import CompactedLog
+from impl.services.store import machine
+from impl.services.store import operations as op
+from impl.services.store.protocol import EMPTY, REQUESTS
+from impl.services.store.snapshot import CompactedLog
 from specs.consensus.raft_server import AppendEntries, Command, Entry, VoteReply
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_snapshots import InstallSnapshot, Message

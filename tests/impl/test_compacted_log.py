@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from impl.store import operations as op
-from impl.store.protocol import EMPTY, REQUESTS
-from impl.store.snapshot import CompactedLog
+from impl.services.store import operations as op
+from impl.services.store.protocol import EMPTY, REQUESTS
+from impl.services.store.snapshot import CompactedLog
 from specs.consensus.raft_server import Entry
 
 ENTRIES = tuple(

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from checker.lang import Map, Send, SetTimer, evolve
-from impl.store import operations as op
-from impl.store.earlier_versions import readable
-from impl.store.members import members
-from impl.store.protocol import EMPTY, NOTHING_TO_DO, command_of, storing
-from impl.store.snapshot import CompactedLog
+from impl.services.store import operations as op
+from impl.services.store.earlier_versions import readable
+from impl.services.store.members import members
+from impl.services.store.protocol import EMPTY, NOTHING_TO_DO, command_of, storing
+from impl.services.store.snapshot import CompactedLog
 from specs.consensus.raft_server import AppendEntries, Entry, Node, Role, Timer
 from specs.consensus.raft_snapshots import InstallSnapshot
 from specs.consensus.raft_store import HintingServer

@@ -13,11 +13,11 @@ from checker import check
 from checker.cli.journals import explain
 from checker.lang import Receive, Request, Timeout
 from impl.calls import ask
-from impl.journal import FILE, Journal
 from impl.node import Batch, Input
+from impl.services.store.early_entries import early_steps
+from impl.services.store.protocol import storing
 from impl.simulation.cluster import Parts
-from impl.store.early_entries import early_steps
-from impl.store.protocol import storing
+from impl.storage.journal import FILE, Journal
 from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import AppendEntries, AppendReply, Timer, VoteReply
 from specs.consensus.raft_snapshots import Compaction

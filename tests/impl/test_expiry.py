@@ -12,14 +12,14 @@ from hypothesis import strategies as st
 
 from checker.cli.client_histories import violation_seen
 from checker.cli.simulate_cluster import judge
+from impl.services.store import machine
+from impl.services.store import operations as op
+from impl.services.store.lease_timer import AHEAD, wait_ms
+from impl.services.store.leases import TICK_MS
+from impl.services.store.simulated import SimulatedStore
 from impl.simulation.cluster import Cluster
 from impl.simulation.faults import NONE, Faults
 from impl.simulation.schedules import play, schedule
-from impl.store import machine
-from impl.store import operations as op
-from impl.store.leases import TICK_MS
-from impl.store.passing_time import AHEAD, wait_ms
-from impl.store.simulated import SimulatedStore
 
 
 def leased(key: str, lease_ms: int, value: bytes = b"") -> op.Transact:

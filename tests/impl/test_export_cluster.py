@@ -17,12 +17,12 @@ from checker.lang.errors import CallError
 from impl.cluster import local, settings
 from impl.cluster.client import Client, Unanswered
 from impl.cluster.creation import make
-from impl.store.client import StoreClient
-from impl.store.export_client import fetch
-from impl.store.export_file import read
-from impl.store.export_lines import head_of, lines
-from impl.store.machine import State
-from impl.store.operations import Entry
+from impl.services.store.client import StoreClient
+from impl.services.store.export_client import fetch
+from impl.services.store.export_file import read
+from impl.services.store.export_lines import head_of, lines
+from impl.services.store.machine import State
+from impl.services.store.operations import Entry
 
 NODES = ("n1", "n2", "n3")
 

@@ -18,11 +18,11 @@ from attrs import fields, has
 
 from checker.lang import evolve
 from checker.lang.errors import CallError
-from impl.store import machine
-from impl.store import operations as op
-from impl.store.export_file import check_new, copy, export_to, read
-from impl.store.export_lines import ITEMS, head_of, last_line, lines
-from impl.store.pieces import TABLES
+from impl.services.store import machine
+from impl.services.store import operations as op
+from impl.services.store.export_file import check_new, copy, export_to, read
+from impl.services.store.export_lines import ITEMS, head_of, last_line, lines
+from impl.services.store.pieces import TABLES
 
 
 def after(*operations: op.Operation, sessions: int = 0) -> machine.State:

@@ -11,10 +11,10 @@ import httpx
 import pytest
 from starlette.applications import Starlette
 
-from impl.store import machine
-from impl.store import operations as op
-from impl.store.export_lines import AT_ONCE
-from impl.store.export_route import ExportRoute, gently
+from impl.services.store import machine
+from impl.services.store import operations as op
+from impl.services.store.export_lines import AT_ONCE
+from impl.services.store.export_route import ExportRoute, gently
 from impl.tables import Table
 
 ENTRIES = Table([(f"key {number}", op.Entry(b"x" * 500, number)) for number in range(1, 1001)])

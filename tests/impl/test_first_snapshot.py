@@ -11,15 +11,24 @@ from typing import Any
 import pytest
 
 from checker.lang import Receive, Send, Start, Timeout, evolve
-from impl.archive import Archive
 from impl.calls import ask
 from impl.cluster.creation import make
 from impl.node import Batch, Input, Step
-from impl.store import first_snapshot, machine
-from impl.store import operations as op
-from impl.store.first_snapshot import LAP, LATEST, STEP, begin, begun, next_revision, records, renewed
-from impl.store.protocol import command_of
-from impl.store.snapshot import Applied, CompactedLog
+from impl.services.store import first_snapshot, machine
+from impl.services.store import operations as op
+from impl.services.store.first_snapshot import (
+    LAP,
+    LATEST,
+    STEP,
+    begin,
+    begun,
+    next_revision,
+    records,
+    renewed,
+)
+from impl.services.store.protocol import command_of
+from impl.services.store.snapshot import Applied, CompactedLog
+from impl.storage.archive import Archive
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_server import Role, Timer
 from specs.consensus.raft_snapshots import Compaction

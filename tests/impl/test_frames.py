@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from impl import frames
 from impl.codec import Malformed
-from impl.frames import HEADER, MAX_UNSENT, PART, FrameReader, FrameWriter, Holds, header
+from impl.network import frames
+from impl.network.frames import HEADER, MAX_UNSENT, PART, FrameReader, FrameWriter, Holds, header
 
 LONG = Random(0).randbytes(MAX_UNSENT) + b"the end"
 PIECES = MAX_UNSENT // PART + 1

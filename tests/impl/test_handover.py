@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from impl import host
-from impl.store import server
+from impl.services.store import server
 from specs.consensus.raft_server import AppendReply, Role
 from tests.impl.hosts import NODES, Hosts
 

@@ -11,12 +11,11 @@ from typing import Any
 import httpx
 import pytest
 
-from impl.cluster.assembly import SERVICES
-from impl.health import LEADS, LIVE, READY
-from impl.metrics import Figures
-from impl.store import leadership
-from impl.vitals import Vitals
-from impl.web import application
+from impl.http.application import application
+from impl.http.health import LEADS, LIVE, READY
+from impl.monitoring.metrics import Figures, Vitals
+from impl.services.registry import SERVICES
+from impl.services.store import leadership
 from specs.consensus.raft_server import Timer
 from tests.impl.hosts import NODES, Hosts
 from tests.impl.test_web import asked

@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from impl.addresses import Address
 from impl.cluster.creation import free_ports
-from impl.disk import SQLiteDisk
 from impl.host import MAX_BYTES, Host
-from impl.journal import Silence
-from impl.links import Links
-from impl.tls import Security
+from impl.network.addresses import Address
+from impl.network.links import Links
+from impl.network.tls import Security
+from impl.storage.disk import SQLiteDisk
+from impl.storage.journal import Silence
 from specs.consensus.raft_server import AppendEntries, Entry
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_snapshots import Message

@@ -9,7 +9,7 @@ from attrs import evolve
 
 from impl.cluster.identity import CODEC, Forgotten, Identities, Identity, Introduction
 from impl.codec import Malformed
-from impl.frames import MAX_INTRODUCTION
+from impl.network.frames import MAX_INTRODUCTION
 
 NODES = ("n1", "n2", "n3")
 LOST = "n2 has lost its memory: quorate cluster replace n2"

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from impl import disk as disks
-from impl.disk import DiskError, SQLiteDisk
-from impl.integrity import Owner
+from impl.storage import disk as disks
+from impl.storage.disk import DiskError, SQLiteDisk
+from impl.storage.integrity import Owner
 
 ME = Owner("n1", "ours")
 

@@ -16,9 +16,9 @@ from checker.lang import CancelTimer, Send, SetTimer, Start, evolve
 from checker.lang.errors import CallError
 from checker.lang.journal import Noted, Stepped
 from checker.traces.nodes import Explained, validate
-from impl import journal_reader
-from impl.journal import FILE
-from impl.store.digests import AT_ONCE
+from impl.services.store.digests import AT_ONCE
+from impl.storage import journal_reader
+from impl.storage.journal import FILE
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_server import Timer, VoteReply
 from tests.impl.hosts import NODES, Hosts, parts_of
@@ -167,7 +167,7 @@ def test_a_journal_leaves_room_for_the_data(
 ) -> None:
     """On a disk that is almost full the node runs without one."""
     room = SimpleNamespace(total=1000, free=free)
-    monkeypatch.setattr("impl.journal.shutil.disk_usage", lambda place: room)
+    monkeypatch.setattr("impl.storage.journal.shutil.disk_usage", lambda place: room)
 
     async def live() -> None:
         hosts = Hosts(tmp_path)

@@ -15,10 +15,10 @@ from impl.calls import Refused, ask
 from impl.cluster import local, settings
 from impl.cluster.creation import make
 from impl.cluster.status import leader
-from impl.journal import FILE
 from impl.node import Input
-from impl.store import operations as op
-from impl.store.protocol import command_of
+from impl.services.store import operations as op
+from impl.services.store.protocol import command_of
+from impl.storage.journal import FILE
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import Role, Timer
 from specs.consensus.raft_transfer import Transfer

@@ -11,18 +11,18 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from impl import inbox
-from impl.addresses import Address
 from impl.cluster import certificates
 from impl.cluster.creation import free_ports
 from impl.cluster.identity import Identities
 from impl.cluster.introductions import Introductions
-from impl.frames import MAX_FRAME
-from impl.greetings import MAX_GREETING, VERSION
-from impl.links import Links
+from impl.network import messages as inbox
+from impl.network.addresses import Address
+from impl.network.frames import MAX_FRAME
+from impl.network.greetings import MAX_GREETING, VERSION
+from impl.network.links import Links
+from impl.network.peers import TRUSTING
+from impl.network.tls import Security
 from impl.node import Changes
-from impl.peers import TRUSTING
-from impl.tls import Security
 from specs.consensus.raft_server import AppendEntries, Entry, VoteReply
 from specs.consensus.raft_snapshots import Message
 from tests.impl.parts import CODEC
@@ -161,7 +161,7 @@ def test_a_node_of_an_earlier_version_gets_only_what_it_knows(
 ) -> None:
     """It greets with an integer, and is forgotten when it goes."""
     if earlier:
-        monkeypatch.setattr("impl.greetings.GREETS_AS", VERSION)
+        monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
         async with pair(secured) as (one, two, _):
@@ -181,7 +181,7 @@ def test_a_node_of_an_earlier_version_gets_nothing_once_it_is_forgotten(
     secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """If the connection that it has opened ends, the one to it ends as well: it would get what it does not know."""
-    monkeypatch.setattr("impl.greetings.GREETS_AS", VERSION)
+    monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
         async with pair(secured) as (one, two, _):
@@ -204,7 +204,7 @@ def test_a_long_message_is_no_silence_and_not_repeated_at_once(
     command: Any = b"x" * (3 << 20)
     snapshot = AppendEntries(1, 0, 0, (Entry(1, command),), 0)
     if earlier:
-        monkeypatch.setattr("impl.greetings.GREETS_AS", VERSION)
+        monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def talk() -> None:
         async with pair(secured) as (one, two, _):

@@ -6,12 +6,12 @@ import asyncio
 
 import pytest
 
-from impl.addresses import Address
 from impl.cluster.creation import LOCAL, free_ports
-from impl.greetings import VERSION
-from impl.store.members import Joined, members
-from impl.store.roster import Roster
-from impl.tls import Security
+from impl.network.addresses import Address
+from impl.network.greetings import VERSION
+from impl.network.tls import Security
+from impl.services.store.members import Joined, members
+from impl.services.store.roster import Roster
 from specs.consensus.raft_server import Node, VoteReply
 from tests.impl.parts import NAMES
 from tests.impl.test_links import Listener, until
@@ -57,7 +57,7 @@ def test_a_node_that_joins_is_heard_and_one_that_leaves_is_told() -> None:
 
 def test_a_former_node_of_an_earlier_version_holds_nothing_up(monkeypatch: pytest.MonkeyPatch) -> None:
     """While a member runs one, the store refuses what that version does not know.  A former node is no member."""
-    monkeypatch.setattr("impl.greetings.GREETS_AS", VERSION)
+    monkeypatch.setattr("impl.network.greetings.GREETS_AS", VERSION)
 
     async def run() -> None:
         places = [Address(LOCAL, port) for port in free_ports(2)]

@@ -13,7 +13,7 @@ WRITES = """
 import sys
 from pathlib import Path
 from impl.cluster.log_file import LogFile
-from impl.logs import logger
+from impl.monitoring.logs import logger
 folder = Path(sys.argv[1])
 log, file = logger("n1"), LogFile(folder, most=500, keeps=2)
 for number in range(40):
@@ -66,5 +66,7 @@ def test_a_log_that_leads_elsewhere_is_left_alone(tmp_path: Path) -> None:
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="this system has no disk that is always full")
 def test_a_full_disk_takes_lines_and_nothing_else() -> None:
     """The process goes on, and ends as it would have."""
-    code = 'from impl.logs import logger\nlog = logger("n1")\nlog("a")\nlog("b")\nraise SystemExit(7)'
+    code = (
+        'from impl.monitoring.logs import logger\nlog = logger("n1")\nlog("a")\nlog("b")\nraise SystemExit(7)'
+    )
     assert process(code, Path(), Path("/dev/full")) == 7

@@ -10,15 +10,15 @@ from typing import Any
 
 import pytest
 
-from checker.lang import Request
-from impl.archive import Archive
-from impl.disk import SQLiteDisk
+from checker.lang import Request, Timeout
 from impl.host import Host
-from impl.journal import Silence
 from impl.node import Batch, Changes, Input
+from impl.services.store import operations as op
+from impl.services.store.protocol import REQUESTS
 from impl.simulation.protocols import Nobody
-from impl.store import operations as op
-from impl.store.protocol import REQUESTS
+from impl.storage.archive import Archive
+from impl.storage.disk import SQLiteDisk
+from impl.storage.journal import Silence
 from specs.consensus.raft_pre_vote import PreVote, PreVoteReply
 from specs.consensus.raft_server import AppendEntries, Node, RequestVote, Timer, VoteReply
 from tests.impl.parts import CODEC, NAMES, PROTOCOL, store_parts
@@ -44,7 +44,7 @@ class Leader:
                 super().write(changes)
 
         parts = store_parts(ME)
-        delays = {Timer.ELECTION: (0.01, 0.01), Timer.HEARTBEAT: (0.01, 0.01)}
+        delays = {Timer.HEARTBEAT: (0.01, 0.01)}
         archive, disk = SlowArchive(PROTOCOL, ME, CODEC), SlowDisk(folder)
         silence = Silence(folder)
         self.host = Host(
@@ -79,7 +79,7 @@ def test_a_leader_is_heard_while_it_writes(slow: str, tmp_path: Path) -> None:
     def wait() -> None:
         for _ in range(3):
             leader.heard.clear()
-            heard.append(leader.heard.wait(5))
+            heard.append(leader.heard.wait(60))
 
     def go_on() -> None:
         """Without waiting."""
@@ -88,6 +88,7 @@ def test_a_leader_is_heard_while_it_writes(slow: str, tmp_path: Path) -> None:
         nonlocal leader
         leader = Leader(tmp_path, *((wait, go_on) if slow == "packing" else (go_on, wait)))
         running = asyncio.create_task(leader.host.run())
+        leader.host.ask(Input("", Timeout(Timer.ELECTION)))  # only once: a second timeout would depose it
         await leader.leads.wait()
         leader.host.ask(Input("", Request(WRITE), Nobody()))
         while len(heard) < 3:

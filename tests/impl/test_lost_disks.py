@@ -15,14 +15,15 @@ from checker.cli.app import group
 from checker.cli.client_histories import violation_seen
 from checker.cli.simulate_cluster import judge
 from impl.cluster import local, settings
-from impl.cluster.assembly import SERVICES, Place, assemble
 from impl.cluster.creation import make
 from impl.cluster.identity import Introduction
 from impl.cluster.settings import Timing
+from impl.services.assembly import Place
+from impl.services.registry import SERVICES, assemble
+from impl.services.store.client import StoreClient
 from impl.simulation.faults import Faults
 from impl.simulation.lost_disks import Memory
 from impl.simulation.schedules import play, schedule
-from impl.store.client import StoreClient
 
 NODES = ("n1", "n2", "n3")
 LOST = Faults(lost_disks=1)

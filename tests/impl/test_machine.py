@@ -6,10 +6,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from impl.store import machine
-from impl.store import operations as op
-from impl.store.http import listed
-from impl.store.protocol import apply, command_of
+from impl.services.store import machine
+from impl.services.store import operations as op
+from impl.services.store.http import listed
+from impl.services.store.protocol import apply, command_of
 
 
 def answers(*requests: op.Operation | op.Request) -> list[op.Answer]:

@@ -19,7 +19,7 @@ from click.testing import CliRunner
 from checker.cli.app import group
 from impl.cluster import local, ports, settings
 from impl.cluster.creation import make
-from impl.disk import DiskError, SQLiteDisk
+from impl.storage.disk import DiskError, SQLiteDisk
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:

@@ -7,15 +7,15 @@ from typing import Any
 import pytest
 
 from checker.lang import Map, Receive, Request, Send, Timeout, evolve
-from impl.archive import Archive
 from impl.codec import Malformed
 from impl.node import Batch, Input, Step
+from impl.services.store.members import Joined, Members, first, members
+from impl.services.store.protocol import EMPTY, NOTHING_TO_DO, codec_of
+from impl.services.store.replicated import Replicated
+from impl.services.store.roster import Roster
+from impl.services.store.snapshot import CompactedLog
 from impl.simulation.protocols import Nobody
-from impl.store.members import Joined, Members, first, members
-from impl.store.protocol import EMPTY, NOTHING_TO_DO, codec_of
-from impl.store.replicated import Replicated
-from impl.store.roster import Roster
-from impl.store.snapshot import CompactedLog
+from impl.storage.archive import Archive
 from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role, Timer
 from specs.consensus.raft_snapshots import InstallSnapshot

@@ -20,10 +20,10 @@ from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import make
 from impl.cluster.membership import Operator
-from impl.journal import FILE
-from impl.store.client import StoreClient
-from impl.store.timing import MAX_LOG
-from impl.store.watch_client import Watching
+from impl.services.store.client import StoreClient
+from impl.services.store.timing import MAX_LOG
+from impl.services.store.watch_client import Watching
+from impl.storage.journal import FILE
 from impl.torture.clients import Clients
 
 ANSWERS = 60

@@ -14,13 +14,13 @@ from starlette.exceptions import HTTPException
 
 from checker.lang import Request
 from impl.calls import Refused
+from impl.http.application import mistaken, refused
 from impl.node import Input
+from impl.services.store import membership_route
+from impl.services.store.members import Joined, members
+from impl.services.store.membership_route import Membership
+from impl.services.store.server import StoreNode
 from impl.simulation.protocols import Nobody
-from impl.store import membership_route
-from impl.store.members import Joined, members
-from impl.store.membership_route import Membership
-from impl.store.server import StoreNode
-from impl.web import mistaken, refused
 from specs.consensus.raft_server import Node
 from tests.impl.hosts import NODES, Hosts
 

@@ -18,14 +18,14 @@ from hypothesis import strategies as some
 from checker.lang.errors import CallError
 from impl.cluster import settings as clusters
 from impl.cluster.creation import make
-from impl.cluster.server import server_at
-from impl.inbox import INSTANCE
-from impl.replicas.register_names import instance_of, name_of
-from impl.store import http, machine
-from impl.store import operations as op
-from impl.store.client import StoreClient
-from impl.store.protocol import command_of, request_of
-from impl.web import application
+from impl.http.application import application
+from impl.http.server import server_at
+from impl.network.messages import INSTANCE
+from impl.services.replicas.register_names import instance_of, name_of
+from impl.services.store import http, machine
+from impl.services.store import operations as op
+from impl.services.store.client import StoreClient
+from impl.services.store.protocol import command_of, request_of
 
 ODD = [
     "a\n", "a", "\na", "a\nb", "\n", "a\r\n", "a\x00", "\x00", "a/b", "a//b", "/a", "a/", "/", "//", ".", "..", "./a", "a/../b",

@@ -5,8 +5,8 @@ from __future__ import annotations
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from impl.cluster.notices import Notices
-from impl.vitals import STARTS, Vitals
+from impl.cluster.upkeep import Notices
+from impl.monitoring.metrics import STARTS, Vitals
 
 
 class Told:

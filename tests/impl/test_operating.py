@@ -17,7 +17,7 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from impl.cluster import certificates, files, local, settings
 from impl.cluster.creation import make
-from impl.store.client import StoreClient
+from impl.services.store.client import StoreClient
 
 PAGE = Path(__file__).parents[2] / "docs" / "operating.md"
 NODES = ("n1", "n2", "n3")

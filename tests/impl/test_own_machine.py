@@ -10,12 +10,12 @@ import pytest
 
 from impl.cluster import lineage, process, settings
 from impl.cluster.creation import make
+from impl.cluster.files import LISTENS
 from impl.cluster.lineage import BORN
-from impl.cluster.pid_files import LISTENS
 from impl.cluster.ports import LOCAL, is_free
 from impl.cluster.process import live
-from impl.disk import DiskError
-from impl.whole_files import write_whole
+from impl.storage.atomic_files import write_whole
+from impl.storage.disk import DiskError
 
 
 def test_a_port_is_free_until_somebody_listens() -> None:

@@ -9,11 +9,11 @@ import pytest
 
 from impl.codec import NotYet
 from impl.packing import MANY, PART, Parts, in_parts
-from impl.store import operations as op
-from impl.store.machine import State
-from impl.store.packed_states import Packing
-from impl.store.protocol import REQUESTS, apply, command_of
-from impl.store.snapshot import Applied
+from impl.services.store import operations as op
+from impl.services.store.machine import State
+from impl.services.store.packed_states import Packing
+from impl.services.store.protocol import REQUESTS, apply, command_of
+from impl.services.store.snapshot import Applied
 from specs.consensus.raft_server import Entry
 
 

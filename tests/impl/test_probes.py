@@ -10,13 +10,14 @@ import pytest
 
 from checker.cli.journals import explain
 from checker.lang import Map, Receive, Request, Start, Timeout, evolve
-from impl import journal
-from impl.cluster.assembly import Place, assemble
 from impl.cluster.settings import Timing
 from impl.node import Input
-from impl.store.lagging_nodes import BEHIND
-from impl.store.protocol import EMPTY, NOTHING_TO_DO
-from impl.store.snapshot import CompactedLog
+from impl.services.assembly import Place
+from impl.services.registry import assemble
+from impl.services.store.lagging_nodes import BEHIND
+from impl.services.store.protocol import EMPTY, NOTHING_TO_DO
+from impl.services.store.snapshot import CompactedLog
+from impl.storage import journal
 from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import AppendReply, Entry, Node, Role, Timer, VoteReply
 from tests.impl.parts import PROTOCOL

@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from impl.calls import Pending, Refused
-from impl.metrics import Figures
-from impl.store import reads
+from impl.monitoring.metrics import Figures
+from impl.services.store import reads
 
 
 def test_reads_that_come_during_a_round_share_the_next() -> None:

@@ -8,11 +8,11 @@ import pytest
 
 from checker.lang import Receive, Request, Timeout, evolve
 from impl.node import Input
+from impl.services.store import operations as op
+from impl.services.store.protocol import EMPTY, REQUESTS, storing
+from impl.services.store.replicated import Replicated
+from impl.services.store.roster import Roster
 from impl.simulation.cluster import Parts
-from impl.store import operations as op
-from impl.store.protocol import EMPTY, REQUESTS, storing
-from impl.store.replicated import Replicated
-from impl.store.roster import Roster
 from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import (
     AppendEntries,
@@ -150,7 +150,7 @@ def after_many_keys(
     connected: list[str], monkeypatch: pytest.MonkeyPatch, first_commit: int = 10
 ) -> tuple[Parts, list[Any]]:
     """A leader whose followers have just caught up with many changed keys, and what is due."""
-    monkeypatch.setattr("impl.store.replicated.MANY_KEYS", 9000)
+    monkeypatch.setattr("impl.services.store.replicated.MANY_KEYS", 9000)
     parts = leading_with(connected, 10)
     due(parts, Receive(TWO, AppendReply(1, True, first_commit)))
     return parts, due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])

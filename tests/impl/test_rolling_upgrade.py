@@ -20,7 +20,7 @@ from impl.cluster.client import Unanswered
 from impl.cluster.creation import make
 from impl.cluster.membership import Unchanged, add
 from impl.cluster.status import leader
-from impl.store.client import StoreClient
+from impl.services.store.client import StoreClient
 from impl.torture.clients import Clients
 
 ROOT = Path(__file__).parents[2]

@@ -15,8 +15,8 @@ from hypothesis import strategies as st
 from checker.cli.app import group
 from checker.cli.journals import explain, is_journal
 from checker.lang.errors import CallError
-from impl import journal_reader
 from impl.cluster import settings
+from impl.storage import journal_reader
 from tests.impl.hosts import parts_of
 from tests.impl.test_journal import campaign
 

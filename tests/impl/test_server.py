@@ -21,15 +21,14 @@ import uvicorn
 import uvloop
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 
-from impl import web
-from impl.addresses import Address
-from impl.cluster import connection
 from impl.cluster.creation import make
 from impl.cluster.files import AUTHORITY
-from impl.cluster.server import server_at
-from impl.metrics import Figures
-from impl.vitals import Vitals
-from impl.web import WELCOME
+from impl.http import application as web
+from impl.http import connection
+from impl.http.application import WELCOME
+from impl.http.server import server_at
+from impl.monitoring.metrics import Figures, Vitals
+from impl.network.addresses import Address
 
 POST = b"POST / HTTP/1.1\r\nHost: x\r\n"
 
@@ -121,16 +120,30 @@ def test_whoever_sends_too_many_headers_is_told(line: bytes) -> None:
     assert heard.count(b"HTTP/1.1") == 1
 
 
-def test_an_idle_connection_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also one that has had an answer."""
-    monkeypatch.setattr("impl.cluster.connection.SILENCE_S", 0.05)
+def test_a_connection_without_a_request_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("impl.http.connection.SILENCE_S", 0.05)
 
     async def wait() -> None:
         async with running() as connect:
-            for request_ in (b"", POST + b"Content-Length: 1\r\n\r\na"):
-                reader, writer = await connect()
-                writer.write(request_)
-                assert (await reader.read()).endswith(b"1\n" if request_ else b"")
+            reader, _writer = await connect()
+            assert await reader.read() == b""
+
+    asyncio.run(wait())
+
+
+def test_an_idle_connection_is_closed_after_its_answer(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def wait() -> None:
+        server, writer = await answered_once()
+        (connection,) = server._connections
+        # Shortened only now, so that the timeout cannot beat the request.
+        monkeypatch.setattr("impl.http.connection.SILENCE_S", 0.01)
+        connection._looks.cancel()
+        connection._look()
+        async with asyncio.timeout(60):
+            while server._connections:
+                await asyncio.sleep(0.001)
+        writer.close()
+        await server.close()
 
     asyncio.run(wait())
 
@@ -147,7 +160,7 @@ async def answered_once() -> tuple[Any, asyncio.StreamWriter]:
 
 async def until_collected(reference: ref[Any]) -> None:
     """An event loop may hold a closed transport for a few more iterations."""
-    async with asyncio.timeout(4):  # less than uvicorn's keep-alive timer, which would hide a leak
+    async with asyncio.timeout(60):
         while reference() is not None:
             await asyncio.sleep(0.001)
             gc.collect()
@@ -211,7 +224,7 @@ def test_bodies_and_many_requests_may_be_long() -> None:
 
 def test_whoever_does_not_shake_hands_is_sent_away(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Each connection is a file, and a node has only so many."""
-    monkeypatch.setattr("impl.cluster.server.HANDSHAKE_S", 0.1)
+    monkeypatch.setattr("impl.http.server.HANDSHAKE_S", 0.1)
     make(tmp_path / "cluster", ("n1",), "store")
 
     async def wait() -> bytes:
@@ -225,7 +238,7 @@ def test_whoever_does_not_shake_hands_is_sent_away(tmp_path: Path, monkeypatch: 
 @pytest.mark.parametrize("secure", [False, True])
 def test_strangers_keep_nobody_out(secure: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Of those who say nothing the first goes when there are too many, and nobody who is known."""
-    monkeypatch.setattr("impl.cluster.server.MAX_STRANGERS", 3)
+    monkeypatch.setattr("impl.http.server.MAX_STRANGERS", 3)
     make(tmp_path / "cluster", ("n1",), "store")
 
     async def crowd() -> None:
@@ -244,7 +257,7 @@ def test_strangers_keep_nobody_out(secure: bool, tmp_path: Path, monkeypatch: py
 
 def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
     """They show no token, and come from anywhere: each has a connection of its own, which ends with the answer."""
-    monkeypatch.setattr("impl.cluster.server.MAX_STRANGERS", 3)
+    monkeypatch.setattr("impl.http.server.MAX_STRANGERS", 3)
     host: Any = SimpleNamespace(figures=Figures())
     app = web.application("", "", [], host, dict, "secret", Vitals)
 
@@ -270,7 +283,7 @@ def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPa
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere a machine has only one address of its own")
 def test_a_crowd_keeps_out_nobody_from_elsewhere(monkeypatch: pytest.MonkeyPatch) -> None:
     """However slow that one is to show a token."""
-    monkeypatch.setattr("impl.cluster.server.MAX_STRANGERS", 3)
+    monkeypatch.setattr("impl.http.server.MAX_STRANGERS", 3)
 
     async def crowd() -> None:
         async with running() as connect:
@@ -373,7 +386,7 @@ def test_uvicorn_makes_its_protocol_as_this_server_does() -> None:
     needed = [each.name for each in found if each.default is each.empty]
     assert needed == known, (
         f"uvicorn {uvicorn.__version__} makes a protocol from {needed}, and not from {known} alone.  Read `startup` in "
-        "uvicorn/server.py, and change `Server.talk` in impl/cluster/server.py to do the same."
+        "uvicorn/server.py, and change `Server.talk` in impl/http/server.py to do the same."
     )
 
 

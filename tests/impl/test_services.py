@@ -10,13 +10,13 @@ import pytest
 from attrs import evolve
 
 from checker.cli.journals import explain
-from impl.bank.client import BankClient
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import make
 from impl.cluster.status import survey
-from impl.journal import FILE
-from impl.store.client import StoreClient
+from impl.services.bank.client import BankClient
+from impl.services.store.client import StoreClient
+from impl.storage.journal import FILE
 
 pytestmark = pytest.mark.slow
 

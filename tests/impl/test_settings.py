@@ -10,10 +10,10 @@ from attrs import evolve
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from impl.addresses import Address
 from impl.cluster import local, settings
 from impl.cluster.creation import free_ports, make
 from impl.cluster.settings import NodeSettings
+from impl.network.addresses import Address
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:

@@ -14,14 +14,14 @@ from checker.lang.hints import type_arguments
 from checker.lang.values import number_of
 from checker.library.finding import Entry, library
 from checker.traces.nodes import Explained, Unexplained, validate
+from impl.services.store import operations as op
+from impl.services.store.histories import answered, called, wrong_token
+from impl.services.store.simulated import SimulatedStore
+from impl.services.store.simulated_changes import Change
 from impl.simulation.faults import NONE, Faults
 from impl.simulation.protocols import Bared, as_large, roomy
 from impl.simulation.schedules import play, schedule, smallest
-from impl.simulation.services import SUBJECTS
-from impl.store import operations as op
-from impl.store.histories import answered, called, wrong_token
-from impl.store.simulated import SimulatedStore
-from impl.store.simulated_changes import Change
+from impl.simulation.subjects import SUBJECTS
 from specs.consensus.paxos_nodes import PaxosNodes
 from specs.consensus.raft_reads import RaftReadsLed
 from specs.consensus.raft_snapshots import SnapshotServer

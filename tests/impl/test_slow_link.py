@@ -12,7 +12,7 @@ from attrs import evolve
 from impl.cluster import local, settings
 from impl.cluster.creation import make
 from impl.cluster.status import survey
-from impl.store.client import StoreClient
+from impl.services.store.client import StoreClient
 from impl.torture.proxies import Proxies
 from impl.torture.run import ways_between
 

@@ -9,10 +9,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from impl.store import machine, sorted_keys
-from impl.store import operations as op
-from impl.store.changes import Changes
-from impl.store.sorted_keys import SortedKeys, listed
+from impl.services.store import machine, sorted_keys
+from impl.services.store import operations as op
+from impl.services.store.changes import Changes
+from impl.services.store.sorted_keys import SortedKeys, listed
 from impl.tables import Table
 
 KEYS = st.text("ab\U0010ffff", max_size=3)

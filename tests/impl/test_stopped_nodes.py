@@ -12,7 +12,7 @@ import pytest
 
 from checker.lang.errors import CallError
 from impl.cluster.lineage import BORN
-from impl.store.stopped_nodes import folders_of_nodes, read, read_best
+from impl.services.store.stopped_nodes import folders_of_nodes, read, read_best
 from specs.consensus.raft_server import Timer
 from tests.impl.hosts import NODES, Hosts
 from tests.impl.test_upgrades import unpacked
@@ -41,8 +41,10 @@ def left(tmp_path_factory: pytest.TempPathFactory) -> Path:
         await hosts.stop("n2")
         asked = asyncio.create_task(hosts.put("n1", "third", b"3"))
         await hosts.until(lambda: len(hosts.state("n1").log) > hosts.state("n1").commit_index)
+        figures = hosts.up["n1"].figures
+        turns = figures.turns
         hosts.fires("n1", Timer.HEARTBEAT)
-        await asyncio.sleep(0.05)
+        await hosts.until(lambda: figures.turns > turns and figures.write_began is None)
         asked.cancel()
         await hosts.stop("n1")
 

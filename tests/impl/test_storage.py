@@ -12,12 +12,12 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from checker.lang import Receive, Request, Start, Timeout
-from impl.archive import Archive
-from impl.disk import SHORT, DiskError, SQLiteDisk, checksum_of
 from impl.node import Input, Node
-from impl.store import operations as op
-from impl.store.pieces import joined, pieces
-from impl.store.protocol import EMPTY, REQUESTS, apply
+from impl.services.store import operations as op
+from impl.services.store.pieces import joined, pieces
+from impl.services.store.protocol import EMPTY, REQUESTS, apply
+from impl.storage.archive import Archive
+from impl.storage.disk import SHORT, DiskError, SQLiteDisk, checksum_of
 from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Timer, VoteReply
 from specs.consensus.raft_server import Node as Server

@@ -14,14 +14,14 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from impl import reconnection
-from impl.addresses import Address
 from impl.cluster import certificates
 from impl.cluster.creation import make
 from impl.cluster.ports import free_ports
-from impl.logs import News
-from impl.reconnection import Reconnection
-from impl.tls import Security, ShownCertificate
+from impl.monitoring.logs import News
+from impl.network import reconnection
+from impl.network.addresses import Address
+from impl.network.reconnection import Reconnection
+from impl.network.tls import Security, ShownCertificate
 from tests.impl.test_links import Listener, until
 
 ROUNDS = 14

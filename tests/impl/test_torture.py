@@ -1,4 +1,4 @@
-"""`quorate torture` that ends before its time, and its faults for nodes that join."""
+"""`quorate cluster torture` that ends before its time, and its faults for nodes that join."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ from checker.history.budget import Meter, RanOut
 from checker.lang.errors import CallError
 from impl.cluster import local
 from impl.cluster.membership import Unchanged
-from impl.store import operations as op
-from impl.store.client import StoreClient
-from impl.store.histories import answered, called
+from impl.services.store import operations as op
+from impl.services.store.client import StoreClient
+from impl.services.store.histories import answered, called
 from impl.torture import recovery, run
 from impl.torture.clients import Clients
 from impl.torture.nemesis import Nemesis

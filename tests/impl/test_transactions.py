@@ -13,15 +13,15 @@ from starlette.exceptions import HTTPException
 
 from checker.cli.client_histories import violation_seen
 from checker.cli.simulate_cluster import judge
+from impl.services.store import machine
+from impl.services.store import operations as op
+from impl.services.store.json_values import condition_in_json
+from impl.services.store.protocol import REQUESTS, apply, command_of
+from impl.services.store.roster import Roster
+from impl.services.store.server import StoreNode
+from impl.services.store.transactions import transacted, transaction
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
-from impl.store import machine
-from impl.store import operations as op
-from impl.store.json_values import condition_in_json
-from impl.store.protocol import REQUESTS, apply, command_of
-from impl.store.roster import Roster
-from impl.store.server import StoreNode
-from impl.store.transactions import transacted, transaction
 
 A, B, C = (op.Write(key, key.encode()) for key in "abc")
 

@@ -14,13 +14,13 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from impl.addresses import Address
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import LOCAL, make
-from impl.cluster.pid_files import PID
+from impl.cluster.files import PID
 from impl.cluster.settings import NodeSettings
-from impl.store.client import StoreClient
+from impl.network.addresses import Address
+from impl.services.store.client import StoreClient
 
 
 def run(*arguments: str, cluster: Path) -> tuple[int, str]:

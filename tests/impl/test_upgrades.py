@@ -12,10 +12,10 @@ import pytest
 
 from impl.cluster import local, settings
 from impl.cluster.creation import make
-from impl.disk import DiskError, SQLiteDisk
-from impl.integrity import Owner
-from impl.store.client import StoreClient
-from impl.write_count import WriteCount
+from impl.services.store.client import StoreClient
+from impl.storage.disk import DiskError, SQLiteDisk
+from impl.storage.integrity import Owner
+from impl.storage.write_count import WriteCount
 
 RELEASED = Path(__file__).parent.parent / "released"
 

@@ -14,9 +14,9 @@ from random import Random
 
 import pytest
 
-from impl import disk as disks
-from impl import wal
-from impl.disk import PAGE, DiskError, SQLiteDisk
+from impl.storage import disk as disks
+from impl.storage import wal
+from impl.storage.disk import PAGE, DiskError, SQLiteDisk
 
 LOG, WRITE_COUNT = "node.db-wal", "node.db-writes"
 
@@ -49,7 +49,7 @@ def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[SQLiteDisk
 WRITER = """
 import sys
 from pathlib import Path
-from impl import disk as disks
+from impl.storage import disk as disks
 disks.MAX_LOG = 200_000
 disk = disks.SQLiteDisk(Path(sys.argv[1]))
 disk._db.execute("pragma cache_size = 10")  # long writes get into the log before they are whole

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from impl.cluster.creation import make
-from impl.store.client import StoreClient
+from impl.services.store.client import StoreClient
 from tests.impl.test_deployment import run
 
 

@@ -10,14 +10,14 @@ import pytest
 
 from checker.cli.client_histories import violation_seen
 from checker.cli.simulate_cluster import judge
+from impl.services.store import changes as kept
+from impl.services.store import machine, watching
+from impl.services.store import operations as op
+from impl.services.store.changes import Change, Changes, Missing
+from impl.services.store.histories import watched, wrong_watch
+from impl.services.store.watching import Watcher
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
-from impl.store import changes as kept
-from impl.store import machine, watching
-from impl.store import operations as op
-from impl.store.changes import Change, Changes, Missing
-from impl.store.histories import watched, wrong_watch
-from impl.store.watching import Watcher
 from tests.impl.logs import Log
 
 

@@ -13,11 +13,12 @@ import pytest
 from jsonschema import Draft202012Validator
 from openapi_spec_validator import OpenAPIV31SpecValidator, validate
 
-from impl.cluster.assembly import SERVICES, Place, assemble
 from impl.cluster.settings import Timing
-from impl.http_requests import MAX_BODY
-from impl.metrics import Figures
-from impl.replicas.failover import MAX_REGISTERS
+from impl.http.requests import MAX_BODY
+from impl.monitoring.metrics import Figures
+from impl.services.assembly import Place
+from impl.services.registry import SERVICES, assemble
+from impl.services.replicas.failover import MAX_REGISTERS
 
 PLACE = Place("a", ("a", "b", "c"), {}, Timing(), "secret")
 

@@ -15,7 +15,7 @@ from checker.native.remedies import OF_PYTHON
 from checker.proofs.solvers.recheck import recheck
 from impl.cluster import local, settings
 from impl.cluster.creation import make
-from impl.cluster.pid_files import PID
+from impl.cluster.files import PID
 
 ROOT = Path(__file__).parents[2]
 OURS = ("impl.py", "specs/__init__.py", "checker/__init__.py")

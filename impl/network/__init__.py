@@ -1,0 +1,1 @@
+"""Connections between nodes: framing, TLS and reconnection."""

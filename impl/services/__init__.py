@@ -1,0 +1,1 @@
+"""The applications that run on top of the protocols."""

@@ -1,0 +1,1 @@
+"""What a node keeps on disk: its database, integrity checks and journal."""
