@@ -196,7 +196,7 @@ def test_an_ended_connection_holds_no_transport_and_is_counted(monkeypatch) -> N
         transport = ref(kept.transport)
         writer.close()
         await until_collected(transport)
-        kept.reply(200, b"", b"too late")
+        kept._out.write(b"too late")
         assert (server._connections, ended) == (set(), [7])
         await server.close()
 
