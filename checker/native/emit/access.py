@@ -6,8 +6,6 @@ representations, and no nodes but the names of fields.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from checker.compiler.ir.nodes import BOOL, INT
 from checker.lang.types import (
     BagType,
@@ -16,7 +14,6 @@ from checker.lang.types import (
     FiniteType,
     IntType,
     MapType,
-    NoneType,
     RecordType,
     SeqType,
     SetType,
@@ -30,9 +27,6 @@ from checker.native.emit.value import Value
 from checker.native.layout.layouts import Layouts
 from checker.native.layout.names import snake
 from checker.native.layout.shapes import storage_bits
-
-if TYPE_CHECKING:
-    from checker.native.emit.body import Body
 
 
 class Access:
@@ -105,91 +99,6 @@ class Access:
         """The value of a map at a slot."""
         assert isinstance(values.type, MapType)
         return self.stored(f"{values.member('at')}[{slot}]", values.type.value)
-
-    def slot(self, body: Body, values: Value, key: Value) -> Value:
-        """The value of a map at a key; escapes where there is no such key."""
-        kind = values.type
-        assert isinstance(kind, MapType)
-        if key.place and (key.type == kind.key):
-            return self.at_slot(values, key.place)
-        if self.is_own_rank(kind.key):
-            return self.at_slot(values, key.text)
-        low, high = (kind.key.low, kind.key.high) if isinstance(kind.key, IntType) else (None, None)
-        if low is not None and high is not None and low <= key.low and key.high <= high:
-            return self.at_slot(values, shifted(key, low))
-        text = body.operation("slot", (kind,), self.argument(body, key))
-        return self.at_slot(values, text)
-
-    def argument(self, body: Body, value: Value) -> str:
-        """What to pass to a function for a value."""
-        return value.text if self.is_scalar(value.type) else body.materialised(value).address
-
-    def outside(self, body: Body, value: Value) -> str:
-        """Whether a value leaves the bounds of its type."""
-        kind = value.type
-        if not isinstance(kind, IntType):
-            return body.operation("bound", (kind,), self.argument(body, value))
-        text = value.within(v.SHIFT)
-        tests = [f"{text} < {kind.low}"] if kind.low is not None else []
-        tests += [f"{text} > {kind.high}"] if kind.high is not None else []
-        return " || ".join(tests)
-
-    # -- unions --
-
-    def is_option(self, body: Body, value: Value, option: FiniteType) -> Value:
-        """Whether a union holds this option."""
-        if self.representation(value.type) == "codes":
-            known = self._code_of_none(body, value, option)
-            if known is not None:
-                return known
-            return Value(body.operation("is", (value.type, option), value.text), BOOL)
-        tag, number = value.member("tag"), self.layouts.tag(option)
-        return Value(
-            f"{tag} == {number}", BOOL, v.EQUALITY, inverse=f"{tag} != {number}", inverse_rank=v.EQUALITY
-        )
-
-    def _code_of_none(self, body: Body, value: Value, option: FiniteType) -> Value | None:
-        if not isinstance(option, NoneType):
-            return None
-        none = f"{self.layouts.literal(value.type, None)} /* None */"
-        text = value.within(v.RELATION)
-        return Value(
-            f"{text} == {none}", BOOL, v.EQUALITY, inverse=f"{text} != {none}", inverse_rank=v.EQUALITY
-        )
-
-    def as_option(self, body: Body, value: Value, option: FiniteType) -> Value:
-        """What a union holds, where it is known to be this option."""
-        if isinstance(option, NoneType):
-            return Value("0", option)
-        if self.representation(value.type) == "codes":
-            return Value(body.operation("as", (value.type, option), value.text), option)
-        held = Value(value.member("as"), value.type)
-        return self.stored(held.member(self.layouts.member(option)), option)
-
-    def checked_option(self, body: Body, value: Value, option: FiniteType) -> Value:
-        """What a union holds if it is this option; escapes where it is another."""
-        assert isinstance(value.type, UnionType)
-        if len(value.type.options) == 1:
-            return self.as_option(body, value, option)
-        if self.representation(value.type) != "codes":
-            body.escape_unless(self.is_option(body, value, option).text)
-            return self.as_option(body, value, option)
-        return Value(body.operation("as", (value.type, option), value.text), option)
-
-    def begin_option(self, body: Body, place: Value, option: FiniteType) -> Value | None:
-        """Say that a union holds this option; where to put it, unless there is nothing to put."""
-        body.write(f"{place.member('tag')} = {self.layouts.tag(option)};")
-        if isinstance(option, NoneType):
-            return None
-        held = Value(place.member("as"), place.type)
-        return self.stored(held.member(self.layouts.member(option)), option)
-
-
-def shifted(key: Value, low: int) -> str:
-    """The place of an integer among those from `low` on."""
-    if low == 0:
-        return key.text
-    return f"{key.within(v.SUM)} {'-' if low > 0 else '+'} {abs(low)}"
 
 
 BASE_NAMES: dict[type, str] = {

@@ -15,8 +15,9 @@ from checker.native.emit import loops, ranges, subsets, temporal_atoms
 from checker.native.emit.body import Body
 from checker.native.emit.once import kept_over
 from checker.native.emit.sinks import Return, SuccessorSink
+from checker.native.emit.table import ROWS
 from checker.native.emit.unit import Unit, described
-from checker.native.emit.value import Value, at_pointer, negated
+from checker.native.emit.value import Value, negated
 from checker.native.layout.bounds import sites
 
 
@@ -27,19 +28,15 @@ def transition(
 
     `before` writes what is to be done with a successor before it is handed over.
     """
-    body = Body(unit)
+    body = Body(unit, ROWS)
     parameters = []
     if action.state is not None:
-        shown = body.names.fresh(action.state)
-        body.known[action.state] = at_pointer(shown, unit.program.state)
-        parameters.append(f"const State *{shown}")
+        parameters.append(body.declare_parameter(action.state, unit.program.state))
     leave = "continue;" if action.choices else "return;"
     sink = SuccessorSink(unit.program.state, leave, call, before)
     _choose(body, action, 0, lambda: body.deliver(action.body, sink))
     name = unit.c_name("action", action.name)
-    unit.add(
-        name, "void", parameters, body, described(_signature(action), action.doc, action.at), worker=True
-    )
+    body.finish(name, "void", parameters, described(_signature(action), action.doc, action.at), worker=True)
     return name
 
 
@@ -95,7 +92,7 @@ def _checked(body: Body, choice: Choice, inside: Callable[[], None]) -> Callable
         value = _held_as(body, body.known[choice.name], choice)
         body.known[choice.name] = value
         if bounded:
-            body.write(f"if ({body.types.outside(body, value)}) {body.escape()}")
+            body.write(f"if ({body.outside(value)}) {body.escape()}")
         inside()
 
     return check_first
@@ -106,7 +103,7 @@ def _held_as(body: Body, value: Value, choice: Choice) -> Value:
     if body.types.name(value.type) == body.types.name(choice.type):
         return value.typed(choice.type)
     value = body.materialised(value)
-    given = body.types.argument(body, value)
+    given = body.argument(value)
     kinds = (value.type, choice.type)
     if body.types.is_scalar(choice.type):
         return body.named(Value(body.operation("coerce", kinds, given), choice.type), choice.name)
@@ -117,12 +114,8 @@ def _held_as(body: Body, value: Value, choice: Choice) -> Value:
 
 def predicate(unit: Unit, property_: Predicate) -> str:
     """Emit a property, boundary or final predicate; the name of its function."""
-    body = Body(unit)
-    parameters = []
-    for state in property_.states:
-        shown = body.names.fresh(state)
-        body.known[state] = at_pointer(shown, unit.program.state)
-        parameters.append(f"const State *{shown}")
+    body = Body(unit, ROWS)
+    parameters = [body.declare_parameter(state, unit.program.state) for state in property_.states]
     body.deliver(property_.body, Return(property_.body.type, scalar=True))
     if body.escapes:
         unit.escapes = True
@@ -130,7 +123,7 @@ def predicate(unit: Unit, property_: Predicate) -> str:
         body.escapes = False
     name = unit.c_name("property", property_.name)
     title = f"{property_.kind} {property_.name}"
-    unit.add(name, "bool", parameters, body, described(title, property_.doc, property_.at))
+    body.finish(name, "bool", parameters, described(title, property_.doc, property_.at))
     return name
 
 

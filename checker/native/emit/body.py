@@ -10,11 +10,13 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Sized
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import evolve, frozen
 
+from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.nodes import (
+    BOOL,
     And,
     Call,
     Coerce,
@@ -34,15 +36,21 @@ from checker.compiler.ir.nodes import (
 )
 from checker.compiler.ir.walk import everything
 from checker.lang.errors import InternalError
-from checker.lang.types import FiniteType, IntType, NoneType, UnionType
+from checker.lang.types import FiniteType, IntType, MapType, NoneType, SetType, UnionType
 from checker.native.emit.names import Names
-from checker.native.emit.sinks import Into, Sink
-from checker.native.emit.value import CHOICE, INT64_HIGH, INT64_LOW, Value
+from checker.native.emit.unit import Unit
+from checker.native.emit.value import (
+    CHOICE,
+    EQUALITY,
+    INT64_HIGH,
+    INT64_LOW,
+    RELATION,
+    SHIFT,
+    SUM,
+    Value,
+    at_pointer,
+)
 from checker.native.emit.writer import Writer
-
-if TYPE_CHECKING:
-    from checker.native.emit.once import Kept
-    from checker.native.emit.unit import Unit
 
 HARMLESS = (And, Constant, Equal, Every, Field, Is, Keys, Literal, Local, MakeSet, Not, Or, SetOperation)
 """Nodes that always have a value if their operands have."""
@@ -50,6 +58,60 @@ HARMLESS = (And, Constant, Equal, Every, Field, Is, Keys, Literal, Local, MakeSe
 _PATH = re.compile(r"\w+((->|\.)\w+|\[\w+\])*")
 
 Fact = tuple[Expr, FiniteType]
+
+
+class Sink:
+    """What takes a value; `place` is the lvalue in which to build an aggregate, if there is one."""
+
+    leaves = False
+    place: Value | None = None
+
+    def takes(self, body: Body, node: Expr) -> bool:
+        """Whether the sink has emitted this node in a way of its own."""
+        return False
+
+    def accept(self, body: Body, value: Value) -> None:
+        """Take a value that is there."""
+        raise NotImplementedError
+
+    def built(self, body: Body) -> None:
+        """The value now lies in `place`."""
+
+
+class Into(Sink):
+    """A variable or a field: `stored` if integers may be narrower there than 64 bits."""
+
+    def __init__(self, place: Value, *, stored: bool = False) -> None:
+        self.target = place
+        self.place = place
+        self.stored = stored
+
+    def accept(self, body: Body, value: Value) -> None:
+        """Assign it, return it, or hand it over."""
+        if value.text != self.target.text:
+            source = body.materialised(value)
+            text = body.narrowed(source, self.target.type) if self.stored else source.text
+            target = f"*{self.target.pointer}" if self.target.pointer else self.target.text
+            text = f"*{source.pointer}" if source.pointer and text == source.text else text
+            body.write(f"{target} = {text};")
+
+
+@frozen
+class Kept:
+    """Where the value of a call is kept, and the flag that says that it is there."""
+
+    place: Value
+    flag: Value
+
+    def value(self, body: Body, node: Call) -> Value:
+        """The value, computed here unless it was before."""
+        others = body.once
+        body.once = {call: kept for call, kept in others.items() if call != node}
+        with body.writer.block(f"if (!{self.flag.text})"):
+            body.deliver(node, Into(self.place))
+            body.write(f"{self.flag.text} = true;")
+        body.once = others
+        return self.place
 
 
 @frozen
@@ -64,10 +126,10 @@ class Rows:
 class Body:
     """The body of one C function."""
 
-    def __init__(self, unit: Unit) -> None:
+    def __init__(self, unit: Unit, rows: Rows) -> None:
         self.unit = unit
         self.types = unit.types
-        self.rows = unit.rows
+        self.rows = rows
         self.writer = Writer()
         self.names = Names(unit.reserved)
         self.known: dict[str, Value] = {}
@@ -84,7 +146,7 @@ class Body:
         """The node as a C expression, after the statements that it needs."""
         if isinstance(node, Call) and node in self.once:
             return self.once[node].value(self, node)
-        known = self.unit.closed_value(self, node)
+        known = self.fold_constant(node)
         if known is not None:
             return known
         row = self.rows.values.get(type(node))
@@ -106,7 +168,7 @@ class Body:
         if sink.place is not None and self._holds_nothing(node, sink.place):
             sink.built(self)
             return
-        known = self.unit.closed_value(self, node)
+        known = self.fold_constant(node)
         if known is not None:
             sink.accept(self, known)
         elif kind in self.rows.tails:
@@ -126,7 +188,7 @@ class Body:
             return False
         held = self.types.representation(place.type)
         if held == "union" and node.value is None:
-            self.types.begin_option(self, place, NoneType())
+            self.begin_option(place, NoneType())
         elif held in ("sequence", "array", "bag") and isinstance(node.value, Sized) and len(node.value) == 0:
             self.write(self.operation("empty", (place.type,), place.address) + ";")
         else:
@@ -170,6 +232,15 @@ class Body:
 
     # -- statements and names --
 
+    def finish(
+        self, name: str, result: str, parameters: list[str], comment: str, *, worker: bool = False
+    ) -> None:
+        """Add the function to the translation unit. It takes the worker first if it can escape or `worker` is set."""
+        self.unit.escapes = self.unit.escapes or self.escapes
+        if worker or self.escapes:
+            parameters = ["Worker *worker", *parameters]
+        self.unit.add_function(name, result, parameters, self.writer.lines, comment)
+
     def write(self, line: str) -> None:
         """Add a statement."""
         self.writer.write(line)
@@ -179,6 +250,12 @@ class Body:
         name = self.names.fresh(hint or self.types.base_name(kind))
         self.write(f"{self.types.name(kind)} {name}{' = ' + start if start else ''};")
         return Value(name, kind)
+
+    def declare_parameter(self, name: str, kind: FiniteType) -> str:
+        """Bind an IR variable to a new C parameter and return the parameter's declaration."""
+        c_name = self.names.fresh(name)
+        self.known[name] = Value(c_name, kind) if self.types.is_scalar(kind) else at_pointer(c_name, kind)
+        return self.types.layouts.parameter(kind, c_name)
 
     def flag(self, hint: str, start: bool) -> Value:
         """A new truth value that loops may change."""
@@ -220,6 +297,110 @@ class Body:
     def store(self, value: Value, place: Value) -> None:
         """Write a value to a field or an item."""
         Into(place, stored=True).accept(self, value)
+
+    # -- constants --
+
+    def literal(self, kind: FiniteType, value: Any) -> Value:
+        """Return a Python value as a C constant. An integer that does not fit in 64 bits emits an escape."""
+        if isinstance(kind, IntType) and not INT64_LOW <= value <= INT64_HIGH:
+            self.write(self.escape())
+            value = 0
+        return self.unit.literal(kind, value)
+
+    def fold_constant(self, node: Expr) -> Value | None:
+        """Evaluate a node at compile time if it depends only on the model's constants.
+
+        Returns None if the node has free variables, is not worth folding, or fails to evaluate.
+        """
+        if not self.unit.should_fold(node):
+            return None
+        try:
+            value = self.unit.machine.value(node, {})
+            if isinstance(node.type, SetType):
+                return self.unit.static_value(
+                    node.type, value, node.function if isinstance(node, Call) else ""
+                )
+            return self.literal(node.type, value)
+        except (Stuck, InternalError, KeyError):
+            return None
+
+    # -- values of the layout --
+
+    def slot(self, values: Value, key: Value) -> Value:
+        """The value of a map at a key; escapes where there is no such key."""
+        kind = values.type
+        assert isinstance(kind, MapType)
+        if key.place and (key.type == kind.key):
+            return self.types.at_slot(values, key.place)
+        if self.types.is_own_rank(kind.key):
+            return self.types.at_slot(values, key.text)
+        low, high = (kind.key.low, kind.key.high) if isinstance(kind.key, IntType) else (None, None)
+        if low is not None and high is not None and low <= key.low and key.high <= high:
+            return self.types.at_slot(values, shifted(key, low))
+        text = self.operation("slot", (kind,), self.argument(key))
+        return self.types.at_slot(values, text)
+
+    def argument(self, value: Value) -> str:
+        """What to pass to a function for a value."""
+        return value.text if self.types.is_scalar(value.type) else self.materialised(value).address
+
+    def outside(self, value: Value) -> str:
+        """Whether a value leaves the bounds of its type."""
+        kind = value.type
+        if not isinstance(kind, IntType):
+            return self.operation("bound", (kind,), self.argument(value))
+        text = value.within(SHIFT)
+        tests = [f"{text} < {kind.low}"] if kind.low is not None else []
+        tests += [f"{text} > {kind.high}"] if kind.high is not None else []
+        return " || ".join(tests)
+
+    # -- unions --
+
+    def is_option(self, value: Value, option: FiniteType) -> Value:
+        """Whether a union holds this option."""
+        if self.types.representation(value.type) == "codes":
+            known = self._code_of_none(value, option)
+            if known is not None:
+                return known
+            return Value(self.operation("is", (value.type, option), value.text), BOOL)
+        tag, number = value.member("tag"), self.types.layouts.tag(option)
+        return Value(
+            f"{tag} == {number}", BOOL, EQUALITY, inverse=f"{tag} != {number}", inverse_rank=EQUALITY
+        )
+
+    def _code_of_none(self, value: Value, option: FiniteType) -> Value | None:
+        if not isinstance(option, NoneType):
+            return None
+        none = f"{self.types.layouts.literal(value.type, None)} /* None */"
+        text = value.within(RELATION)
+        return Value(f"{text} == {none}", BOOL, EQUALITY, inverse=f"{text} != {none}", inverse_rank=EQUALITY)
+
+    def as_option(self, value: Value, option: FiniteType) -> Value:
+        """What a union holds, where it is known to be this option."""
+        if isinstance(option, NoneType):
+            return Value("0", option)
+        if self.types.representation(value.type) == "codes":
+            return Value(self.operation("as", (value.type, option), value.text), option)
+        held = Value(value.member("as"), value.type)
+        return self.types.stored(held.member(self.types.layouts.member(option)), option)
+
+    def checked_option(self, value: Value, option: FiniteType) -> Value:
+        """What a union holds if it is this option; escapes where it is another."""
+        assert isinstance(value.type, UnionType)
+        if len(value.type.options) == 1:
+            return self.as_option(value, option)
+        if self.types.representation(value.type) != "codes":
+            self.escape_unless(self.is_option(value, option).text)
+            return self.as_option(value, option)
+        return Value(self.operation("as", (value.type, option), value.text), option)
+
+    def begin_option(self, place: Value, option: FiniteType) -> Value | None:
+        """Say that a union holds this option; where to put it, unless there is nothing to put."""
+        self.write(f"{place.member('tag')} = {self.types.layouts.tag(option)};")
+        if isinstance(option, NoneType):
+            return None
+        held = Value(place.member("as"), place.type)
+        return self.types.stored(held.member(self.types.layouts.member(option)), option)
 
     # -- escapes --
 
@@ -319,6 +500,8 @@ def chosen(test: Value, then: Value, other: Value) -> str:
     return f"{test.within(CHOICE + 1)} ? {then.within(CHOICE)} : {other.within(CHOICE)}"
 
 
-def unknown(node: Expr) -> InternalError:
-    """No table has a row for this node."""
-    return InternalError(f"no C for {type(node).__name__}")
+def shifted(key: Value, low: int) -> str:
+    """The place of an integer among those from `low` on."""
+    if low == 0:
+        return key.text
+    return f"{key.within(SUM)} {'-' if low > 0 else '+'} {abs(low)}"

@@ -12,13 +12,13 @@ from checker.native.emit.value import Value
 
 def append(body: Body, place: Value, item: Value) -> None:
     """Add an item at the end of a sequence that is being built."""
-    text = body.types.argument(body, item)
+    text = body.argument(item)
     body.write(body.operation("append", (place.type,), place.address, text) + ";")
 
 
 def add(body: Body, place: Value, item: Value) -> None:
     """Add a member to a set, or a copy to a bag, that is being built."""
-    text = body.types.argument(body, item)
+    text = body.argument(item)
     if isinstance(place.type, SetType):
         body.write(body.operation("add", (place.type,), place.address, text) + ";")
     else:

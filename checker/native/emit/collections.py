@@ -58,7 +58,7 @@ RuntimeCall = tuple[str, tuple[FiniteType, ...], tuple[str, ...]]
 
 
 def _operands(body: Body, *nodes: Expr) -> tuple[str, ...]:
-    return tuple(body.types.argument(body, body.value(node)) for node in nodes)
+    return tuple(body.argument(body.value(node)) for node in nodes)
 
 
 def _concat(body: Body, node: Concat, place: Value) -> None:
@@ -131,7 +131,7 @@ def _index(body: Body, node: Index) -> Value:
 
 def _get(body: Body, node: Get) -> Value:
     values = body.value(node.map)
-    return body.types.slot(body, values, body.value(node.key))
+    return body.slot(values, body.value(node.key))
 
 
 def _slice(body: Body, node: Slice) -> RuntimeCall:
@@ -152,7 +152,7 @@ def _length(body: Body, node: Length) -> Value:
     value = body.materialised(body.value(node.collection))
     if isinstance(kind, SetType):
         most = body.types.most(kind)
-        return Value(body.operation("size", (kind,), body.types.argument(body, value)), INT, low=0, high=most)
+        return Value(body.operation("size", (kind,), body.argument(value)), INT, low=0, high=most)
     return body.types.length(value)
 
 
@@ -166,8 +166,8 @@ def _member(body: Body, node: Member) -> Value:
         if found is not None:
             return found
     collection = body.value(node.collection)
-    item = body.types.argument(body, body.value(node.item))
-    values = body.types.argument(body, collection)
+    item = body.argument(body.value(node.item))
+    values = body.argument(collection)
     return Value(body.operation("has", (collection.type,), values, item), BOOL)
 
 
@@ -238,7 +238,7 @@ _MEMBERS: dict[type[Any], Callable[[Body, Any], Value | None]] = {
 def _subset(body: Body, node: Subset) -> Value:
     left, right = body.value(node.left), body.value(node.right)
     kind = node.left.type
-    operands = [body.types.argument(body, left), body.types.argument(body, right)]
+    operands = [body.argument(left), body.argument(right)]
     inside = Value(body.operation("subset", (kind,), *operands), BOOL)
     if not node.strict:
         return inside

@@ -22,13 +22,15 @@ from checker.compiler.ir.nodes import (
     MakeTuple,
     Stuck,
 )
+from checker.compiler.ir.program import RUNNING
 from checker.compiler.ir.scopes import free
 from checker.lang.types import TupleType
 from checker.native.emit import ranges
 from checker.native.emit import value as v
-from checker.native.emit.body import Body, chosen
+from checker.native.emit.body import Body, Into, Rows, Sink, chosen
 from checker.native.emit.in_place import changed_in_place
-from checker.native.emit.sinks import Into, Sink, SuccessorSink, is_nothing
+from checker.native.emit.sinks import Return, SuccessorSink, is_nothing
+from checker.native.emit.unit import Made, Unit, described
 from checker.native.emit.value import Value, negated
 
 
@@ -37,11 +39,17 @@ def _local(body: Body, node: Local) -> Value:
 
 
 def _literal(body: Body, node: Literal) -> Value:
-    return body.unit.known_value(body, node.type, node.value)
+    return body.literal(node.type, node.value)
 
 
 def _constant(body: Body, node: Constant) -> Value:
-    return body.unit.constant(body, node)
+    kind, value = body.unit.constants[node.name]
+    if node.name == RUNNING:
+        body.unit.data_text[RUNNING] = f"int {RUNNING} = 0;\n"
+        return Value(RUNNING, kind, low=0, wide=False)
+    if body.types.is_scalar(kind):
+        return body.literal(kind, value)
+    return body.unit.static_value(kind, value, node.name)
 
 
 def _let(body: Body, node: Let) -> Value:
@@ -122,9 +130,27 @@ def _stuck_in_tail(body: Body, node: Stuck, sink: Sink) -> None:
     body.write(f"{body.escape()} /* {' '.join(node.reason.split())} */".replace(" /*  */", ""))
 
 
+def emit_function(unit: Unit, rows: Rows, name: str) -> Made:
+    """Emit the C function for an IR function, unless the unit already contains it."""
+    if name in unit.emitted:
+        return unit.emitted[name]
+    function, body = unit.definition(name), Body(unit, rows)
+    parameters = [body.declare_parameter(variable.name, variable.type) for variable in function.parameters]
+    kind = function.body.type
+    scalar = unit.types.is_scalar(kind)
+    body.deliver(function.body, Return(kind, scalar=scalar))
+    if not scalar:
+        parameters.insert(0, f"{unit.types.name(kind)} *result")
+    result = unit.types.name(kind) if scalar else "void"
+    c_name = unit.c_name("function", name)
+    body.finish(c_name, result, parameters, described(function.title, function.doc, function.at))
+    unit.emitted[name] = Made(c_name, body.escapes, body.result or (v.INT64_LOW, v.INT64_HIGH))
+    return unit.emitted[name]
+
+
 def call(body: Body, node: Call) -> Value:
     """A function with a scalar result."""
-    made = body.unit.function(node.function)
+    made = emit_function(body.unit, body.rows, node.function)
     if not body.types.is_scalar(node.type):
         place = body.variable(node.type, body.hint or node.function)
         _call_into(body, node, place)
@@ -135,14 +161,14 @@ def call(body: Body, node: Call) -> Value:
 
 
 def _call_into(body: Body, node: Call, place: Value) -> None:
-    made = body.unit.function(node.function)
+    made = emit_function(body.unit, body.rows, node.function)
     arguments = _arguments(body, node)
     arguments.insert(1 if made.escapes else 0, place.address)
     body.write(f"{made.name}({', '.join(arguments)});")
 
 
 def _arguments(body: Body, node: Call) -> list[str]:
-    worker = [body.worker()] if body.unit.function(node.function).escapes else []
+    worker = [body.worker()] if emit_function(body.unit, body.rows, node.function).escapes else []
     values = [body.materialised(body.value(argument)) for argument in node.arguments]
     return worker + [x.text if body.types.is_scalar(x.type) else x.address for x in values]
 

@@ -12,7 +12,7 @@ have asked without an error.  What the conditions are about is left to the inter
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import evolve, frozen
 
@@ -25,12 +25,9 @@ from checker.compiler.ir.scopes import free
 from checker.compiler.ir.walk import everything, operands, rebuilt
 from checker.lang.types import FiniteType, IntType, RecordType, SetType
 from checker.native.emit import value as v
-from checker.native.emit.sinks import Into
+from checker.native.emit.body import Body, Into
 from checker.native.emit.value import Value
 from checker.native.layout.shapes import ATOMS, SMALL_UNIVERSE, size, universe
-
-if TYPE_CHECKING:
-    from checker.native.emit.body import Body
 
 PLAIN = (
     nodes.And, nodes.As, nodes.Coerce, nodes.Constant, nodes.Equal, nodes.Field, nodes.Is, nodes.Item, nodes.Less,
@@ -209,7 +206,7 @@ def meets(body: Body, members: Value, name: str, member_masks: list[MemberMask])
     for member_mask in before:
         members = _intersection(body, members, name, member_mask, None)
     mask = _in_c(body, members.type, name, last)
-    arguments = body.types.argument(body, members), body.types.argument(body, mask)
+    arguments = body.argument(members), body.argument(mask)
     return Value(body.operation("meets", (members.type,), *arguments), BOOL)
 
 

@@ -51,14 +51,6 @@ class Names:
         """The same names, in a scope of its own."""
         return Names(self._taken)
 
-    def __contains__(self, name: str) -> bool:
-        return name in self._taken
-
-    def take(self, name: str) -> str:
-        """Put a name that must stay as it is to use."""
-        self._taken.add(name)
-        return name
-
     def fresh(self, wanted: str) -> str:
         """A name that is not in use, as close to the wanted one as can be."""
         name = re.sub(r"\W", "_", wanted) or "value"

@@ -9,36 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
-
-from attrs import frozen
 
 from checker.compiler.ir.nodes import Call, Expr
 from checker.compiler.ir.program import Transition
 from checker.compiler.ir.scopes import free, parts
-from checker.native.emit.sinks import Into
-from checker.native.emit.value import Value
-
-if TYPE_CHECKING:
-    from checker.native.emit.body import Body
-
-
-@frozen
-class Kept:
-    """Where the value of a call is kept, and the flag that says that it is there."""
-
-    place: Value
-    flag: Value
-
-    def value(self, body: Body, node: Call) -> Value:
-        """The value, computed here unless it was before."""
-        others = body.once
-        body.once = {call: kept for call, kept in others.items() if call != node}
-        with body.writer.block(f"if (!{self.flag.text})"):
-            body.deliver(node, Into(self.place))
-            body.write(f"{self.flag.text} = true;")
-        body.once = others
-        return self.place
+from checker.native.emit.body import Body, Kept
 
 
 @contextmanager

@@ -28,8 +28,8 @@ from checker.compiler.ir.passes.conditions import conjuncts
 from checker.lang.types import IntType, MapType, SeqType, SetType
 from checker.native.emit import building, loops, member_masks, ranges
 from checker.native.emit import value as v
-from checker.native.emit.body import Body
-from checker.native.emit.sinks import Into, Return, Sink
+from checker.native.emit.body import Body, Into, Sink
+from checker.native.emit.sinks import Return
 from checker.native.emit.value import Value, negated
 
 
@@ -146,7 +146,7 @@ def map_comprehension_into(body: Body, node: MapComprehension, place: Value) -> 
         body.write(f"bool {seen}[{max(keys, 1)}] = {{ false }};")
 
     def put() -> None:
-        slot = body.types.slot(body, place, body.value(node.key))
+        slot = body.slot(place, body.value(node.key))
         if seen:
             where = body.names.fresh("slot")
             number = slot.text[len(place.member("at")) + 1 : -1]

@@ -281,7 +281,7 @@ def _members(body: Body, name: str, domain: Value, kind: SetType | BagType, insi
                else f"const {body.types.name(kind.item)} *{item};")  # fmt: skip
     low, high = body.types.interval(kind.item)
     body.known[name] = Value(item, kind.item, low=low, high=high) if scalar else at_pointer(item, kind.item)
-    values = body.types.argument(body, domain)
+    values = body.argument(domain)
     test = body.operation("next", (kind,), values, f"&{cursor}", f"&{item}")
     loop(body, f"int {cursor} = 0; {test};", inside)
 

@@ -9,11 +9,14 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from attrs import evolve
+
 from checker.compiler.ir.nodes import (
     As,
     BagAdd,
     BagRemove,
     Coerce,
+    Comprehension,
     Concat,
     Expr,
     Field,
@@ -32,11 +35,10 @@ from checker.compiler.ir.nodes import (
     Update,
 )
 from checker.compiler.ir.typing import same
-from checker.lang.types import FiniteType, NoneType, RecordType, TupleType, UnionType
+from checker.lang.types import FiniteType, NoneType, RecordType, SetType, TupleType, UnionType
 from checker.native.emit.body import Body
 from checker.native.emit.truth import as_option
 from checker.native.emit.value import Value, negated
-from checker.native.emit.widening import widened
 
 LONGEST_INITIALISER = 80
 
@@ -147,7 +149,7 @@ def _change_after_let(body: Body, node: Let, base: Expr, place: Value) -> bool:
 def _change_at_key(body: Body, node: Put, base: Expr, place: Value) -> bool:
     if node.map != base:
         return False
-    slot = body.types.slot(body, place, body.value(node.key))
+    slot = body.slot(place, body.value(node.key))
     old = Get(base, node.key, type=node.value.type)
     change(body, node.value, old, slot, stored=True)
     return True
@@ -159,7 +161,7 @@ def _change_members(body: Body, node: SetOperation, base: Expr, place: Value) ->
     if node.left != base or not isinstance(node.right, MakeSet) or operation is None:
         return False
     for item in node.right.items:
-        text = body.types.argument(body, body.value(item))
+        text = body.argument(body.value(item))
         body.write(body.operation(operation, (node.type,), place.address, text) + ";")
     return True
 
@@ -167,7 +169,7 @@ def _change_members(body: Body, node: SetOperation, base: Expr, place: Value) ->
 def _change_copies(body: Body, node: BagAdd | BagRemove, base: Expr, place: Value) -> bool:
     if node.bag != base:
         return False
-    item = body.types.argument(body, body.value(node.item))
+    item = body.argument(body.value(node.item))
     copies = body.value(node.copies).text
     name = "put" if isinstance(node, BagAdd) else "take"
     body.write(body.operation(name, (node.type,), place.address, item, copies) + ";")
@@ -180,7 +182,7 @@ def _change_by_appending(body: Body, node: Concat, base: Expr, place: Value) -> 
     for part in node.parts[1:]:
         assert isinstance(part, MakeSeq)
         for item in part.items:
-            text = body.types.argument(body, body.value(item))
+            text = body.argument(body.value(item))
             body.write(body.operation("append", (node.type,), place.address, text) + ";")
     return True
 
@@ -199,15 +201,15 @@ CHANGES: dict[type[Any], Callable[[Body, Any, Expr, Value], bool]] = {
 
 
 def _is(body: Body, node: Is) -> Value:
-    return body.types.is_option(body, body.value(node.value), node.option)
+    return body.is_option(body.value(node.value), node.option)
 
 
 def as_(body: Body, node: As) -> Value:
     """The option of a union; without a check where a test before has decided it."""
     value = body.value(node.value)
     if body.is_known(node.value, node.type):
-        return body.types.as_option(body, value, node.type)
-    return body.types.checked_option(body, value, node.type)
+        return body.as_option(value, node.type)
+    return body.checked_option(value, node.type)
 
 
 def _coerce(body: Body, node: Coerce) -> Value:
@@ -215,7 +217,7 @@ def _coerce(body: Body, node: Coerce) -> Value:
         return body.value(node.value).typed(node.type)
     if not body.types.is_scalar(node.type):
         return _coerced_at_once(body, node)
-    value = body.types.argument(body, body.value(node.value))
+    value = body.argument(body.value(node.value))
     return Value(body.operation("coerce", (node.value.type, node.type), value), node.type)
 
 
@@ -238,19 +240,54 @@ def coerce_into(body: Body, node: Coerce, place: Value) -> None:
     if same(node.value.type, union):
         body.into(node.value, place.typed(node.value.type))
     elif isinstance(union, UnionType) and node.value.type in union.options:
-        inner = body.types.begin_option(body, place, node.value.type)
+        inner = body.begin_option(place, node.value.type)
         if inner is not None:
             body.into(node.value, inner, stored=True)
     elif (made_so := made_wider(body, node)) is not None:
         body.into(made_so, place)
     else:
-        value = body.types.argument(body, body.value(node.value))
+        value = body.argument(body.value(node.value))
         body.write(body.operation("coerce", (node.value.type, union), place.address, value) + ";")
 
 
 def made_wider(body: Body, node: Coerce) -> Expr | None:
     """A set in an array is built for the wider type at once; a set of bits is cheap to convert."""
-    return widened(node) if body.types.representation(node.value.type) == "array" else None
+    return _widen_set(node) if body.types.representation(node.value.type) == "array" else None
+
+
+def _widen_set(node: Coerce) -> Expr | None:
+    """The set with the conversion moved to its members or its parts; None where it has to stay."""
+    kind, inside = node.type, node.value
+    if not isinstance(kind, SetType):
+        return None
+    if isinstance(inside, Coerce):
+        given = inside.value.type
+        plain = isinstance(given, SetType) and _is_plain(given.item, kind.item)
+        return _converted(inside.value, kind) if plain else None
+    if isinstance(inside, SetOperation) and inside.operator == "|":
+        return evolve(
+            inside, left=_converted(inside.left, kind), right=_converted(inside.right, kind), type=kind
+        )
+    if isinstance(inside, MakeSet):
+        return evolve(inside, items=tuple(_converted(item, kind.item) for item in inside.items), type=kind)
+    if isinstance(inside, Comprehension):
+        return evolve(inside, element=_converted(inside.element, kind.item), type=kind)
+    return None
+
+
+def _converted(node: Expr, kind: FiniteType) -> Expr:
+    """The node as a value of another type, with one conversion if that is enough."""
+    if isinstance(node, Coerce) and _is_plain(node.value.type, kind):
+        node = node.value
+    return node if same(node.type, kind) else Coerce(node, type=kind)
+
+
+def _is_plain(kind: FiniteType, target: FiniteType) -> bool:
+    """Whether values of a type are records that the target lists among its options."""
+    if not isinstance(target, UnionType):
+        return kind == target
+    options = kind.options if isinstance(kind, UnionType) else (kind,)
+    return all(isinstance(option, RecordType) and option in target.options for option in options)
 
 
 def _make_tuple(body: Body, node: MakeTuple, place: Value) -> None:

@@ -41,7 +41,7 @@ def set_operation_into(body: Body, node: SetOperation, place: Value) -> None:
         body.into(node.left, place)
         records.change(body, node, node.left, place)
         return
-    left, right = (body.types.argument(body, body.value(side)) for side in (node.left, node.right))
+    left, right = (body.argument(body.value(side)) for side in (node.left, node.right))
     body.write(body.operation(_NAMES[node.operator], (node.type,), place.address, left, right) + ";")
 
 
@@ -75,7 +75,7 @@ def _can_be_added(body: Body, node: Expr) -> bool:
     if isinstance(node, Comprehension):
         in_array = body.types.representation(node.type) == "array"
         at_once = not in_array and ranges.masks_alone(body, node.qualifiers) is not None
-        return not at_once and body.unit.closed_value(body, node) is None
+        return not at_once and body.fold_constant(node) is None
     return isinstance(node, MakeSet)
 
 

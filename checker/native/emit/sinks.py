@@ -9,50 +9,11 @@ which an action says whether it is enabled.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from checker.compiler.ir.nodes import Coerce, Expr, Literal
 from checker.lang.types import FiniteType, NoneType, RecordType
+from checker.native.emit.body import Body, Into, Sink
 from checker.native.emit.value import Value, at_pointer
-
-if TYPE_CHECKING:
-    from checker.native.emit.body import Body
-
-
-class Sink:
-    """What takes a value; `place` is the lvalue in which to build an aggregate, if there is one."""
-
-    leaves = False
-    place: Value | None = None
-
-    def takes(self, body: Body, node: Expr) -> bool:
-        """Whether the sink has emitted this node in a way of its own."""
-        return False
-
-    def accept(self, body: Body, value: Value) -> None:
-        """Take a value that is there."""
-        raise NotImplementedError
-
-    def built(self, body: Body) -> None:
-        """The value now lies in `place`."""
-
-
-class Into(Sink):
-    """A variable or a field: `stored` if integers may be narrower there than 64 bits."""
-
-    def __init__(self, place: Value, *, stored: bool = False) -> None:
-        self.target = place
-        self.place = place
-        self.stored = stored
-
-    def accept(self, body: Body, value: Value) -> None:
-        """Assign it, return it, or hand it over."""
-        if value.text != self.target.text:
-            source = body.materialised(value)
-            text = body.narrowed(source, self.target.type) if self.stored else source.text
-            target = f"*{self.target.pointer}" if self.target.pointer else self.target.text
-            text = f"*{source.pointer}" if source.pointer and text == source.text else text
-            body.write(f"{target} = {text};")
 
 
 class Return(Sink):
@@ -111,8 +72,8 @@ class SuccessorSink(Sink):
         if isinstance(value.type, NoneType):
             body.write(self.leave)
             return
-        with body.writer.block(f"if ({body.types.is_option(body, value, self.state).text})"):
-            self._call(body, body.types.as_option(body, value, self.state))
+        with body.writer.block(f"if ({body.is_option(value, self.state).text})"):
+            self._call(body, body.as_option(value, self.state))
         body.write(self.leave)
 
     def _hand_over(self, body: Body, state: Value) -> None:

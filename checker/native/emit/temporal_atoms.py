@@ -14,6 +14,7 @@ from checker.compiler.ir.program import Marking, Transition, Variable
 from checker.compiler.ir.scopes import free
 from checker.native.emit.body import Body
 from checker.native.emit.sinks import Return
+from checker.native.emit.table import ROWS
 from checker.native.emit.unit import Unit, described
 from checker.native.emit.value import AND, Value, at_pointer
 
@@ -45,7 +46,7 @@ def before(unit: Unit, number: int) -> Before | None:
     def call(body: Body, state: Value) -> None:
         assert action.state is not None
         given = [body.known[action.state].address]
-        given += [body.types.argument(body, body.known[choice.name]) for choice in choices]
+        given += [body.argument(body.known[choice.name]) for choice in choices]
         body.write(f"if (worker->letter_marks) {name}({', '.join(['worker', *given, state.address])});")
 
     return call
@@ -79,7 +80,7 @@ def _marks(unit: Unit, action: Transition, markings: Sequence[Marking], choices:
             body.write(f"{head}letter_mark(worker, {marking.mark});")
     name = unit.c_name("marks", f"marks_{action.name}")
     comment = described(f"The marks of a step by {action.name}", "", None)
-    unit.add(name, "void", parameters, body, comment, worker=True)
+    body.finish(name, "void", parameters, comment, worker=True)
     return name
 
 
@@ -101,19 +102,13 @@ def _condition(
     body.deliver(marking.where, Return(BOOL, scalar=True))
     name = unit.c_name(f"where {marking.action} {place}", f"where_{marking.mark}_{marking.name}")
     comment = described(f"mark {marking.mark} of {marking.name}", "", marking.at)
-    unit.add(name, "bool", parameters, body, comment)
+    body.finish(name, "bool", parameters, comment)
     return name, body.escapes
 
 
 def _begun(unit: Unit, state: str, choices: Sequence[Variable]) -> tuple[Body, list[str]]:
     """A function of the state before a step and of some choices."""
-    body = Body(unit)
-    shown = body.names.fresh(state)
-    body.known[state] = at_pointer(shown, unit.program.state)
-    parameters = [f"const State *{shown}"]
-    for choice in choices:
-        scalar, shown = unit.types.is_scalar(choice.type), body.names.fresh(choice.name)
-        kind = unit.types.name(choice.type)
-        parameters.append(f"{kind} {shown}" if scalar else f"const {kind} *{shown}")
-        body.known[choice.name] = Value(shown, choice.type) if scalar else at_pointer(shown, choice.type)
+    body = Body(unit, ROWS)
+    parameters = [body.declare_parameter(state, unit.program.state)]
+    parameters += [body.declare_parameter(choice.name, choice.type) for choice in choices]
     return body, parameters

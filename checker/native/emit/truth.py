@@ -11,8 +11,8 @@ from typing import Any
 from checker.compiler.ir.nodes import And, Coerce, Equal, Expr, Less, Literal, Not, Or
 from checker.lang.types import FiniteType, NoneType, UnionType
 from checker.native.emit import value as v
-from checker.native.emit.body import Body
-from checker.native.emit.sinks import Return, Sink
+from checker.native.emit.body import Body, Sink
+from checker.native.emit.sinks import Return
 from checker.native.emit.value import Value, negated
 
 
@@ -126,10 +126,10 @@ def as_option(node: Expr) -> tuple[FiniteType, Expr] | None:
 def _equals_option(body: Body, union: Expr, option: FiniteType, wanted: Expr) -> Value:
     value = body.value(union)
     expected = body.value(wanted)
-    test = body.types.is_option(body, value, option)
+    test = body.is_option(value, option)
     if isinstance(option, NoneType):
         return test
-    return _joined(body, test, equality(body, body.types.as_option(body, value, option), expected), True)
+    return _joined(body, test, equality(body, body.as_option(value, option), expected), True)
 
 
 def equality(body: Body, left: Value, right: Value) -> Value:

@@ -13,12 +13,10 @@ from typing import Any
 from attrs import frozen
 
 from checker.compiler.interpreter.machine import Machine
-from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.nodes import (
     Aggregate,
     Call,
     Comprehension,
-    Constant,
     Every,
     Expr,
     Local,
@@ -26,17 +24,14 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Subsets,
 )
-from checker.compiler.ir.program import RUNNING, Function, Program, without_running
+from checker.compiler.ir.program import Function, Program, without_running
 from checker.compiler.ir.walk import binders, everything
-from checker.lang.errors import InternalError, Location
+from checker.lang.errors import Location
 from checker.lang.types import BoolType, EnumType, FiniteType, IntType, NoneType, SetType, UnionType
 from checker.native.emit import names
 from checker.native.emit.access import Access
-from checker.native.emit.body import Body
-from checker.native.emit.integers import PRELUDE
-from checker.native.emit.sinks import Return
-from checker.native.emit.table import ROWS
-from checker.native.emit.value import INT64_HIGH, INT64_LOW, Value, at_pointer, number
+from checker.native.emit.prelude import PRELUDE
+from checker.native.emit.value import Value, number
 from checker.native.emit.writer import finished, folded, mentions
 from checker.native.layout.layouts import Layouts
 from checker.native.layout.literals import set_of
@@ -78,13 +73,12 @@ class Unit:
         self.program = program
         self.layouts = layouts
         self.types = Access(layouts)
-        self.rows = ROWS
         self.prelude: set[str] = set()
         self.escapes = False
         self.constants = {name: (kind, value) for name, kind, value in program.constants}
         self.machine = Machine(without_running(program))
         self._functions = {function.name: function for function in program.functions}
-        self._made: dict[str, Made] = {}
+        self.emitted: dict[str, Made] = {}
         self._data: dict[tuple[FiniteType, Any], Value] = {}
         self._tables: dict[tuple[FiniteType, tuple[int, ...]], str] = {}
         self.data_text: dict[str, str] = {}
@@ -111,12 +105,9 @@ class Unit:
 
     # -- known values --
 
-    def known_value(self, body: Body, kind: FiniteType, value: Any) -> Value:
+    def literal(self, kind: FiniteType, value: Any) -> Value:
         """A value that is known, as a constant of C."""
         if isinstance(kind, IntType):
-            if not INT64_LOW <= value <= INT64_HIGH:
-                body.write(body.escape())
-                value = 0
             return number(value, kind)
         if isinstance(kind, BoolType):
             text, inverse = ("true", "false") if value else ("false", "true")
@@ -128,19 +119,10 @@ class Unit:
         if self.types.is_scalar(kind):
             text = self.layouts.literal(kind, value)
             return Value(f"{text} /* {value} */" if isinstance(kind, UnionType) else text, kind)
-        return self._static(kind, value, "")
+        return self.static_value(kind, value, "")
 
-    def constant(self, body: Body, node: Constant) -> Value:
-        """A constant of the model."""
-        kind, value = self.constants[node.name]
-        if node.name == RUNNING:
-            self.data_text[RUNNING] = f"int {RUNNING} = 0;\n"
-            return Value(RUNNING, kind, low=0, wide=False)
-        if self.types.is_scalar(kind):
-            return self.known_value(body, kind, value)
-        return self._static(kind, value, node.name)
-
-    def _static(self, kind: FiniteType, value: Any, hint: str) -> Value:
+    def static_value(self, kind: FiniteType, value: Any, hint: str) -> Value:
+        """Return a value as a `static const` object, named after `hint` if given. Equal values share one object."""
         known = self._data.get((kind, value))
         if known is None:
             shown = self.types.name(kind)
@@ -165,24 +147,9 @@ class Unit:
             known = self._tables[kind, masks] = name
         return known
 
-    def closed_value(self, body: Body, node: Expr) -> Value | None:
-        """The value of an expression that depends on nothing but the constants of the model, computed now.
-
-        None for other expressions, and where computing it is no gain or it has no value.
-        """
-        if not isinstance(node, WORTHWHILE) or not is_closed(node):
-            return None
-        try:
-            value = self.machine.value(node, {})
-            if isinstance(node.type, SetType):
-                return self._static(node.type, value, self._hint(node))
-            return self.known_value(body, node.type, value)
-        except (Stuck, InternalError, KeyError):
-            return None
-
-    def _hint(self, node: Expr) -> str:
-        """How to call the value of a closed expression."""
-        return node.function if isinstance(node, Call) else ""
+    def should_fold(self, node: Expr) -> bool:
+        """True if a node has no free variables and is expensive enough to evaluate at compile time."""
+        return isinstance(node, WORTHWHILE) and is_closed(node)
 
     # -- functions --
 
@@ -190,47 +157,16 @@ class Unit:
         """A function of the program."""
         return self._functions[name]
 
-    def function(self, name: str) -> Made:
-        """The C function for a function of the program."""
-        made = self._made.get(name)
-        if made is None:
-            made = self._made[name] = self._emitted(self._functions[name])
-        return made
-
-    def _emitted(self, function: Function) -> Made:
-        body = Body(self)
-        parameters = []
-        for variable in function.parameters:
-            scalar = self.types.is_scalar(variable.type)
-            shown = body.names.fresh(variable.name)
-            parameters.append(
-                f"{self.types.name(variable.type)} {shown}"
-                if scalar
-                else f"const {self.types.name(variable.type)} *{shown}"
-            )
-            body.known[variable.name] = (
-                Value(shown, variable.type) if scalar else at_pointer(shown, variable.type)
-            )
-        kind = function.body.type
-        scalar = self.types.is_scalar(kind)
-        body.deliver(function.body, Return(kind, scalar=scalar))
-        if not scalar:
-            parameters.insert(0, f"{self.types.name(kind)} *result")
-        shown_result = self.types.name(kind) if scalar else "void"
-        name = self.c_name("function", function.name)
-        self.add(name, shown_result, parameters, body, described(function.title, function.doc, function.at))
-        return Made(name, body.escapes, body.result or (INT64_LOW, INT64_HIGH))
-
-    def add(
-        self, name: str, result: str, parameters: list[str], body: Body, comment: str, *, worker: bool = False
+    def add_function(
+        self, name: str, result: str, parameters: list[str], lines: list[str], comment: str
     ) -> None:
         """Add a function to the text; the worker comes first where it may escape, or if asked for."""
-        self.escapes = self.escapes or body.escapes
-        given = ["Worker *worker", *parameters] if worker or body.escapes else parameters
-        lines = finished(body.writer.lines)
-        unused = [p for p in (shown.split()[-1].lstrip("*") for shown in given) if not mentions(lines, p)]
+        lines = finished(lines)
+        unused = [
+            p for p in (shown.split()[-1].lstrip("*") for shown in parameters) if not mentions(lines, p)
+        ]
         lines = [f"    (void){p};" for p in unused] + lines
-        head = wrapped(f"static {result} {name}", given)
+        head = wrapped(f"static {result} {name}", parameters)
         self.function_text.append("\n".join([comment, head, "{", *lines, "}", ""]))
 
 

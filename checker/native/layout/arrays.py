@@ -2,31 +2,27 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from checker.lang.types import SetType
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.comparing import comparison
 from checker.native.layout.converting import stored
 from checker.native.layout.function import Definition, Rows, function
 
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
-
-def _named(layouts: Layouts, operation: str, kind: SetType) -> str:
+def _named(layouts: BaseLayouts, operation: str, kind: SetType) -> str:
     return f"{operation}_{layouts.label(kind)}"
 
 
-def _pointer(layouts: Layouts, kind: SetType, name: str) -> str:
+def _pointer(layouts: BaseLayouts, kind: SetType, name: str) -> str:
     return f"const {layouts.name(kind)} *{name}"
 
 
-def _item(layouts: Layouts, kind: SetType) -> tuple[str, str]:
+def _item(layouts: BaseLayouts, kind: SetType) -> tuple[str, str]:
     """The parameter `item`, and its value as a place."""
     return layouts.parameter(kind.item, "item"), layouts.place(kind.item, "item")
 
 
-def place_of(layouts: Layouts, kind: SetType) -> str:
+def place_of(layouts: BaseLayouts, kind: SetType) -> str:
     """The function that finds the first place of a set whose item is not below a given one."""
     parameter, value = _item(layouts, kind)
     name = _named(layouts, "place_in", kind)
@@ -35,14 +31,14 @@ def place_of(layouts: Layouts, kind: SetType) -> str:
     return layouts.helper(function(name, "int", [_pointer(layouts, kind, "set"), parameter], body)).name
 
 
-def _has(layouts: Layouts, kind: SetType) -> Definition:
+def _has(layouts: BaseLayouts, kind: SetType) -> Definition:
     parameter, value = _item(layouts, kind)
     order = comparison(layouts, kind.item, "set->item[place]", value)
     body = f"int place = {place_of(layouts, kind)}(set, item);\nreturn place < set->length && {order} == 0;"
     return function(_named(layouts, "has", kind), "bool", [_pointer(layouts, kind, "set"), parameter], body)
 
 
-def _add(layouts: Layouts, kind: SetType) -> Definition:
+def _add(layouts: BaseLayouts, kind: SetType) -> Definition:
     parameter, value = _item(layouts, kind)
     order = comparison(layouts, kind.item, "set->item[place]", value)
     body = f"""
@@ -55,7 +51,7 @@ set->item[place] = {stored(layouts, kind.item, value)};"""
     return function(_named(layouts, "add", kind), "void", parameters, body, escapes=True)
 
 
-def _remove(layouts: Layouts, kind: SetType) -> Definition:
+def _remove(layouts: BaseLayouts, kind: SetType) -> Definition:
     parameter, value = _item(layouts, kind)
     order = comparison(layouts, kind.item, "set->item[place]", value)
     body = f"""
@@ -67,7 +63,7 @@ for (int i = place; i < set->length; i++) set->item[i] = set->item[i + 1];"""
     return function(_named(layouts, "remove", kind), "void", parameters, body)
 
 
-def _next(layouts: Layouts, kind: SetType) -> Definition:
+def _next(layouts: BaseLayouts, kind: SetType) -> Definition:
     item = layouts.name(kind.item)
     scalar = layouts.is_scalar(kind.item)
     target = f"{item} *item" if scalar else f"const {item} **item"
@@ -79,18 +75,18 @@ return true;"""
     return function(_named(layouts, "next", kind), "bool", parameters, body)
 
 
-def _empty(layouts: Layouts, kind: SetType) -> Definition:
+def _empty(layouts: BaseLayouts, kind: SetType) -> Definition:
     return function(_named(layouts, "empty", kind), *layouts.result(kind), "out->length = 0;")
 
 
-def _every(layouts: Layouts, kind: SetType) -> Definition:
+def _every(layouts: BaseLayouts, kind: SetType) -> Definition:
     """Too many to hold, or without end: the host finds out which."""
     return function(
         _named(layouts, "every", kind), *layouts.result(kind), "(void)out;\nescape(w);", escapes=True
     )
 
 
-def _size(layouts: Layouts, kind: SetType) -> Definition:
+def _size(layouts: BaseLayouts, kind: SetType) -> Definition:
     return function(
         _named(layouts, "size", kind), "int64_t", [_pointer(layouts, kind, "set")], "return set->length;"
     )
@@ -100,7 +96,7 @@ def _size(layouts: Layouts, kind: SetType) -> Definition:
 
 
 def _merged(
-    layouts: Layouts, kind: SetType, operation: str, left: bool, both: bool, right: bool
+    layouts: BaseLayouts, kind: SetType, operation: str, left: bool, both: bool, right: bool
 ) -> Definition:
     """Go through two sets side by side and keep what is only left, in both, or only right."""
     order = comparison(layouts, kind.item, "a->item[i]", "b->item[j]")
@@ -130,7 +126,7 @@ def c_bool(value: bool) -> str:
     return "true" if value else "false"
 
 
-def _subset(layouts: Layouts, kind: SetType) -> Definition:
+def _subset(layouts: BaseLayouts, kind: SetType) -> Definition:
     order = comparison(layouts, kind.item, "a->item[i]", "b->item[j]")
     body = f"""
 if (a->length > b->length) return false;

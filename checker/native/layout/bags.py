@@ -2,35 +2,31 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from checker.lang.types import BagType, SetType
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.comparing import comparison
 from checker.native.layout.converting import stored
 from checker.native.layout.function import Definition, Rows, function
 
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
-
-def _named(layouts: Layouts, operation: str, kind: BagType) -> str:
+def _named(layouts: BaseLayouts, operation: str, kind: BagType) -> str:
     return f"{operation}_{layouts.label(kind)}"
 
 
-def _bag(layouts: Layouts, kind: BagType, name: str = "bag") -> str:
+def _bag(layouts: BaseLayouts, kind: BagType, name: str = "bag") -> str:
     return layouts.parameter(kind, name)
 
 
-def _item(layouts: Layouts, kind: BagType) -> str:
+def _item(layouts: BaseLayouts, kind: BagType) -> str:
     return layouts.parameter(kind.item, "item")
 
 
-def _order(layouts: Layouts, kind: BagType) -> str:
+def _order(layouts: BaseLayouts, kind: BagType) -> str:
     """How the item at `place` compares with the parameter `item`."""
     return comparison(layouts, kind.item, "bag->entry[place].item", layouts.place(kind.item, "item"))
 
 
-def _place(layouts: Layouts, kind: BagType) -> str:
+def _place(layouts: BaseLayouts, kind: BagType) -> str:
     """A call that finds the first place of a bag whose item is not below a given one."""
     name = _named(layouts, "place_in", kind)
     body = f"""
@@ -41,11 +37,11 @@ return place;"""
     return f"{layouts.helper(made).name}(bag, item)"
 
 
-def _empty(layouts: Layouts, kind: BagType) -> Definition:
+def _empty(layouts: BaseLayouts, kind: BagType) -> Definition:
     return function(_named(layouts, "empty", kind), *layouts.result(kind), "out->length = 0;")
 
 
-def _count(layouts: Layouts, kind: BagType) -> Definition:
+def _count(layouts: BaseLayouts, kind: BagType) -> Definition:
     body = f"""
 int place = {_place(layouts, kind)};
 return place < bag->length && {_order(layouts, kind)} == 0 ? bag->entry[place].count : 0;"""
@@ -53,13 +49,13 @@ return place < bag->length && {_order(layouts, kind)} == 0 ? bag->entry[place].c
     return function(_named(layouts, "count", kind), "int64_t", parameters, body)
 
 
-def _has(layouts: Layouts, kind: BagType) -> Definition:
+def _has(layouts: BaseLayouts, kind: BagType) -> Definition:
     body = f"return {layouts.call('count', kind, 'bag', 'item')} > 0;"
     parameters = [_bag(layouts, kind), _item(layouts, kind)]
     return function(_named(layouts, "has", kind), "bool", parameters, body)
 
 
-def _put(layouts: Layouts, kind: BagType) -> Definition:
+def _put(layouts: BaseLayouts, kind: BagType) -> Definition:
     body = f"""
 if (copies < 0 || copies > INT32_MAX) escape(w);
 if (copies == 0) return;
@@ -76,7 +72,7 @@ bag->entry[place].count += (int32_t)copies;"""
     return function(_named(layouts, "put", kind), "void", parameters, body, escapes=True)
 
 
-def _take(layouts: Layouts, kind: BagType) -> Definition:
+def _take(layouts: BaseLayouts, kind: BagType) -> Definition:
     body = f"""
 if (copies < 0) escape(w);
 if (copies == 0) return;
@@ -91,17 +87,17 @@ for (int i = place; i < bag->length; i++) bag->entry[i] = bag->entry[i + 1];"""
     return function(_named(layouts, "take", kind), "void", parameters, body, escapes=True)
 
 
-def _entry(layouts: Layouts, kind: BagType) -> str:
+def _entry(layouts: BaseLayouts, kind: BagType) -> str:
     return layouts.argument(kind.item, "b->entry[i].item")
 
 
-def _plus(layouts: Layouts, kind: BagType) -> Definition:
+def _plus(layouts: BaseLayouts, kind: BagType) -> Definition:
     put = layouts.call("put", kind, "out", _entry(layouts, kind), "b->entry[i].count")
     body = f"*out = *a;\nfor (int i = 0; i < b->length; i++) {put};"
     return _two(layouts, kind, "plus", body, escapes=True)
 
 
-def _minus(layouts: Layouts, kind: BagType) -> Definition:
+def _minus(layouts: BaseLayouts, kind: BagType) -> Definition:
     count = layouts.call("count", kind, "a", _entry(layouts, kind))
     take = layouts.call("take", kind, "out", _entry(layouts, kind), "copies")
     body = f"""
@@ -113,14 +109,14 @@ for (int i = 0; i < b->length; i++) {{
     return _two(layouts, kind, "minus", body, escapes=True)
 
 
-def _two(layouts: Layouts, kind: BagType, operation: str, body: str, *, escapes: bool) -> Definition:
+def _two(layouts: BaseLayouts, kind: BagType, operation: str, body: str, *, escapes: bool) -> Definition:
     result, parameters = layouts.result(kind)
     operands = [_bag(layouts, kind, "a"), _bag(layouts, kind, "b")]
     name = _named(layouts, operation, kind)
     return function(name, result, [*parameters, *operands], body, escapes=escapes)
 
 
-def _included(layouts: Layouts, kind: BagType) -> Definition:
+def _included(layouts: BaseLayouts, kind: BagType) -> Definition:
     count = layouts.call("count", kind, "b", layouts.argument(kind.item, "a->entry[i].item"))
     body = f"""
 for (int i = 0; i < a->length; i++)
@@ -130,7 +126,7 @@ return true;"""
     return function(_named(layouts, "included", kind), "bool", operands, body)
 
 
-def _total(layouts: Layouts, kind: BagType) -> Definition:
+def _total(layouts: BaseLayouts, kind: BagType) -> Definition:
     body = """
 int64_t total = 0;
 for (int i = 0; i < bag->length; i++) total += bag->entry[i].count;
@@ -138,7 +134,7 @@ return total;"""
     return function(_named(layouts, "total", kind), "int64_t", [_bag(layouts, kind)], body)
 
 
-def _next(layouts: Layouts, kind: BagType) -> Definition:
+def _next(layouts: BaseLayouts, kind: BagType) -> Definition:
     item = layouts.name(kind.item)
     scalar = layouts.is_scalar(kind.item)
     target = f"{item} *item" if scalar else f"const {item} **item"
@@ -150,7 +146,7 @@ return true;"""
     return function(_named(layouts, "next", kind), "bool", parameters, body)
 
 
-def _support(layouts: Layouts, kind: BagType) -> Definition:
+def _support(layouts: BaseLayouts, kind: BagType) -> Definition:
     target = SetType(kind.item)
     result, parameters = layouts.result(target)
     scalar = layouts.is_scalar(target)

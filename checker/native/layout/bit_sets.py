@@ -2,44 +2,42 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from collections.abc import Callable
 
 from checker.lang.types import SetType
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.function import Definition, Rows, function
 from checker.native.layout.literals import word
 from checker.native.layout.ranks import always_inside, ranked, unranked
 from checker.native.layout.shapes import WORD
 from checker.native.layout.structs import words
 
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
-
-def _set(layouts: Layouts, kind: SetType, name: str = "set") -> str:
+def _set(layouts: BaseLayouts, kind: SetType, name: str = "set") -> str:
     return layouts.parameter(kind, name)
 
 
-def _item(layouts: Layouts, kind: SetType) -> str:
+def _item(layouts: BaseLayouts, kind: SetType) -> str:
     return layouts.parameter(kind.item, "item")
 
 
-def _rank(layouts: Layouts, kind: SetType) -> str:
+def _rank(layouts: BaseLayouts, kind: SetType) -> str:
     """The rank of a parameter `item`."""
     return ranked(layouts, kind.item, layouts.place(kind.item, "item"))
 
 
-def _named(layouts: Layouts, operation: str, kind: SetType) -> str:
+def _named(layouts: BaseLayouts, operation: str, kind: SetType) -> str:
     return f"{operation}_{layouts.label(kind)}"
 
 
-def _bit(layouts: Layouts, kind: SetType, rank: str) -> tuple[str, str]:
+def _bit(layouts: BaseLayouts, kind: SetType, rank: str) -> tuple[str, str]:
     """The word of a set that has a rank's bit, and the bit."""
     if layouts.representation(kind) == "bits":
         return "set", f"UINT64_C(1) << {rank}"
     return f"set->bits[{rank} / 64]", f"UINT64_C(1) << {rank} % 64"
 
 
-def _has(layouts: Layouts, kind: SetType) -> Definition:
+def _has(layouts: BaseLayouts, kind: SetType) -> Definition:
     holder, _ = _bit(layouts, kind, "rank")
     shift = "rank" if layouts.representation(kind) == "bits" else "rank % 64"
     test = f"({holder} >> {shift} & 1)"
@@ -48,7 +46,7 @@ def _has(layouts: Layouts, kind: SetType) -> Definition:
     return function(_named(layouts, "has", kind), "bool", [_set(layouts, kind), _item(layouts, kind)], body)
 
 
-def _change(layouts: Layouts, kind: SetType, operation: str, outside: str, change: str) -> Definition:
+def _change(layouts: BaseLayouts, kind: SetType, operation: str, outside: str, change: str) -> Definition:
     holder, bit = _bit(layouts, kind, "rank")
     place = f"*{holder}" if holder == "set" else holder
     surely = always_inside(layouts, kind.item)
@@ -59,15 +57,15 @@ def _change(layouts: Layouts, kind: SetType, operation: str, outside: str, chang
     return function(_named(layouts, operation, kind), "void", parameters, body, escapes=escapes)
 
 
-def _add(layouts: Layouts, kind: SetType) -> Definition:
+def _add(layouts: BaseLayouts, kind: SetType) -> Definition:
     return _change(layouts, kind, "add", "escape(w)", "|= {bit}")
 
 
-def _remove(layouts: Layouts, kind: SetType) -> Definition:
+def _remove(layouts: BaseLayouts, kind: SetType) -> Definition:
     return _change(layouts, kind, "remove", "return", "&= ~({bit})")
 
 
-def _next(layouts: Layouts, kind: SetType) -> Definition:
+def _next(layouts: BaseLayouts, kind: SetType) -> Definition:
     item = layouts.name(kind.item)
     target = f"{item} *item" if layouts.is_scalar(kind.item) else f"const {item} **item"
     parameters = [_set(layouts, kind), "int *cursor", target]
@@ -94,18 +92,18 @@ return false;"""
 # -- sets as a whole ------------------------------------------------------------------------------
 
 
-def _each_word(layouts: Layouts, kind: SetType, statement: str) -> str:
+def _each_word(layouts: BaseLayouts, kind: SetType, statement: str) -> str:
     return f"for (int i = 0; i < {words(layouts, kind)}; i++) {statement}"
 
 
-def _empty(layouts: Layouts, kind: SetType) -> Definition:
+def _empty(layouts: BaseLayouts, kind: SetType) -> Definition:
     result, parameters = layouts.result(kind)
     scalar = layouts.is_scalar(kind)
     body = "return 0;" if scalar else _each_word(layouts, kind, "out->bits[i] = 0;")
     return function(_named(layouts, "empty", kind), result, parameters, body)
 
 
-def _every(layouts: Layouts, kind: SetType) -> Definition:
+def _every(layouts: BaseLayouts, kind: SetType) -> Definition:
     result, parameters = layouts.result(kind)
     count = layouts.universe(kind.item)
     if layouts.is_scalar(kind):
@@ -116,7 +114,7 @@ def _every(layouts: Layouts, kind: SetType) -> Definition:
     return function(_named(layouts, "every", kind), result, parameters, body)
 
 
-def _size(layouts: Layouts, kind: SetType) -> Definition:
+def _size(layouts: BaseLayouts, kind: SetType) -> Definition:
     if layouts.is_scalar(kind):
         body = "return __builtin_popcountll(set);"
     else:
@@ -125,7 +123,7 @@ def _size(layouts: Layouts, kind: SetType) -> Definition:
     return function(_named(layouts, "size", kind), "int64_t", [_set(layouts, kind)], body)
 
 
-def _combined(layouts: Layouts, kind: SetType, operation: str, formula: str) -> Definition:
+def _combined(layouts: BaseLayouts, kind: SetType, operation: str, formula: str) -> Definition:
     result, parameters = layouts.result(kind)
     if layouts.is_scalar(kind):
         body = f"return {formula.format(a='a', b='b')};"
@@ -135,7 +133,7 @@ def _combined(layouts: Layouts, kind: SetType, operation: str, formula: str) -> 
     return function(_named(layouts, operation, kind), result, [*parameters, *operands], body)
 
 
-def _subset(layouts: Layouts, kind: SetType) -> Definition:
+def _subset(layouts: BaseLayouts, kind: SetType) -> Definition:
     operands = [_set(layouts, kind, "a"), _set(layouts, kind, "b")]
     if layouts.is_scalar(kind):
         body = "return (a & ~b) == 0;"
@@ -145,7 +143,7 @@ def _subset(layouts: Layouts, kind: SetType) -> Definition:
     return function(_named(layouts, "subset", kind), "bool", operands, body)
 
 
-def _meets(layouts: Layouts, kind: SetType) -> Definition:
+def _meets(layouts: BaseLayouts, kind: SetType) -> Definition:
     operands = [_set(layouts, kind, "a"), _set(layouts, kind, "b")]
     if layouts.is_scalar(kind):
         body = "return (a & b) != 0;"
@@ -163,7 +161,7 @@ _COMBINED = {
 }
 
 
-def _combination(operation: str, formula: str):  # type: ignore[no-untyped-def] # a row of the table
+def _combination(operation: str, formula: str) -> Callable[..., Definition]:
     return lambda layouts, kind: _combined(layouts, kind, operation, formula)
 
 

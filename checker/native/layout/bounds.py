@@ -8,7 +8,7 @@ bounds.  A place is a path without the keys that lead there, as the reference en
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import frozen
 
@@ -23,13 +23,11 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.canonical import canonical_options
 from checker.native.layout.comparing import alternative, members_of
 from checker.native.layout.function import Definition, Rows, cases, function
 from checker.native.layout.shapes import size, storage_bits
-
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
 
 @frozen
@@ -47,7 +45,7 @@ class Site:
         return f"{self.path}: {self.bound}"
 
 
-def sites(layouts: Layouts, kind: FiniteType) -> list[Site]:
+def sites(layouts: BaseLayouts, kind: FiniteType) -> list[Site]:
     """All such places of a type, in the order in which they are looked at."""
     row = _SITES.get(layouts.representation(kind))
     return row(layouts, kind) if row else []
@@ -57,28 +55,28 @@ def _by(text: str) -> str:
     return f" ({text})" if text else ""
 
 
-def _inside(layouts: Layouts, kind: FiniteType, prefix: str) -> list[Site]:
+def _inside(layouts: BaseLayouts, kind: FiniteType, prefix: str) -> list[Site]:
     return [site.under(prefix) for site in sites(layouts, kind)]
 
 
-def _fields_sites(layouts: Layouts, kind: RecordType) -> list[Site]:
+def _fields_sites(layouts: BaseLayouts, kind: RecordType) -> list[Site]:
     return [site for name, inner in kind.fields for site in _inside(layouts, inner, f".{name}")]
 
 
-def _tuple_sites(layouts: Layouts, kind: TupleType) -> list[Site]:
+def _tuple_sites(layouts: BaseLayouts, kind: TupleType) -> list[Site]:
     return [site for item in kind.items for site in _inside(layouts, item, "[]")]
 
 
-def _union_sites(layouts: Layouts, kind: UnionType) -> list[Site]:
+def _union_sites(layouts: BaseLayouts, kind: UnionType) -> list[Site]:
     return [site for option in canonical_options(kind) for site in sites(layouts, option)]
 
 
-def _sequence_sites(layouts: Layouts, kind: SeqType) -> list[Site]:
+def _sequence_sites(layouts: BaseLayouts, kind: SeqType) -> list[Site]:
     length = [Site("", f"length <= {kind.limit}{_by(kind.text)}")] if kind.limit is not None else []
     return _inside(layouts, kind.item, "[]") + length
 
 
-def _set_sites(layouts: Layouts, kind: SetType) -> list[Site]:
+def _set_sites(layouts: BaseLayouts, kind: SetType) -> list[Site]:
     """Those of members too where they are bits, which have no room beyond bounds: CPython may still find one."""
     return _inside(layouts, kind.item, "{}") + _size_site(kind)
 
@@ -90,12 +88,12 @@ def _size_site(kind: SetType | BagType) -> list[Site]:
     return [Site("", f"size <= {kind.capacity}{_by(kind.text)}")]
 
 
-def _bag_sites(layouts: Layouts, kind: BagType) -> list[Site]:
+def _bag_sites(layouts: BaseLayouts, kind: BagType) -> list[Site]:
     copies = [] if kind.max_count is None else [Site("[]", f"copies <= {kind.max_count}{_by(kind.text)}")]
     return [*_inside(layouts, kind.item, "{}"), *_size_site(kind), *copies]
 
 
-_SITES: dict[str, Callable[[Layouts, Any], list[Site]]] = {
+_SITES: dict[str, Callable[[BaseLayouts, Any], list[Site]]] = {
     "int": lambda layouts, kind: [Site("", str(kind))] if kind.low is not None else [],
     "record": _fields_sites,
     "tuple": _tuple_sites,
@@ -124,7 +122,7 @@ def outside(kind: IntType, place: str) -> str:
     return " || ".join(tests)
 
 
-def check(layouts: Layouts, kind: FiniteType, place: str, before: int) -> str:
+def check(layouts: BaseLayouts, kind: FiniteType, place: str, before: int) -> str:
     """The statement that returns where the value at a place leaves a bound; the numbers start after
     `before`.  Empty where it cannot."""
     if isinstance(kind, IntType):
@@ -137,7 +135,7 @@ def check(layouts: Layouts, kind: FiniteType, place: str, before: int) -> str:
     return f"if ((bound = {call})) return {plus}bound;"
 
 
-def _bound(layouts: Layouts, kind: FiniteType, lines: list[str]) -> Definition:
+def _bound(layouts: BaseLayouts, kind: FiniteType, lines: list[str]) -> Definition:
     body = [line for line in lines if line]
     begin = ["int bound;"] if any("bound = " in line for line in body) else []
     used = any("value" in line for line in body)
@@ -147,7 +145,7 @@ def _bound(layouts: Layouts, kind: FiniteType, lines: list[str]) -> Definition:
     return function(name, "int", parameter, [*begin, *([] if used else ["(void)value;"]), *body, *end])
 
 
-def _fields(layouts: Layouts, kind: FiniteType) -> Definition:
+def _fields(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     lines, before = [], 0
     for name, inner in members_of(layouts, kind):
         lines.append(check(layouts, inner, f"value->{name}", before))
@@ -155,7 +153,7 @@ def _fields(layouts: Layouts, kind: FiniteType) -> Definition:
     return _bound(layouts, kind, lines)
 
 
-def _union(layouts: Layouts, kind: UnionType) -> Definition:
+def _union(layouts: BaseLayouts, kind: UnionType) -> Definition:
     rows, before = [], 0
     for option in canonical_options(kind):
         statement = check(layouts, option, f"value->{alternative(layouts, option)}", before)
@@ -169,14 +167,14 @@ def _loop(count: str, statement: str) -> str:
     return f"for (int i = 0; i < {count}; i++)\n    {statement}" if statement else ""
 
 
-def _sequence(layouts: Layouts, kind: SeqType) -> Definition:
+def _sequence(layouts: BaseLayouts, kind: SeqType) -> Definition:
     number = len(sites(layouts, kind.item)) + 1
     items = _loop("value->length", check(layouts, kind.item, "value->item[i]", 0))
     end = f"if (value->length > {kind.limit}) return {number};" if kind.limit is not None else ""
     return _bound(layouts, kind, [items if layouts.capacity(kind) else "", end])
 
 
-def _set(layouts: Layouts, kind: SetType) -> Definition:
+def _set(layouts: BaseLayouts, kind: SetType) -> Definition:
     lines, number = [], len(sites(layouts, kind.item)) + 1
     if layouts.representation(kind) == "array":
         lines.append(_loop("value->length", check(layouts, kind.item, "value->item[i]", 0)))
@@ -185,12 +183,12 @@ def _set(layouts: Layouts, kind: SetType) -> Definition:
     return _bound(layouts, kind, lines)
 
 
-def _map(layouts: Layouts, kind: MapType) -> Definition:
+def _map(layouts: BaseLayouts, kind: MapType) -> Definition:
     statement = check(layouts, kind.value, "value->at[i]", 0) if layouts.keys(kind) else ""
     return _bound(layouts, kind, [_loop(str(layouts.keys(kind)), statement)])
 
 
-def _bag(layouts: Layouts, kind: BagType) -> Definition:
+def _bag(layouts: BaseLayouts, kind: BagType) -> Definition:
     number = len(sites(layouts, kind.item)) + 1
     lines = [_loop("value->length", check(layouts, kind.item, "value->entry[i].item", 0))]
     if _size_site(kind):

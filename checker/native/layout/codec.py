@@ -7,7 +7,7 @@ their bounds have a code.  Knows nothing of C.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import attrs
 
@@ -24,11 +24,9 @@ from checker.lang.types import (
 )
 from checker.lang.values import Bag, Map, number_of
 from checker.native.layout.canonical import canonical_options, in_order, place_of_option
+from checker.native.layout.layouts import Layouts
 from checker.native.layout.shapes import WORD, size, universe
 from checker.native.layout.state import words_of
-
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
 Encoder = Callable[[Any], int]
 Decoder = Callable[[int], Any]

@@ -6,59 +6,55 @@ equal ones look equal.  For integers and tuples of them it is the order of Pytho
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from checker.lang.types import BagType, FiniteType, MapType, RecordType, SeqType, SetType, UnionType
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.canonical import canonical_options
 from checker.native.layout.function import Definition, Rows, block, cases, function
 from checker.native.layout.structs import words
 
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
-
-def equality(layouts: Layouts, kind: FiniteType, a: str, b: str) -> str:
+def equality(layouts: BaseLayouts, kind: FiniteType, a: str, b: str) -> str:
     """Whether the values at two places are equal, as a C expression."""
     if layouts.is_scalar(kind):
         return f"{a} == {b}"
     return layouts.call("equal", kind, layouts.argument(kind, a), layouts.argument(kind, b))
 
 
-def comparison(layouts: Layouts, kind: FiniteType, a: str, b: str) -> str:
+def comparison(layouts: BaseLayouts, kind: FiniteType, a: str, b: str) -> str:
     """How the values at two places compare, as a C expression."""
     return layouts.call("order", kind, layouts.argument(kind, a), layouts.argument(kind, b))
 
 
-def _two(layouts: Layouts, kind: FiniteType) -> list[str]:
+def _two(layouts: BaseLayouts, kind: FiniteType) -> list[str]:
     return [layouts.parameter(kind, "a"), layouts.parameter(kind, "b")]
 
 
 # -- equality -------------------------------------------------------------------------------------
 
 
-def _equal(layouts: Layouts, kind: FiniteType, body: str) -> Definition:
+def _equal(layouts: BaseLayouts, kind: FiniteType, body: str) -> Definition:
     return function(f"equal_{layouts.label(kind)}", "bool", _two(layouts, kind), body)
 
 
-def _equal_scalar(layouts: Layouts, kind: FiniteType) -> Definition:
+def _equal_scalar(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     return _equal(layouts, kind, "return a == b;")
 
 
-def members_of(layouts: Layouts, kind: FiniteType) -> list[tuple[str, FiniteType]]:
+def members_of(layouts: BaseLayouts, kind: FiniteType) -> list[tuple[str, FiniteType]]:
     """The members of the struct of a record or tuple, with their types, in order."""
     if isinstance(kind, RecordType):
         return [(layouts.field(kind, name), inner) for name, inner in kind.fields]
     return [(f"item_{place}", item) for place, item in enumerate(getattr(kind, "items", ()))]
 
 
-def _equal_fields(layouts: Layouts, kind: FiniteType) -> Definition:
+def _equal_fields(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     tests = [equality(layouts, inner, f"a->{n}", f"b->{n}") for n, inner in members_of(layouts, kind)]
     if not tests:
         return _equal(layouts, kind, "(void)a, (void)b;\nreturn true;")
     return _equal(layouts, kind, "return " + "\n    && ".join(tests) + ";")
 
 
-def _equal_union(layouts: Layouts, kind: UnionType) -> Definition:
+def _equal_union(layouts: BaseLayouts, kind: UnionType) -> Definition:
     rows = []
     for option in canonical_options(kind):
         if (member := alternative(layouts, option)) is not None:
@@ -68,12 +64,12 @@ def _equal_union(layouts: Layouts, kind: UnionType) -> Definition:
     return _equal(layouts, kind, "\n".join(line for line in body if line))
 
 
-def alternative(layouts: Layouts, option: FiniteType) -> str | None:
+def alternative(layouts: BaseLayouts, option: FiniteType) -> str | None:
     """The member of a union that holds an option; None where the tag says it all."""
     return None if layouts.representation(option) == "none" else f"as.{layouts.member(option)}"
 
 
-def _equal_items(layouts: Layouts, kind: SeqType | SetType) -> Definition:
+def _equal_items(layouts: BaseLayouts, kind: SeqType | SetType) -> Definition:
     test = equality(layouts, kind.item, "a->item[i]", "b->item[i]")
     body = f"""
 if (a->length != b->length) return false;
@@ -83,7 +79,7 @@ return true;"""
     return _equal(layouts, kind, body)
 
 
-def _equal_words(layouts: Layouts, kind: SetType) -> Definition:
+def _equal_words(layouts: BaseLayouts, kind: SetType) -> Definition:
     body = f"""
 uint64_t difference = 0;
 for (int i = 0; i < {words(layouts, kind)}; i++) difference |= a->bits[i] ^ b->bits[i];
@@ -91,7 +87,7 @@ return difference == 0;"""
     return _equal(layouts, kind, body)
 
 
-def _equal_map(layouts: Layouts, kind: MapType) -> Definition:
+def _equal_map(layouts: BaseLayouts, kind: MapType) -> Definition:
     if layouts.keys(kind) and layouts.is_scalar(kind.value):  # no padding, and no branch for each key
         return _equal(layouts, kind, "return memcmp(a->at, b->at, sizeof a->at) == 0;")
     test = equality(layouts, kind.value, "a->at[i]", "b->at[i]")
@@ -102,7 +98,7 @@ return true;"""
     return _equal(layouts, kind, body if layouts.keys(kind) else "(void)a, (void)b;\nreturn true;")
 
 
-def _equal_bag(layouts: Layouts, kind: BagType) -> Definition:
+def _equal_bag(layouts: BaseLayouts, kind: BagType) -> Definition:
     test = equality(layouts, kind.item, "a->entry[i].item", "b->entry[i].item")
     body = f"""
 if (a->length != b->length) return false;
@@ -115,15 +111,15 @@ return true;"""
 # -- order ----------------------------------------------------------------------------------------
 
 
-def _order(layouts: Layouts, kind: FiniteType, body: str) -> Definition:
+def _order(layouts: BaseLayouts, kind: FiniteType, body: str) -> Definition:
     return function(f"order_{layouts.label(kind)}", "int", _two(layouts, kind), body)
 
 
-def _order_scalar(layouts: Layouts, kind: FiniteType) -> Definition:
+def _order_scalar(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     return _order(layouts, kind, "return (a > b) - (a < b);")
 
 
-def _order_bits(layouts: Layouts, kind: SetType) -> Definition:
+def _order_bits(layouts: BaseLayouts, kind: SetType) -> Definition:
     body = """
 int difference = __builtin_popcountll(a) - __builtin_popcountll(b);
 if (difference) return difference;
@@ -132,7 +128,7 @@ return (b & first) != 0 ? 1 : -(first != 0);"""
     return _order(layouts, kind, body)
 
 
-def _order_words(layouts: Layouts, kind: SetType) -> Definition:
+def _order_words(layouts: BaseLayouts, kind: SetType) -> Definition:
     body = f"""
 int difference = 0;
 for (int i = 0; i < {words(layouts, kind)}; i++)
@@ -146,7 +142,7 @@ return 0;"""
     return _order(layouts, kind, body)
 
 
-def _order_fields(layouts: Layouts, kind: FiniteType) -> Definition:
+def _order_fields(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     rows = [comparison(layouts, inner, f"a->{n}", f"b->{n}") for n, inner in members_of(layouts, kind)]
     if not rows:
         return _order(layouts, kind, "(void)a, (void)b;\nreturn 0;")
@@ -155,7 +151,7 @@ def _order_fields(layouts: Layouts, kind: FiniteType) -> Definition:
     return _order(layouts, kind, "\n".join([*lines, "return difference;"]))
 
 
-def _order_union(layouts: Layouts, kind: UnionType) -> Definition:
+def _order_union(layouts: BaseLayouts, kind: UnionType) -> Definition:
     rows = []
     for option in canonical_options(kind):
         if (member := alternative(layouts, option)) is not None:
@@ -165,7 +161,7 @@ def _order_union(layouts: Layouts, kind: UnionType) -> Definition:
     return _order(layouts, kind, "\n".join(line for line in body if line))
 
 
-def _order_items(layouts: Layouts, kind: SeqType | SetType) -> Definition:
+def _order_items(layouts: BaseLayouts, kind: SeqType | SetType) -> Definition:
     result = comparison(layouts, kind.item, "a->item[i]", "b->item[i]")
     body = f"""
 int difference = a->length - b->length;
@@ -175,7 +171,7 @@ return difference;"""
     return _order(layouts, kind, body)
 
 
-def _order_map(layouts: Layouts, kind: MapType) -> Definition:
+def _order_map(layouts: BaseLayouts, kind: MapType) -> Definition:
     result = comparison(layouts, kind.value, "a->at[i]", "b->at[i]")
     body = f"""
 int difference = 0;
@@ -185,7 +181,7 @@ return difference;"""
     return _order(layouts, kind, body if layouts.keys(kind) else "(void)a, (void)b;\nreturn 0;")
 
 
-def _order_bag(layouts: Layouts, kind: BagType) -> Definition:
+def _order_bag(layouts: BaseLayouts, kind: BagType) -> Definition:
     result = comparison(layouts, kind.item, "a->entry[i].item", "b->entry[i].item")
     total = "difference += a->entry[i].count;", "difference -= b->entry[i].count;"
     body = [

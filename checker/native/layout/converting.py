@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from checker.compiler.ir.typing import option_for
 from checker.lang.errors import InternalError
 from checker.lang.types import BagType, FiniteType, IntType, MapType, SeqType, SetType, UnionType
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.canonical import canonical_options
 from checker.native.layout.comparing import alternative, members_of
 from checker.native.layout.function import Definition, Rows, block, cases, function
 from checker.native.layout.ranks import offsets
 from checker.native.layout.shapes import WORD, storage_bits
 
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
-
-
 # -- integers -------------------------------------------------------------------------------------
 
 
-def _narrow(layouts: Layouts, kind: IntType) -> Definition:
+def _narrow(layouts: BaseLayouts, kind: IntType) -> Definition:
     bits, storage = storage_bits(kind), layouts.storage(kind)
     if bits == WORD:
         return function("narrow_Int64", storage, ["int64_t value"], "return value;")
@@ -28,7 +25,7 @@ def _narrow(layouts: Layouts, kind: IntType) -> Definition:
     return function(f"narrow_Int{bits}", storage, ["int64_t value"], body, escapes=True)
 
 
-def stored(layouts: Layouts, kind: FiniteType, value: str) -> str:
+def stored(layouts: BaseLayouts, kind: FiniteType, value: str) -> str:
     """The expression with which a value (an aggregate by its place) is written to storage."""
     if isinstance(kind, IntType) and storage_bits(kind) < WORD:
         return layouts.call("narrow", kind, value)
@@ -43,14 +40,14 @@ def narrows(kind: FiniteType) -> bool:
 # -- options of unions ----------------------------------------------------------------------------
 
 
-def _range(layouts: Layouts, kind: UnionType, option: FiniteType) -> tuple[int, int]:
+def _range(layouts: BaseLayouts, kind: UnionType, option: FiniteType) -> tuple[int, int]:
     """The first code of an option and the first after it."""
     shapes = [layouts.shape(each) for each in canonical_options(kind)]
     first = offsets(layouts, kind)[shapes.index(layouts.shape(option))]
     return first, first + layouts.universe(option)
 
 
-def _is(layouts: Layouts, kind: UnionType, option: FiniteType) -> Definition:
+def _is(layouts: BaseLayouts, kind: UnionType, option: FiniteType) -> Definition:
     name = f"is_{layouts.label(option)}_in_{layouts.label(kind)}"
     parameter = [layouts.parameter(kind, "value")]
     if layouts.representation(kind) == "union":
@@ -62,7 +59,7 @@ def _is(layouts: Layouts, kind: UnionType, option: FiniteType) -> Definition:
     return function(name, "bool", parameter, f"return {test};" if test else "(void)value;\nreturn true;")
 
 
-def _as(layouts: Layouts, kind: UnionType, option: FiniteType) -> Definition:
+def _as(layouts: BaseLayouts, kind: UnionType, option: FiniteType) -> Definition:
     name = f"as_{layouts.label(option)}_of_{layouts.label(kind)}"
     parameter = [layouts.parameter(kind, "value")]
     test = layouts.call("is", (kind, option), "value")
@@ -84,7 +81,7 @@ def _as(layouts: Layouts, kind: UnionType, option: FiniteType) -> Definition:
 class _Coercion:
     """One `coerce` function in the making: the lines of its body, and whether it may escape."""
 
-    def __init__(self, layouts: Layouts, source: FiniteType, target: FiniteType) -> None:
+    def __init__(self, layouts: BaseLayouts, source: FiniteType, target: FiniteType) -> None:
         self.layouts = layouts
         self.source = source
         self.target = target
@@ -120,7 +117,7 @@ class _Coercion:
         return function(name, result, parameters, "\n".join(lines), escapes=self.escapes)
 
 
-def _coerce(layouts: Layouts, source: FiniteType, target: FiniteType) -> Definition:
+def _coerce(layouts: BaseLayouts, source: FiniteType, target: FiniteType) -> Definition:
     coercion = _Coercion(layouts, source, target)
     if layouts.name(source) == layouts.name(target):
         return coercion.made(["return value;" if layouts.is_scalar(target) else "*out = *value;"])
@@ -161,11 +158,11 @@ def _from_union(c: _Coercion, source: UnionType, target: FiniteType) -> list[str
     return [line for line in lines if line]
 
 
-def _begin(layouts: Layouts, target: FiniteType) -> str:
+def _begin(layouts: BaseLayouts, target: FiniteType) -> str:
     return f"{layouts.name(target)} made;" if layouts.is_scalar(target) else ""
 
 
-def _leave(layouts: Layouts, target: FiniteType) -> str:
+def _leave(layouts: BaseLayouts, target: FiniteType) -> str:
     return "return made;" if layouts.is_scalar(target) else "return;"
 
 

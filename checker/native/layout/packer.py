@@ -8,19 +8,16 @@ words that was zero before.  Which parts a type has is in `packing`.
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING
 
 from checker.lang.types import (
     FiniteType,
     IntType,
     SetType,
 )
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.function import Definition, function
 from checker.native.layout.literals import word
 from checker.native.layout.shapes import WORD
-
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
 ACCESS = Definition(
     "put_bits",
@@ -67,7 +64,7 @@ class Offset:
 class Packer:
     """Writes the statements that put the parts of one value into place, or take them from there."""
 
-    def __init__(self, layouts: Layouts, kind: FiniteType) -> None:
+    def __init__(self, layouts: BaseLayouts, kind: FiniteType) -> None:
         self.layouts = layouts
         self.kind = kind
         self.width = layouts.widths.of(kind)
@@ -168,7 +165,7 @@ def grouped(expression: str) -> str:
 # -- scalars, in place ----------------------------------------------------------------------------
 
 
-def code(layouts: Layouts, kind: FiniteType, place: str) -> str:
+def code(layouts: BaseLayouts, kind: FiniteType, place: str) -> str:
     """The value at a place as a number of the width of its type, at most 64 bits."""
     if isinstance(kind, IntType):
         low = kind.low or 0
@@ -182,7 +179,7 @@ def code(layouts: Layouts, kind: FiniteType, place: str) -> str:
     return layouts.call("code", kind, layouts.argument(kind, place))
 
 
-def decoded(layouts: Layouts, kind: FiniteType, number: str) -> str:
+def decoded(layouts: BaseLayouts, kind: FiniteType, number: str) -> str:
     """A scalar from the number that it was packed as."""
     if isinstance(kind, SetType):
         listed = layouts.widths.is_listed(kind)

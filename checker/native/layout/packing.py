@@ -7,9 +7,9 @@ bounds are packed; `bounds` has looked first.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from checker.lang.types import BagType, FiniteType, MapType, SeqType, SetType, UnionType
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.canonical import canonical_options
 from checker.native.layout.comparing import alternative, members_of
 from checker.native.layout.function import Definition, Rows, block, cases
@@ -18,14 +18,10 @@ from checker.native.layout.ranks import ranked, unranked
 from checker.native.layout.shapes import WORD
 from checker.native.layout.structs import words
 
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
-
-
 # -- aggregates -----------------------------------------------------------------------------------
 
 
-def _field_offsets(layouts: Layouts, kind: FiniteType) -> list[tuple[str, FiniteType, Offset]]:
+def _field_offsets(layouts: BaseLayouts, kind: FiniteType) -> list[tuple[str, FiniteType, Offset]]:
     at, found = 0, []
     for name, inner in members_of(layouts, kind):
         found.append((name, inner, Offset(at)))
@@ -33,19 +29,19 @@ def _field_offsets(layouts: Layouts, kind: FiniteType) -> list[tuple[str, Finite
     return found
 
 
-def _pack_fields(layouts: Layouts, kind: FiniteType) -> Definition:
+def _pack_fields(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     p = Packer(layouts, kind)
     rows = _field_offsets(layouts, kind)
     return p.packing([p.put(inner, f"value->{name}", offset) for name, inner, offset in rows])
 
 
-def _unpack_fields(layouts: Layouts, kind: FiniteType) -> Definition:
+def _unpack_fields(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     p = Packer(layouts, kind)
     rows = _field_offsets(layouts, kind)
     return p.unpacking([p.take(inner, f"out->{name}", offset) for name, inner, offset in rows])
 
 
-def _pack_union(layouts: Layouts, kind: UnionType) -> Definition:
+def _pack_union(layouts: BaseLayouts, kind: UnionType) -> Definition:
     p, width, rows = Packer(layouts, kind), layouts.widths.tag(kind), []
     for number, option in enumerate(canonical_options(kind)):
         member = alternative(layouts, option)
@@ -55,7 +51,7 @@ def _pack_union(layouts: Layouts, kind: UnionType) -> Definition:
     return p.packing([cases("value->tag", rows)])
 
 
-def _unpack_union(layouts: Layouts, kind: UnionType) -> Definition:
+def _unpack_union(layouts: BaseLayouts, kind: UnionType) -> Definition:
     p, width, rows = Packer(layouts, kind), layouts.widths.tag(kind), []
     options = canonical_options(kind)
     for number, option in enumerate(options):
@@ -72,7 +68,7 @@ def _loop(count: str, statement: str) -> str:
     return block(f"for (int i = 0; i < {count}; i++)", statement) if statement else ""
 
 
-def _pack_items(layouts: Layouts, kind: SeqType | SetType) -> Definition:
+def _pack_items(layouts: BaseLayouts, kind: SeqType | SetType) -> Definition:
     p, length = Packer(layouts, kind), layouts.widths.length(kind)
     each = Offset(length, layouts.widths.of(kind.item))
     return p.packing(
@@ -85,7 +81,7 @@ def _pack_items(layouts: Layouts, kind: SeqType | SetType) -> Definition:
     )
 
 
-def _unpack_items(layouts: Layouts, kind: SeqType | SetType) -> Definition:
+def _unpack_items(layouts: BaseLayouts, kind: SeqType | SetType) -> Definition:
     p, length = Packer(layouts, kind), layouts.widths.length(kind)
     each = Offset(length, layouts.widths.of(kind.item))
     return p.unpacking(
@@ -98,13 +94,13 @@ def _unpack_items(layouts: Layouts, kind: SeqType | SetType) -> Definition:
     )
 
 
-def _pack_map(layouts: Layouts, kind: MapType) -> Definition:
+def _pack_map(layouts: BaseLayouts, kind: MapType) -> Definition:
     p, each = Packer(layouts, kind), Offset(0, layouts.widths.of(kind.value))
     keys = layouts.keys(kind)
     return p.packing([_loop(str(keys), p.put(kind.value, "value->at[i]", each)) if keys else ""])
 
 
-def _unpack_map(layouts: Layouts, kind: MapType) -> Definition:
+def _unpack_map(layouts: BaseLayouts, kind: MapType) -> Definition:
     p, each = Packer(layouts, kind), Offset(0, layouts.widths.of(kind.value))
     keys = layouts.keys(kind)
     return p.unpacking([_loop(str(keys), p.take(kind.value, "out->at[i]", each)) if keys else ""])
@@ -113,13 +109,13 @@ def _unpack_map(layouts: Layouts, kind: MapType) -> Definition:
 # -- bit sets -------------------------------------------------------------------------------------
 
 
-def _pieces(layouts: Layouts, kind: SetType) -> list[tuple[str, int, Offset]]:
+def _pieces(layouts: BaseLayouts, kind: SetType) -> list[tuple[str, int, Offset]]:
     """The words of a bit set of several words, with the width and place of each."""
     count, total = words(layouts, kind), layouts.widths.of(kind)
     return [(f"bits[{n}]", min(WORD, total - WORD * n), Offset(WORD * n)) for n in range(count)]
 
 
-def _pack_bits(layouts: Layouts, kind: SetType) -> Definition:
+def _pack_bits(layouts: BaseLayouts, kind: SetType) -> Definition:
     p = Packer(layouts, kind)
     if layouts.widths.is_listed(kind):
         return _pack_listed(layouts, kind)
@@ -128,7 +124,7 @@ def _pack_bits(layouts: Layouts, kind: SetType) -> Definition:
     return p.packing([p.put_code(f"value->{name}", n, at) for name, n, at in _pieces(layouts, kind)])
 
 
-def _unpack_bits(layouts: Layouts, kind: SetType) -> Definition:
+def _unpack_bits(layouts: BaseLayouts, kind: SetType) -> Definition:
     p = Packer(layouts, kind)
     if layouts.widths.is_listed(kind):
         return _unpack_listed(layouts, kind)
@@ -137,7 +133,7 @@ def _unpack_bits(layouts: Layouts, kind: SetType) -> Definition:
     return p.unpacking([f"out->{name} = {p.take_code(n, at)};" for name, n, at in _pieces(layouts, kind)])
 
 
-def _pack_listed(layouts: Layouts, kind: SetType) -> Definition:
+def _pack_listed(layouts: BaseLayouts, kind: SetType) -> Definition:
     """A bit set with a small capacity: how many, then the rank of each."""
     p, length = Packer(layouts, kind), layouts.widths.length(kind)
     scalar = layouts.is_scalar(kind)
@@ -154,7 +150,7 @@ def _pack_listed(layouts: Layouts, kind: SetType) -> Definition:
     return p.packing(["unsigned place = 0;", members, p.put_code("(uint64_t)place", length, Offset(0))])
 
 
-def _unpack_listed(layouts: Layouts, kind: SetType) -> Definition:
+def _unpack_listed(layouts: BaseLayouts, kind: SetType) -> Definition:
     p, length = Packer(layouts, kind), layouts.widths.length(kind)
     each = Offset(length, layouts.widths.listed_item(kind))
     scalar = layouts.is_scalar(kind)
@@ -171,7 +167,7 @@ def _unpack_listed(layouts: Layouts, kind: SetType) -> Definition:
 # -- bags -----------------------------------------------------------------------------------------
 
 
-def _pack_bag(layouts: Layouts, kind: BagType) -> Definition:
+def _pack_bag(layouts: BaseLayouts, kind: BagType) -> Definition:
     p, widths = Packer(layouts, kind), layouts.widths
     if widths.is_counted(kind):
         rank = ranked(layouts, kind.item, "value->entry[i].item")
@@ -192,7 +188,7 @@ def _pack_bag(layouts: Layouts, kind: BagType) -> Definition:
     return p.packing([p.put_code("(uint64_t)value->length", length, Offset(0)), loop])
 
 
-def _unpack_bag(layouts: Layouts, kind: BagType) -> Definition:
+def _unpack_bag(layouts: BaseLayouts, kind: BagType) -> Definition:
     p, widths = Packer(layouts, kind), layouts.widths
     if widths.is_counted(kind):
         return _unpack_counted(layouts, kind, p)
@@ -209,7 +205,7 @@ def _unpack_bag(layouts: Layouts, kind: BagType) -> Definition:
     return p.unpacking([f"out->length = (int32_t){grouped(p.take_code(length, Offset(0)))};", loop])
 
 
-def _unpack_counted(layouts: Layouts, kind: BagType, p: Packer) -> Definition:
+def _unpack_counted(layouts: BaseLayouts, kind: BagType, p: Packer) -> Definition:
     width, possible = layouts.widths.count(kind), layouts.universe(kind.item)
     if not width or not possible:
         return p.unpacking(["out->length = 0;"])

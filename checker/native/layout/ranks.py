@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from itertools import accumulate
 from textwrap import indent
-from typing import TYPE_CHECKING
 
 from checker.lang.types import (
     FiniteType,
@@ -20,19 +19,17 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.canonical import canonical_options
 from checker.native.layout.comparing import alternative, members_of
 from checker.native.layout.function import Definition, Rows, block, cases, function, wrapped
 from checker.native.layout.shapes import ATOMS, universe
 
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
-
 DIRECT = 10
 """A set over at most so many possible members has its rank in a table indexed by its bits."""
 
 
-def always_inside(layouts: Layouts, kind: FiniteType) -> bool:
+def always_inside(layouts: BaseLayouts, kind: FiniteType) -> bool:
     """Whether C cannot hold a value outside this type, so that a rank is never -1."""
     representation = layouts.representation(kind)
     if isinstance(kind, ATOMS) or representation == "codes":
@@ -46,31 +43,31 @@ def always_inside(layouts: Layouts, kind: FiniteType) -> bool:
     return isinstance(kind, SetType) and representation == "bits" and kind.capacity is None
 
 
-def ranked(layouts: Layouts, kind: FiniteType, place: str) -> str:
+def ranked(layouts: BaseLayouts, kind: FiniteType, place: str) -> str:
     """The rank of the value at a place, as a C expression."""
     if isinstance(kind, ATOMS) or layouts.representation(kind) == "codes":
         return place
     return layouts.call("rank", kind, layouts.argument(kind, place))
 
 
-def _rank(layouts: Layouts, kind: FiniteType, body: str) -> Definition:
+def _rank(layouts: BaseLayouts, kind: FiniteType, body: str) -> Definition:
     parameter = layouts.parameter(kind, "value")
     if not layouts.universe(kind):
         body = "(void)value;\nreturn -1;"
     return function(f"rank_{layouts.exact_label(kind)}", "int", [parameter], body)
 
 
-def _rank_atom(layouts: Layouts, kind: FiniteType) -> Definition:
+def _rank_atom(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     return _rank(layouts, kind, "return value;")
 
 
-def _rank_int(layouts: Layouts, kind: IntType) -> Definition:
+def _rank_int(layouts: BaseLayouts, kind: IntType) -> Definition:
     return _rank(
         layouts, kind, f"return value < {kind.low} || value > {kind.high} ? -1 : (int)(value - ({kind.low}));"
     )
 
 
-def _step(layouts: Layouts, kind: FiniteType, place: str) -> list[str]:
+def _step(layouts: BaseLayouts, kind: FiniteType, place: str) -> list[str]:
     """The statements that take one more digit into `rank`, with `part` for what may be outside."""
     count = layouts.universe(kind)
     if always_inside(layouts, kind):
@@ -82,12 +79,12 @@ def _step(layouts: Layouts, kind: FiniteType, place: str) -> list[str]:
     ]
 
 
-def _begin(layouts: Layouts, kinds: list[FiniteType]) -> str:
+def _begin(layouts: BaseLayouts, kinds: list[FiniteType]) -> str:
     surely = all(always_inside(layouts, kind) for kind in kinds)
     return "int rank = 0;" if surely else "int rank = 0, part;"
 
 
-def _rank_fields(layouts: Layouts, kind: RecordType | TupleType) -> Definition:
+def _rank_fields(layouts: BaseLayouts, kind: RecordType | TupleType) -> Definition:
     if not layouts.universe(kind):
         return _rank(layouts, kind, "")
     members = members_of(layouts, kind)
@@ -99,7 +96,7 @@ def _rank_fields(layouts: Layouts, kind: RecordType | TupleType) -> Definition:
     return _rank(layouts, kind, "\n".join([*lines, "return rank;"]))
 
 
-def _rank_map(layouts: Layouts, kind: MapType) -> Definition:
+def _rank_map(layouts: BaseLayouts, kind: MapType) -> Definition:
     if not layouts.universe(kind):
         return _rank(layouts, kind, "")
     if not layouts.keys(kind):
@@ -110,13 +107,13 @@ def _rank_map(layouts: Layouts, kind: MapType) -> Definition:
     return _rank(layouts, kind, "\n".join([_begin(layouts, [kind.value]), loop, "return rank;"]))
 
 
-def offsets(layouts: Layouts, kind: UnionType) -> list[int]:
+def offsets(layouts: BaseLayouts, kind: UnionType) -> list[int]:
     """The rank of the first value of each option, in canonical order."""
     counts = [layouts.universe(option) for option in canonical_options(kind)]
     return list(accumulate(counts, initial=0))[:-1]
 
 
-def _rank_union(layouts: Layouts, kind: UnionType) -> Definition:
+def _rank_union(layouts: BaseLayouts, kind: UnionType) -> Definition:
     rows, parts = [], False
     for option, offset in zip(canonical_options(kind), offsets(layouts, kind), strict=True):
         member = alternative(layouts, option)
@@ -131,7 +128,7 @@ def _rank_union(layouts: Layouts, kind: UnionType) -> Definition:
     return _rank(layouts, kind, "\n".join([*begin, cases("value->tag", rows), "return -1;"]))
 
 
-def _rank_sequence(layouts: Layouts, kind: SeqType) -> Definition:
+def _rank_sequence(layouts: BaseLayouts, kind: SeqType) -> Definition:
     items, limit = layouts.universe(kind.item) if kind.limit else 0, kind.limit or 0
     if not items:
         return _rank(layouts, kind, "return value->length == 0 ? 0 : -1;")
@@ -147,7 +144,7 @@ def _rank_sequence(layouts: Layouts, kind: SeqType) -> Definition:
     return _rank(layouts, kind, "\n".join(body))
 
 
-def _rank_bits(layouts: Layouts, kind: SetType) -> Definition:
+def _rank_bits(layouts: BaseLayouts, kind: SetType) -> Definition:
     items = universe(kind.item) if layouts.universe(kind.item) <= DIRECT else None
     if items is None:
         return _rank_searched(layouts, kind)
@@ -160,7 +157,7 @@ def _rank_bits(layouts: Layouts, kind: SetType) -> Definition:
     return _rank(layouts, kind, body)
 
 
-def _rank_searched(layouts: Layouts, kind: FiniteType) -> Definition:
+def _rank_searched(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     count = layouts.universe(kind)
     if not count:
         return _rank(layouts, kind, "")
@@ -178,7 +175,7 @@ return -1;"""
     return _rank(layouts, kind, body)
 
 
-def members_table(layouts: Layouts, kind: FiniteType) -> str:
+def members_table(layouts: BaseLayouts, kind: FiniteType) -> str:
     """The name of the table of all values of a type, by rank."""
     name = f"MEMBERS_OF_{layouts.exact_label(kind)}"
     values = [layouts.literal(kind, value) for value in universe(kind)]
@@ -189,14 +186,14 @@ def members_table(layouts: Layouts, kind: FiniteType) -> str:
 # -- and back -------------------------------------------------------------------------------------
 
 
-def unranked(layouts: Layouts, kind: FiniteType, rank: str) -> str:
+def unranked(layouts: BaseLayouts, kind: FiniteType, rank: str) -> str:
     """The value with a rank as a C expression; a const pointer to an aggregate."""
     if isinstance(kind, ATOMS) or layouts.representation(kind) == "codes":
         return rank
     return layouts.call("unrank", kind, rank)
 
 
-def _unrank(layouts: Layouts, kind: FiniteType) -> Definition:
+def _unrank(layouts: BaseLayouts, kind: FiniteType) -> Definition:
     scalar = layouts.is_scalar(kind)
     result = layouts.name(kind) if scalar else f"const {layouts.name(kind)} *"
     if isinstance(kind, ATOMS) or layouts.representation(kind) == "codes":

@@ -2,31 +2,27 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from checker.lang.types import MapType, SeqType
+from checker.native.layout.base import BaseLayouts
 from checker.native.layout.comparing import equality
 from checker.native.layout.converting import stored
 from checker.native.layout.function import Definition, Rows, function
 from checker.native.layout.ranks import always_inside, ranked
 
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
-
-def _named(layouts: Layouts, operation: str, kind: SeqType | MapType) -> str:
+def _named(layouts: BaseLayouts, operation: str, kind: SeqType | MapType) -> str:
     return f"{operation}_{layouts.label(kind)}"
 
 
-def _sequence(layouts: Layouts, kind: SeqType, name: str = "sequence") -> str:
+def _sequence(layouts: BaseLayouts, kind: SeqType, name: str = "sequence") -> str:
     return layouts.parameter(kind, name)
 
 
-def _empty(layouts: Layouts, kind: SeqType) -> Definition:
+def _empty(layouts: BaseLayouts, kind: SeqType) -> Definition:
     return function(_named(layouts, "empty", kind), *layouts.result(kind), "out->length = 0;")
 
 
-def _has(layouts: Layouts, kind: SeqType) -> Definition:
+def _has(layouts: BaseLayouts, kind: SeqType) -> Definition:
     test = equality(layouts, kind.item, "sequence->item[i]", layouts.place(kind.item, "item"))
     body = f"""
 for (int i = 0; i < sequence->length; i++)
@@ -36,7 +32,7 @@ return false;"""
     return function(_named(layouts, "has", kind), "bool", parameters, body)
 
 
-def _append(layouts: Layouts, kind: SeqType) -> Definition:
+def _append(layouts: BaseLayouts, kind: SeqType) -> Definition:
     value = stored(layouts, kind.item, layouts.place(kind.item, "item"))
     body = f"""
 if (sequence->length == {layouts.capacity(kind)}) escape(w);
@@ -45,7 +41,7 @@ sequence->item[sequence->length++] = {value};"""
     return function(_named(layouts, "append", kind), "void", parameters, body, escapes=True)
 
 
-def _at(layouts: Layouts, kind: SeqType) -> Definition:
+def _at(layouts: BaseLayouts, kind: SeqType) -> Definition:
     body = """
 if (index < 0) index += sequence->length;
 if (index < 0 || index >= sequence->length) escape(w);
@@ -59,7 +55,7 @@ return &sequence->item[index];"""
     )
 
 
-def _concat(layouts: Layouts, kind: SeqType) -> Definition:
+def _concat(layouts: BaseLayouts, kind: SeqType) -> Definition:
     body = f"""
 if (a->length + b->length > {layouts.capacity(kind)}) escape(w);
 for (int i = 0; i < a->length; i++) out->item[i] = a->item[i];
@@ -70,7 +66,7 @@ out->length = a->length + b->length;"""
     return function(_named(layouts, "concat", kind), result, [*parameters, *operands], body, escapes=True)
 
 
-def _slice(layouts: Layouts, kind: SeqType) -> Definition:
+def _slice(layouts: BaseLayouts, kind: SeqType) -> Definition:
     body = """
 int64_t length = sequence->length;
 if (low < 0) low = low + length < 0 ? 0 : low + length;
@@ -86,7 +82,7 @@ for (int64_t i = low; i < high; i++) out->item[out->length++] = sequence->item[i
 # -- maps -----------------------------------------------------------------------------------------
 
 
-def _slot(layouts: Layouts, kind: MapType) -> Definition:
+def _slot(layouts: BaseLayouts, kind: MapType) -> Definition:
     rank = ranked(layouts, kind.key, layouts.place(kind.key, "key"))
     parameter = [layouts.parameter(kind.key, "key")]
     layouts.keys(kind)
@@ -96,7 +92,7 @@ def _slot(layouts: Layouts, kind: MapType) -> Definition:
     return function(_named(layouts, "slot", kind), "int", parameter, body, escapes=True)
 
 
-def _has_key(layouts: Layouts, kind: MapType) -> Definition:
+def _has_key(layouts: BaseLayouts, kind: MapType) -> Definition:
     rank = ranked(layouts, kind.key, layouts.place(kind.key, "key"))
     layouts.keys(kind)
     parameters = [layouts.parameter(kind, "map"), layouts.parameter(kind.key, "key")]

@@ -8,17 +8,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from math import factorial, prod
-from typing import TYPE_CHECKING
 
 from checker.explore.symmetry import traits
 from checker.lang.errors import InternalError
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, SortType, UnionType
 from checker.native.layout.canonical import canonical_options
+from checker.native.layout.layouts import Layouts
 from checker.native.layout.ranks import offsets
-
-if TYPE_CHECKING:
-    from checker.native.layout.layouts import Layouts
 
 
 class Identities:

@@ -16,7 +16,8 @@ from typing import Any
 from checker.compiler.ir.nodes import BOOL, Call, Equal, Expr, Literal, Local
 from checker.compiler.ir.program import Function, Program, Variable
 from checker.compiler.ir.walk import everything
-from checker.native.emit.body import Body
+from checker.native.emit.control import emit_function
+from checker.native.emit.table import ROWS
 from checker.native.emit.unit import Unit
 from checker.native.layout.layouts import Layouts
 
@@ -63,8 +64,9 @@ def functions(cases: Sequence[tuple[Expr, Any]], environment: dict[str, Any]) ->
 class Unfolded(Unit):
     """A unit that leaves everything to C; with known arguments all of it could be computed beforehand."""
 
-    def closed_value(self, body: Body, node: Expr) -> None:
-        """None, as for expressions whose names are not known."""
+    def should_fold(self, node: Expr) -> bool:
+        """Disable constant folding."""
+        return False
 
 
 def unit_of(program: Program, checks: Sequence[str]) -> str:
@@ -73,7 +75,7 @@ def unit_of(program: Program, checks: Sequence[str]) -> str:
     unit = Unfolded(program, layouts)
     calls = []
     for number, name in enumerate(checks):
-        made = unit.function(name)
+        made = emit_function(unit, ROWS, name)
         calls.append(f"    case {number}: return {made.name}({'&worker' if made.escapes else ''});\n")
     return (
         f"{STUB}\n{unit.text()}\n"
