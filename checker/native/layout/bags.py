@@ -1,4 +1,4 @@
-"""Operations on bags: arrays of items with their numbers of copies, in canonical order of the items."""
+"""Generates C operations on bags, stored as arrays of (item, count) entries sorted by item."""
 
 from __future__ import annotations
 
@@ -9,158 +9,158 @@ from checker.native.layout.converting import stored
 from checker.native.layout.function import Definition, Rows, function
 
 
-def _named(layouts: BaseLayouts, operation: str, kind: BagType) -> str:
-    return f"{operation}_{layouts.label(kind)}"
+def _named(layouts: BaseLayouts, operation: str, type_: BagType) -> str:
+    return f"{operation}_{layouts.label(type_)}"
 
 
-def _bag(layouts: BaseLayouts, kind: BagType, name: str = "bag") -> str:
-    return layouts.parameter(kind, name)
+def _bag(layouts: BaseLayouts, type_: BagType, name: str = "bag") -> str:
+    return layouts.parameter(type_, name)
 
 
-def _item(layouts: BaseLayouts, kind: BagType) -> str:
-    return layouts.parameter(kind.item, "item")
+def _item(layouts: BaseLayouts, type_: BagType) -> str:
+    return layouts.parameter(type_.item, "item")
 
 
-def _order(layouts: BaseLayouts, kind: BagType) -> str:
-    """How the item at `place` compares with the parameter `item`."""
-    return comparison(layouts, kind.item, "bag->entry[place].item", layouts.place(kind.item, "item"))
+def _order(layouts: BaseLayouts, type_: BagType) -> str:
+    """Return a C expression that compares the entry at index `place` with the parameter `item`."""
+    return comparison(layouts, type_.item, "bag->entry[place].item", layouts.place(type_.item, "item"))
 
 
-def _place(layouts: BaseLayouts, kind: BagType) -> str:
-    """A call that finds the first place of a bag whose item is not below a given one."""
-    name = _named(layouts, "place_in", kind)
+def _place(layouts: BaseLayouts, type_: BagType) -> str:
+    """Return a C call that finds the first entry whose item is not less than the parameter `item`."""
+    name = _named(layouts, "place_in", type_)
     body = f"""
 int place = 0;
-while (place < bag->length && {_order(layouts, kind)} < 0) place++;
+while (place < bag->length && {_order(layouts, type_)} < 0) place++;
 return place;"""
-    made = function(name, "int", [_bag(layouts, kind), _item(layouts, kind)], body)
-    return f"{layouts.helper(made).name}(bag, item)"
+    definition = function(name, "int", [_bag(layouts, type_), _item(layouts, type_)], body)
+    return f"{layouts.helper(definition).name}(bag, item)"
 
 
-def _empty(layouts: BaseLayouts, kind: BagType) -> Definition:
-    return function(_named(layouts, "empty", kind), *layouts.result(kind), "out->length = 0;")
+def _empty(layouts: BaseLayouts, type_: BagType) -> Definition:
+    return function(_named(layouts, "empty", type_), *layouts.result(type_), "out->length = 0;")
 
 
-def _count(layouts: BaseLayouts, kind: BagType) -> Definition:
+def _count(layouts: BaseLayouts, type_: BagType) -> Definition:
     body = f"""
-int place = {_place(layouts, kind)};
-return place < bag->length && {_order(layouts, kind)} == 0 ? bag->entry[place].count : 0;"""
-    parameters = [_bag(layouts, kind), _item(layouts, kind)]
-    return function(_named(layouts, "count", kind), "int64_t", parameters, body)
+int place = {_place(layouts, type_)};
+return place < bag->length && {_order(layouts, type_)} == 0 ? bag->entry[place].count : 0;"""
+    parameters = [_bag(layouts, type_), _item(layouts, type_)]
+    return function(_named(layouts, "count", type_), "int64_t", parameters, body)
 
 
-def _has(layouts: BaseLayouts, kind: BagType) -> Definition:
-    body = f"return {layouts.call('count', kind, 'bag', 'item')} > 0;"
-    parameters = [_bag(layouts, kind), _item(layouts, kind)]
-    return function(_named(layouts, "has", kind), "bool", parameters, body)
+def _has(layouts: BaseLayouts, type_: BagType) -> Definition:
+    body = f"return {layouts.call('count', type_, 'bag', 'item')} > 0;"
+    parameters = [_bag(layouts, type_), _item(layouts, type_)]
+    return function(_named(layouts, "has", type_), "bool", parameters, body)
 
 
-def _put(layouts: BaseLayouts, kind: BagType) -> Definition:
+def _put(layouts: BaseLayouts, type_: BagType) -> Definition:
     body = f"""
 if (copies < 0 || copies > INT32_MAX) escape(w);
 if (copies == 0) return;
-int place = {_place(layouts, kind)};
-if (place == bag->length || {_order(layouts, kind)} != 0) {{
-    if (bag->length == {layouts.capacity(kind)}) escape(w);
+int place = {_place(layouts, type_)};
+if (place == bag->length || {_order(layouts, type_)} != 0) {{
+    if (bag->length == {layouts.capacity(type_)}) escape(w);
     for (int i = bag->length++; i > place; i--) bag->entry[i] = bag->entry[i - 1];
-    bag->entry[place].item = {stored(layouts, kind.item, layouts.place(kind.item, "item"))};
+    bag->entry[place].item = {stored(layouts, type_.item, layouts.place(type_.item, "item"))};
     bag->entry[place].count = 0;
 }}
 if (copies > INT32_MAX - bag->entry[place].count) escape(w);
 bag->entry[place].count += (int32_t)copies;"""
-    parameters = [f"{layouts.name(kind)} *bag", _item(layouts, kind), "int64_t copies"]
-    return function(_named(layouts, "put", kind), "void", parameters, body, escapes=True)
+    parameters = [f"{layouts.name(type_)} *bag", _item(layouts, type_), "int64_t copies"]
+    return function(_named(layouts, "put", type_), "void", parameters, body, escapes=True)
 
 
-def _take(layouts: BaseLayouts, kind: BagType) -> Definition:
+def _take(layouts: BaseLayouts, type_: BagType) -> Definition:
     body = f"""
 if (copies < 0) escape(w);
 if (copies == 0) return;
-int place = {_place(layouts, kind)};
-if (place == bag->length || {_order(layouts, kind)} != 0) escape(w);
+int place = {_place(layouts, type_)};
+if (place == bag->length || {_order(layouts, type_)} != 0) escape(w);
 if (copies > bag->entry[place].count) escape(w);
 bag->entry[place].count -= (int32_t)copies;
 if (bag->entry[place].count > 0) return;
 bag->length--;
 for (int i = place; i < bag->length; i++) bag->entry[i] = bag->entry[i + 1];"""
-    parameters = [f"{layouts.name(kind)} *bag", _item(layouts, kind), "int64_t copies"]
-    return function(_named(layouts, "take", kind), "void", parameters, body, escapes=True)
+    parameters = [f"{layouts.name(type_)} *bag", _item(layouts, type_), "int64_t copies"]
+    return function(_named(layouts, "take", type_), "void", parameters, body, escapes=True)
 
 
-def _entry(layouts: BaseLayouts, kind: BagType) -> str:
-    return layouts.argument(kind.item, "b->entry[i].item")
+def _entry(layouts: BaseLayouts, type_: BagType) -> str:
+    return layouts.argument(type_.item, "b->entry[i].item")
 
 
-def _plus(layouts: BaseLayouts, kind: BagType) -> Definition:
-    put = layouts.call("put", kind, "out", _entry(layouts, kind), "b->entry[i].count")
+def _plus(layouts: BaseLayouts, type_: BagType) -> Definition:
+    put = layouts.call("put", type_, "out", _entry(layouts, type_), "b->entry[i].count")
     body = f"*out = *a;\nfor (int i = 0; i < b->length; i++) {put};"
-    return _two(layouts, kind, "plus", body, escapes=True)
+    return _two(layouts, type_, "plus", body, escapes=True)
 
 
-def _minus(layouts: BaseLayouts, kind: BagType) -> Definition:
-    count = layouts.call("count", kind, "a", _entry(layouts, kind))
-    take = layouts.call("take", kind, "out", _entry(layouts, kind), "copies")
+def _minus(layouts: BaseLayouts, type_: BagType) -> Definition:
+    count = layouts.call("count", type_, "a", _entry(layouts, type_))
+    take = layouts.call("take", type_, "out", _entry(layouts, type_), "copies")
     body = f"""
 *out = *a;
 for (int i = 0; i < b->length; i++) {{
     int64_t had = {count}, copies = b->entry[i].count < had ? b->entry[i].count : had;
     {take};
 }}"""
-    return _two(layouts, kind, "minus", body, escapes=True)
+    return _two(layouts, type_, "minus", body, escapes=True)
 
 
-def _two(layouts: BaseLayouts, kind: BagType, operation: str, body: str, *, escapes: bool) -> Definition:
-    result, parameters = layouts.result(kind)
-    operands = [_bag(layouts, kind, "a"), _bag(layouts, kind, "b")]
-    name = _named(layouts, operation, kind)
+def _two(layouts: BaseLayouts, type_: BagType, operation: str, body: str, *, escapes: bool) -> Definition:
+    result, parameters = layouts.result(type_)
+    operands = [_bag(layouts, type_, "a"), _bag(layouts, type_, "b")]
+    name = _named(layouts, operation, type_)
     return function(name, result, [*parameters, *operands], body, escapes=escapes)
 
 
-def _included(layouts: BaseLayouts, kind: BagType) -> Definition:
-    count = layouts.call("count", kind, "b", layouts.argument(kind.item, "a->entry[i].item"))
+def _included(layouts: BaseLayouts, type_: BagType) -> Definition:
+    count = layouts.call("count", type_, "b", layouts.argument(type_.item, "a->entry[i].item"))
     body = f"""
 for (int i = 0; i < a->length; i++)
     if (a->entry[i].count > {count}) return false;
 return true;"""
-    operands = [_bag(layouts, kind, "a"), _bag(layouts, kind, "b")]
-    return function(_named(layouts, "included", kind), "bool", operands, body)
+    operands = [_bag(layouts, type_, "a"), _bag(layouts, type_, "b")]
+    return function(_named(layouts, "included", type_), "bool", operands, body)
 
 
-def _total(layouts: BaseLayouts, kind: BagType) -> Definition:
+def _total(layouts: BaseLayouts, type_: BagType) -> Definition:
     body = """
 int64_t total = 0;
 for (int i = 0; i < bag->length; i++) total += bag->entry[i].count;
 return total;"""
-    return function(_named(layouts, "total", kind), "int64_t", [_bag(layouts, kind)], body)
+    return function(_named(layouts, "total", type_), "int64_t", [_bag(layouts, type_)], body)
 
 
-def _next(layouts: BaseLayouts, kind: BagType) -> Definition:
-    item = layouts.name(kind.item)
-    scalar = layouts.is_scalar(kind.item)
+def _next(layouts: BaseLayouts, type_: BagType) -> Definition:
+    item = layouts.name(type_.item)
+    scalar = layouts.is_scalar(type_.item)
     target = f"{item} *item" if scalar else f"const {item} **item"
     body = f"""
 if (*cursor >= bag->length) return false;
 *item = {"" if scalar else "&"}bag->entry[(*cursor)++].item;
 return true;"""
-    parameters = [_bag(layouts, kind), "int *cursor", target]
-    return function(_named(layouts, "next", kind), "bool", parameters, body)
+    parameters = [_bag(layouts, type_), "int *cursor", target]
+    return function(_named(layouts, "next", type_), "bool", parameters, body)
 
 
-def _support(layouts: BaseLayouts, kind: BagType) -> Definition:
-    target = SetType(kind.item)
+def _support(layouts: BaseLayouts, type_: BagType) -> Definition:
+    target = SetType(type_.item)
     result, parameters = layouts.result(target)
     scalar = layouts.is_scalar(target)
-    place = "&made" if scalar else "out"
-    begin = layouts.call("empty", target, *([] if scalar else ["out"]))
-    add = layouts.call("add", target, place, layouts.argument(kind.item, "bag->entry[i].item"))
+    pointer = "&made" if scalar else "out"
+    empty = layouts.call("empty", target, *([] if scalar else ["out"]))
+    add = layouts.call("add", target, pointer, layouts.argument(type_.item, "bag->entry[i].item"))
     lines = [
-        f"{layouts.name(target)} made = {begin};" if scalar else f"{begin};",
+        f"{layouts.name(target)} made = {empty};" if scalar else f"{empty};",
         f"for (int i = 0; i < bag->length; i++) {add};",
         "return made;" if scalar else "",
     ]
-    name = f"support_{layouts.exact_label(kind)}"
+    name = f"support_{layouts.exact_label(type_)}"
     escapes = layouts.can_escape("add", target)
-    return function(name, result, [*parameters, _bag(layouts, kind)], "\n".join(lines), escapes=escapes)
+    return function(name, result, [*parameters, _bag(layouts, type_)], "\n".join(lines), escapes=escapes)
 
 
 ROWS: Rows = {

@@ -1,9 +1,10 @@
-"""The types of one program in C: names, structs, and on demand the operations on their values.
+"""Names the C types of a program and collects their definitions, which are generated on demand.
 
-The rule kept: two types with one C name hold their values in the same way, so that one may stand for
-the other without a conversion.  Every definition comes out once, after all that it needs.  How an
-operation is done is in the modules beside this one, each a table from operation and representation
-to what writes it; nothing here knows expressions or the search.
+Invariant: two types with the same C name have the same in-memory layout, so no conversion is needed between
+them. Each definition is emitted once, after everything it depends on.
+
+The modules that generate typedefs and operations call back into `BaseLayouts`. The subclass `Layouts`
+dispatches to them.
 """
 
 from __future__ import annotations
@@ -44,24 +45,24 @@ from checker.native.layout.shapes import (
 from checker.native.layout.widths import Widths
 
 BUILT_IN = {"bool": "bool", "int": "int64_t"}
-"""The representations that are types of C."""
+"""The representations that map directly to built-in C types."""
 
 LONGEST_UNION = 30
-"""Names of unions that would be longer say the first option and how many more there are."""
+"""Maximum length of a union's name. Longer names are abbreviated to the first option and a count."""
 
 _TYPES = {"type", "tag"}
 
 EXACT = {"rank", "unrank", "support", "bound", "code", "decode", "pack", "unpack"}
-"""Operations that go by the bounds of a type, not only by its shape."""
+"""Operations whose code depends on the bounds of a type, not only on its shape."""
 
 
 class BaseLayouts(ABC):
-    """The C of the types of a program; `kinds` are types beside those that the program mentions."""
+    """Registry of the C definitions for a program's types, plus any further `types` that the caller passes."""
 
-    def __init__(self, program: Program | None = None, kinds: Iterable[FiniteType] = ()) -> None:
-        held = (program.state,) if program else tuple(kinds)
-        mentioned = tuple(dict.fromkeys([*kinds, *(types_of(program) if program else ())]))
-        self.shapes = Shapes(held)
+    def __init__(self, program: Program | None = None, types: Iterable[FiniteType] = ()) -> None:
+        state_types = (program.state,) if program else tuple(types)
+        mentioned = tuple(dict.fromkeys([*types, *(types_of(program) if program else ())]))
+        self.shapes = Shapes(state_types)
         self.limits = Limits(self.shapes, mentioned, tuple(expressions(program)) if program else ())
         self.widths = Widths(self.shapes, self.limits)
         self.names = names.Names(letters=program is not None and program.marks is not None)
@@ -73,186 +74,189 @@ class BaseLayouts(ABC):
 
     # -- types --
 
-    def shape(self, kind: FiniteType) -> FiniteType:
-        """What the type has in common with all those of the same C type."""
-        return self.shapes.shape(kind)
+    def shape(self, type_: FiniteType) -> FiniteType:
+        """Return the key shared by all types that map to the same C type."""
+        return self.shapes.shape(type_)
 
-    def representation(self, kind: FiniteType) -> str:
-        """How its values are held: "bool", "int", "enum", "sort", "none", "codes", "bits" (scalars),
-        "union", "record", "tuple", "sequence", "words", "array", "map" or "bag"."""
-        return self.shapes.representation(kind)
+    def representation(self, type_: FiniteType) -> str:
+        """Return the name of a type's C representation.
 
-    def is_scalar(self, kind: FiniteType) -> bool:
-        """Whether its values are passed by value."""
-        return self.shapes.is_scalar(kind)
+        The scalars are "bool", "int", "enum", "sort", "none", "codes" and "bits". The aggregates are "union",
+        "record", "tuple", "sequence", "words", "array", "map" and "bag".
+        """
+        return self.shapes.representation(type_)
 
-    def name(self, kind: FiniteType) -> str:
-        """The C type of a local variable or parameter; defines it."""
-        representation = self.representation(kind)
+    def is_scalar(self, type_: FiniteType) -> bool:
+        """True if values of the type are passed by value."""
+        return self.shapes.is_scalar(type_)
+
+    def name(self, type_: FiniteType) -> str:
+        """Return the C type for a local variable or parameter, defining the type on first use."""
+        representation = self.representation(type_)
         if representation in BUILT_IN:
             return BUILT_IN[representation]
         return self._define(
-            ("type", self.shape(kind)), lambda: self._generate_type(representation, kind)
+            ("type", self.shape(type_)), lambda: self._generate_type(representation, type_)
         ).name
 
-    def storage(self, kind: FiniteType) -> str:
-        """The C type of a field or item."""
-        return f"int{storage_bits(kind)}_t" if isinstance(kind, IntType) else self.name(kind)
+    def storage(self, type_: FiniteType) -> str:
+        """Return the C type for a struct field or array item, where integers may be narrower than 64 bits."""
+        return f"int{storage_bits(type_)}_t" if isinstance(type_, IntType) else self.name(type_)
 
-    def label(self, kind: FiniteType) -> str:
-        """The name of the type inside the names of operations that all types of its shape share."""
-        shape = self.shape(kind)
-        wanted = LABELS[type(shape)](self, shape)
-        if len(wanted) > 48:
-            wanted = wanted[:40].rstrip("_") + "_etc"
-        return self.names.name(("type", shape), wanted)
+    def label(self, type_: FiniteType) -> str:
+        """Return the type name used in the names of operations that all types of the same shape share."""
+        shape = self.shape(type_)
+        preferred = LABELS[type(shape)](self, shape)
+        if len(preferred) > 48:
+            preferred = preferred[:40].rstrip("_") + "_etc"
+        return self.names.name(("type", shape), preferred)
 
-    def exact_label(self, kind: FiniteType) -> str:
-        """The name of the type inside the names of operations that depend on its bounds."""
-        if isinstance(kind, IntType):
-            return self._int_label(kind)
-        return self.names.name(("exact", kind), f"of_{self.label(kind)}").removeprefix("of_")
+    def exact_label(self, type_: FiniteType) -> str:
+        """Return the type name used in the names of operations that depend on the type's bounds."""
+        if isinstance(type_, IntType):
+            return self._int_label(type_)
+        return self.names.name(("exact", type_), f"of_{self.label(type_)}").removeprefix("of_")
 
-    def set_item_label(self, kind: SetType) -> str:
-        """The name of the items of a set: bit sets depend on all of their item type."""
-        exact = self.representation(kind) != "array"
-        return self.exact_label(kind.item) if exact else self.label(kind.item)
+    def set_item_label(self, type_: SetType) -> str:
+        """Return the item type's name for use in a set's name. For a bit set it reflects the item's bounds."""
+        exact = self.representation(type_) != "array"
+        return self.exact_label(type_.item) if exact else self.label(type_.item)
 
-    def field(self, kind: RecordType, name: str) -> str:
-        """The C name of a field of a record."""
+    def field(self, type_: RecordType, name: str) -> str:
+        """Return the C name of a record field."""
         return names.identifier(name)
 
     def member(self, option: FiniteType) -> str:
-        """The name of an option inside the `as` of a union."""
+        """Return the name of an option's member in the `as` field of a C union."""
         return names.identifier(names.snake(self.label(option)))
 
     def tag(self, option: FiniteType) -> str:
-        """The constant in the `tag` of a union that says that this option is there."""
+        """Return the C constant that the `tag` field of a union has when it holds this option."""
         shape = self.shape(option)
         self._number_tags([UnionType((option,))])
         name = f"TAG_{names.snake(self.label(option)).upper()}"
         self._define(("tag", shape), lambda: Definition(name, f"enum {{ {name} = {self._tags[shape]} }};\n"))
         return name
 
-    def constant(self, kind: EnumType, value: Any) -> str:
-        """The C constant of a member of an Enum."""
-        self.name(kind)
-        wanted = names.constant(self.label(kind), value.name)
-        return self.names.name(("constant", kind, value.name), wanted)
+    def constant(self, type_: EnumType, value: Any) -> str:
+        """Return the C constant for an Enum member."""
+        self.name(type_)
+        preferred = names.constant(self.label(type_), value.name)
+        return self.names.name(("constant", type_, value.name), preferred)
 
-    def keys(self, kind: MapType) -> int:
-        """How many keys a map has."""
-        return self.limits.keys(kind)
+    def keys(self, type_: MapType) -> int:
+        """Return the number of keys of a map type."""
+        return self.limits.keys(type_)
 
-    def capacity(self, kind: SeqType | SetType | BagType) -> int:
-        """How many items the C struct of a sequence, array set or bag has room for."""
-        return self.limits.room(kind)
+    def capacity(self, type_: SeqType | SetType | BagType) -> int:
+        """Return the number of items that fit in the C struct of a sequence, array set or bag."""
+        return self.limits.room(type_)
 
-    def universe(self, kind: FiniteType) -> int:
-        """How many values a type has that is an item of a bit set, or a key."""
-        found = size(kind)
-        if found is None:
-            raise InternalError(f"too many values to number: {kind}")
-        return found
+    def universe(self, type_: FiniteType) -> int:
+        """Return the number of values of a type that indexes a bit set or a map."""
+        count = size(type_)
+        if count is None:
+            raise InternalError(f"{type_} has too many values to enumerate")
+        return count
 
     # -- operations --
 
-    def operation(self, operation: str, *kinds: FiniteType) -> str:
-        """The name of the C function that does this to values of these types; defines it."""
-        return self._operation(operation, kinds).name
+    def operation(self, operation: str, *types: FiniteType) -> str:
+        """Return the name of the C function for an operation on these types, defining it on first use."""
+        return self._operation(operation, types).name
 
-    def can_escape(self, operation: str, *kinds: FiniteType) -> bool:
-        """Whether that function takes the worker first, and may not return."""
-        return self._operation(operation, kinds).escapes
+    def can_escape(self, operation: str, *types: FiniteType) -> bool:
+        """True if the C function for an operation takes the worker first and may not return."""
+        return self._operation(operation, types).escapes
 
-    def call(self, operation: str, kinds: FiniteType | tuple[FiniteType, ...], *arguments: str) -> str:
-        """A call of that function, with the worker `w` where it needs it."""
-        found = self._operation(operation, kinds if isinstance(kinds, tuple) else (kinds,))
-        return f"{found.name}({', '.join(['w', *arguments] if found.escapes else arguments)})"
+    def call(self, operation: str, types: FiniteType | tuple[FiniteType, ...], *arguments: str) -> str:
+        """Format a C call of an operation, passing the worker `w` if the operation can escape."""
+        definition = self._operation(operation, types if isinstance(types, tuple) else (types,))
+        return f"{definition.name}({', '.join(['w', *arguments] if definition.escapes else arguments)})"
 
     def helper(self, definition: Definition) -> Definition:
-        """Defines a piece of C of its own, once, by its name."""
+        """Register a standalone C definition. Later definitions with the same name are ignored."""
         return self._define(("helper", definition.name), lambda: definition)
 
     @abstractmethod
-    def literal(self, kind: FiniteType, value: Any) -> str:
-        """A value as a C constant: an expression for scalars, an initialiser in braces otherwise."""
+    def literal(self, type_: FiniteType, value: Any) -> str:
+        """Format a value as a C constant: an expression for a scalar, a braced initialiser for an aggregate."""
 
     def definitions(self) -> str:
-        """The C of everything that was asked for so far: types, then functions, as they depend."""
-        types = [made.text for key, made in self._defined.items() if key[0] in _TYPES]
-        functions = [made.text for key, made in self._defined.items() if key[0] not in _TYPES]
+        """Return the C for everything requested so far: types, then functions, in dependency order."""
+        types = [definition.text for key, definition in self._defined.items() if key[0] in _TYPES]
+        functions = [definition.text for key, definition in self._defined.items() if key[0] not in _TYPES]
         return "\n".join([*types, *functions])
 
-    # -- how values are passed --
+    # -- calling convention --
 
-    def parameter(self, kind: FiniteType, name: str) -> str:
-        """A parameter of that type."""
-        return f"{self.name(kind)} {name}" if self.is_scalar(kind) else f"const {self.name(kind)} *{name}"
+    def parameter(self, type_: FiniteType, name: str) -> str:
+        """Format a C parameter declaration: a scalar by value, an aggregate by const pointer."""
+        return f"{self.name(type_)} {name}" if self.is_scalar(type_) else f"const {self.name(type_)} *{name}"
 
-    def argument(self, kind: FiniteType, place: str) -> str:
-        """What to pass for the value in a variable, field or item."""
-        return place if self.is_scalar(kind) else address(place)
+    def argument(self, type_: FiniteType, lvalue: str) -> str:
+        """Return the C argument that passes an lvalue: its value for a scalar, its address for an aggregate."""
+        return lvalue if self.is_scalar(type_) else address(lvalue)
 
-    def place(self, kind: FiniteType, parameter: str) -> str:
-        """The value of a parameter as something with members."""
-        return parameter if self.is_scalar(kind) else f"(*{parameter})"
+    def place(self, type_: FiniteType, parameter: str) -> str:
+        """Return an lvalue for a parameter's value, dereferencing the pointer if it is an aggregate."""
+        return parameter if self.is_scalar(type_) else f"(*{parameter})"
 
-    def result(self, kind: FiniteType) -> tuple[str, list[str]]:
-        """The result type of a function that gives such a value, and its first parameters."""
-        if self.is_scalar(kind):
-            return self.name(kind), []
-        return "void", [f"{self.name(kind)} *out"]
+    def result(self, type_: FiniteType) -> tuple[str, list[str]]:
+        """Return the C return type and the output parameters of a function that produces this type."""
+        if self.is_scalar(type_):
+            return self.name(type_), []
+        return "void", [f"{self.name(type_)} *out"]
 
-    # -- inside --
+    # -- internals --
 
-    def _operation(self, operation: str, kinds: tuple[FiniteType, ...]) -> Definition:
-        row = self._find_handler(operation, self.representation(kinds[0]))
-        if row is None:
-            raise InternalError(f"no operation {operation} on {', '.join(map(str, kinds))}")
-        key = kinds if operation in EXACT else tuple(self.shape(kind) for kind in kinds)
-        return self._define((operation, key), lambda: row(self, *kinds))
+    def _operation(self, operation: str, types: tuple[FiniteType, ...]) -> Definition:
+        handler = self._find_handler(operation, self.representation(types[0]))
+        if handler is None:
+            raise InternalError(f"no operation {operation} on {', '.join(map(str, types))}")
+        key = types if operation in EXACT else tuple(self.shape(type_) for type_ in types)
+        return self._define((operation, key), lambda: handler(self, *types))
 
     def _define(self, key: Any, make: Callable[[], Definition]) -> Definition:
-        """What is defined under a key; it comes after all that making it has defined."""
-        known = self._defined.get(key)
-        if known is None:
-            known = make()
-            self._defined[key] = known
-        return known
+        """Return the definition for a key, creating it on first use. It is stored after its dependencies."""
+        definition = self._defined.get(key)
+        if definition is None:
+            definition = make()
+            self._defined[key] = definition
+        return definition
 
     @abstractmethod
     def _find_handler(self, operation: str, representation: str) -> Callable[..., Definition] | None:
         """Return the function that generates an operation for a representation, or None if there is none."""
 
     @abstractmethod
-    def _generate_type(self, representation: str, kind: FiniteType) -> Definition:
+    def _generate_type(self, representation: str, type_: FiniteType) -> Definition:
         """Generate the C typedef for a type."""
 
-    def _number_tags(self, kinds: Iterable[FiniteType]) -> None:
+    def _number_tags(self, types: Iterable[FiniteType]) -> None:
         options = {
             self.shape(option): None
-            for kind in all_parts(*kinds)
-            if isinstance(kind, UnionType)
-            for option in canonical_options(kind)
+            for type_ in all_parts(*types)
+            if isinstance(type_, UnionType)
+            for option in canonical_options(type_)
         }
         for option in sorted((o for o in options if o not in self._tags), key=option_order):
             self._tags[option] = len(self._tags)
 
-    def _int_label(self, kind: IntType) -> str:
+    def _int_label(self, type_: IntType) -> str:
         def number(bound: int | None) -> str:
             return "any" if bound is None else str(bound).replace("-", "minus")
 
-        return f"Int_{number(kind.low)}_to_{number(kind.high)}"
+        return f"Int_{number(type_.low)}_to_{number(type_.high)}"
 
 
-def address(place: str) -> str:
-    """The address of a place in C."""
-    return place[2:-1] if place.startswith("(*") and place.endswith(")") else f"&{place}"
+def address(lvalue: str) -> str:
+    """Return a C expression for the address of an lvalue."""
+    return lvalue[2:-1] if lvalue.startswith("(*") and lvalue.endswith(")") else f"&{lvalue}"
 
 
 def expressions(program: Program) -> Iterator[Expr]:
-    """Every expression of a program, operands included."""
+    """Yield every expression of a program, including subexpressions."""
     bodies: list[Expr] = [function.body for function in program.functions]
     for transition in (*program.initial, *program.actions):
         bodies += [transition.body, *[c.domain for c in transition.choices if c.domain is not None]]
@@ -263,35 +267,35 @@ def expressions(program: Program) -> Iterator[Expr]:
 
 
 def types_of(program: Program) -> Iterator[FiniteType]:
-    """Every type that a program mentions."""
+    """Yield every type that occurs in a program."""
     yield program.state
-    yield from (kind for _, kind, _ in program.constants)
+    yield from (type_ for _, type_, _ in program.constants)
     yield from (p.type for function in program.functions for p in function.parameters)
     choices: list[Choice] = [c for t in (*program.initial, *program.actions) for c in t.choices]
     yield from (choice.type for choice in choices)
     yield from (node.type for node in expressions(program))
 
 
-def _union_label(layouts: BaseLayouts, kind: UnionType) -> str:
-    options = [layouts.label(o) for o in sorted(kind.options, key=lambda o: isinstance(o, NoneType))]
+def _union_label(layouts: BaseLayouts, type_: UnionType) -> str:
+    options = [layouts.label(o) for o in sorted(type_.options, key=lambda o: isinstance(o, NoneType))]
     if not options:
         return "Nothing"
-    joined = "_or_".join(options)
-    return joined if len(joined) <= LONGEST_UNION else f"{options[0]}_or_{len(options) - 1}_more"
+    full_name = "_or_".join(options)
+    return full_name if len(full_name) <= LONGEST_UNION else f"{options[0]}_or_{len(options) - 1}_more"
 
 
 LABELS: dict[type[Any], Callable[[BaseLayouts, Any], str]] = {
-    BoolType: lambda layouts, kind: "Bool",
-    IntType: lambda layouts, kind: f"Int{storage_bits(kind)}",
-    EnumType: lambda layouts, kind: kind.cls.__name__,
-    SortType: lambda layouts, kind: kind.cls.__name__,
-    NoneType: lambda layouts, kind: "None",
-    RecordType: lambda layouts, kind: kind.cls.__name__,
+    BoolType: lambda layouts, type_: "Bool",
+    IntType: lambda layouts, type_: f"Int{storage_bits(type_)}",
+    EnumType: lambda layouts, type_: type_.cls.__name__,
+    SortType: lambda layouts, type_: type_.cls.__name__,
+    NoneType: lambda layouts, type_: "None",
+    RecordType: lambda layouts, type_: type_.cls.__name__,
     UnionType: _union_label,
-    TupleType: lambda layouts, kind: "_".join(["Tuple", *[layouts.label(item) for item in kind.items]]),
-    SeqType: lambda layouts, kind: f"Seq_{layouts.label(kind.item)}",
-    SetType: lambda layouts, kind: f"Set_{layouts.set_item_label(kind)}",
-    MapType: lambda layouts, kind: f"Map_{layouts.exact_label(kind.key)}_{layouts.label(kind.value)}",
-    BagType: lambda layouts, kind: f"Bag_{layouts.label(kind.item)}",
+    TupleType: lambda layouts, type_: "_".join(["Tuple", *[layouts.label(item) for item in type_.items]]),
+    SeqType: lambda layouts, type_: f"Seq_{layouts.label(type_.item)}",
+    SetType: lambda layouts, type_: f"Set_{layouts.set_item_label(type_)}",
+    MapType: lambda layouts, type_: f"Map_{layouts.exact_label(type_.key)}_{layouts.label(type_.value)}",
+    BagType: lambda layouts, type_: f"Bag_{layouts.label(type_.item)}",
 }
-"""The name of a type in C, by its class."""
+"""Builds the C name for each class of type."""

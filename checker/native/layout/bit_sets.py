@@ -1,4 +1,4 @@
-"""Operations on bit sets: in one word (`bits`, a scalar) or in several (`words`)."""
+"""Generates C operations on bit sets, stored in one word (`bits`, a scalar) or in several (`words`)."""
 
 from __future__ import annotations
 
@@ -13,144 +13,148 @@ from checker.native.layout.shapes import WORD
 from checker.native.layout.structs import words
 
 
-def _set(layouts: BaseLayouts, kind: SetType, name: str = "set") -> str:
-    return layouts.parameter(kind, name)
+def _set(layouts: BaseLayouts, type_: SetType, name: str = "set") -> str:
+    return layouts.parameter(type_, name)
 
 
-def _item(layouts: BaseLayouts, kind: SetType) -> str:
-    return layouts.parameter(kind.item, "item")
+def _item(layouts: BaseLayouts, type_: SetType) -> str:
+    return layouts.parameter(type_.item, "item")
 
 
-def _rank(layouts: BaseLayouts, kind: SetType) -> str:
-    """The rank of a parameter `item`."""
-    return ranked(layouts, kind.item, layouts.place(kind.item, "item"))
+def _rank(layouts: BaseLayouts, type_: SetType) -> str:
+    """Return a C expression for the rank of the parameter `item`."""
+    return ranked(layouts, type_.item, layouts.place(type_.item, "item"))
 
 
-def _named(layouts: BaseLayouts, operation: str, kind: SetType) -> str:
-    return f"{operation}_{layouts.label(kind)}"
+def _named(layouts: BaseLayouts, operation: str, type_: SetType) -> str:
+    return f"{operation}_{layouts.label(type_)}"
 
 
-def _bit(layouts: BaseLayouts, kind: SetType, rank: str) -> tuple[str, str]:
-    """The word of a set that has a rank's bit, and the bit."""
-    if layouts.representation(kind) == "bits":
+def _bit(layouts: BaseLayouts, type_: SetType, rank: str) -> tuple[str, str]:
+    """Return C expressions for the word that contains a rank's bit and for that bit's mask."""
+    if layouts.representation(type_) == "bits":
         return "set", f"UINT64_C(1) << {rank}"
     return f"set->bits[{rank} / 64]", f"UINT64_C(1) << {rank} % 64"
 
 
-def _has(layouts: BaseLayouts, kind: SetType) -> Definition:
-    holder, _ = _bit(layouts, kind, "rank")
-    shift = "rank" if layouts.representation(kind) == "bits" else "rank % 64"
-    test = f"({holder} >> {shift} & 1)"
-    inside = "" if always_inside(layouts, kind.item) else "rank >= 0 && "
-    body = f"int rank = {_rank(layouts, kind)};\nreturn {inside}{test};"
-    return function(_named(layouts, "has", kind), "bool", [_set(layouts, kind), _item(layouts, kind)], body)
+def _has(layouts: BaseLayouts, type_: SetType) -> Definition:
+    word_text, _ = _bit(layouts, type_, "rank")
+    shift = "rank" if layouts.representation(type_) == "bits" else "rank % 64"
+    test = f"({word_text} >> {shift} & 1)"
+    range_check = "" if always_inside(layouts, type_.item) else "rank >= 0 && "
+    body = f"int rank = {_rank(layouts, type_)};\nreturn {range_check}{test};"
+    return function(
+        _named(layouts, "has", type_), "bool", [_set(layouts, type_), _item(layouts, type_)], body
+    )
 
 
-def _change(layouts: BaseLayouts, kind: SetType, operation: str, outside: str, change: str) -> Definition:
-    holder, bit = _bit(layouts, kind, "rank")
-    place = f"*{holder}" if holder == "set" else holder
-    surely = always_inside(layouts, kind.item)
-    check = "" if surely else f"if (rank < 0) {outside};\n"
-    body = f"int rank = {_rank(layouts, kind)};\n{check}{place} {change.format(bit=bit)};"
-    parameters = [f"{layouts.name(kind)} *set", _item(layouts, kind)]
+def _change(
+    layouts: BaseLayouts, type_: SetType, operation: str, if_out_of_range: str, assignment: str
+) -> Definition:
+    word_text, bit = _bit(layouts, type_, "rank")
+    lvalue = f"*{word_text}" if word_text == "set" else word_text
+    in_range = always_inside(layouts, type_.item)
+    check = "" if in_range else f"if (rank < 0) {if_out_of_range};\n"
+    body = f"int rank = {_rank(layouts, type_)};\n{check}{lvalue} {assignment.format(bit=bit)};"
+    parameters = [f"{layouts.name(type_)} *set", _item(layouts, type_)]
     escapes = "escape" in check
-    return function(_named(layouts, operation, kind), "void", parameters, body, escapes=escapes)
+    return function(_named(layouts, operation, type_), "void", parameters, body, escapes=escapes)
 
 
-def _add(layouts: BaseLayouts, kind: SetType) -> Definition:
-    return _change(layouts, kind, "add", "escape(w)", "|= {bit}")
+def _add(layouts: BaseLayouts, type_: SetType) -> Definition:
+    return _change(layouts, type_, "add", "escape(w)", "|= {bit}")
 
 
-def _remove(layouts: BaseLayouts, kind: SetType) -> Definition:
-    return _change(layouts, kind, "remove", "return", "&= ~({bit})")
+def _remove(layouts: BaseLayouts, type_: SetType) -> Definition:
+    return _change(layouts, type_, "remove", "return", "&= ~({bit})")
 
 
-def _next(layouts: BaseLayouts, kind: SetType) -> Definition:
-    item = layouts.name(kind.item)
-    target = f"{item} *item" if layouts.is_scalar(kind.item) else f"const {item} **item"
-    parameters = [_set(layouts, kind), "int *cursor", target]
-    found = f"*item = {unranked(layouts, kind.item, '*cursor')};\n(*cursor)++;\nreturn true;"
-    if layouts.representation(kind) == "bits":
+def _next(layouts: BaseLayouts, type_: SetType) -> Definition:
+    item = layouts.name(type_.item)
+    target = f"{item} *item" if layouts.is_scalar(type_.item) else f"const {item} **item"
+    parameters = [_set(layouts, type_), "int *cursor", target]
+    advance = f"*item = {unranked(layouts, type_.item, '*cursor')};\n(*cursor)++;\nreturn true;"
+    if layouts.representation(type_) == "bits":
         body = "if (*cursor >= 64 || !(set >> *cursor)) return false;\n"
-        body += f"*cursor += __builtin_ctzll(set >> *cursor);\n{found}"
+        body += f"*cursor += __builtin_ctzll(set >> *cursor);\n{advance}"
     else:
         body = f"""
-while (*cursor < {words(layouts, kind) * WORD}) {{
+while (*cursor < {words(layouts, type_) * WORD}) {{
     uint64_t left = set->bits[*cursor / 64] >> *cursor % 64;
     if (left) {{
         *cursor += __builtin_ctzll(left);
-        *item = {unranked(layouts, kind.item, "*cursor")};
+        *item = {unranked(layouts, type_.item, "*cursor")};
         (*cursor)++;
         return true;
     }}
     *cursor = (*cursor / 64 + 1) * 64;
 }}
 return false;"""
-    return function(_named(layouts, "next", kind), "bool", parameters, body)
+    return function(_named(layouts, "next", type_), "bool", parameters, body)
 
 
-# -- sets as a whole ------------------------------------------------------------------------------
+# -- whole-set operations -------------------------------------------------------------------------
 
 
-def _each_word(layouts: BaseLayouts, kind: SetType, statement: str) -> str:
-    return f"for (int i = 0; i < {words(layouts, kind)}; i++) {statement}"
+def _each_word(layouts: BaseLayouts, type_: SetType, statement: str) -> str:
+    return f"for (int i = 0; i < {words(layouts, type_)}; i++) {statement}"
 
 
-def _empty(layouts: BaseLayouts, kind: SetType) -> Definition:
-    result, parameters = layouts.result(kind)
-    scalar = layouts.is_scalar(kind)
-    body = "return 0;" if scalar else _each_word(layouts, kind, "out->bits[i] = 0;")
-    return function(_named(layouts, "empty", kind), result, parameters, body)
+def _empty(layouts: BaseLayouts, type_: SetType) -> Definition:
+    result, parameters = layouts.result(type_)
+    scalar = layouts.is_scalar(type_)
+    body = "return 0;" if scalar else _each_word(layouts, type_, "out->bits[i] = 0;")
+    return function(_named(layouts, "empty", type_), result, parameters, body)
 
 
-def _every(layouts: BaseLayouts, kind: SetType) -> Definition:
-    result, parameters = layouts.result(kind)
-    count = layouts.universe(kind.item)
-    if layouts.is_scalar(kind):
+def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
+    result, parameters = layouts.result(type_)
+    count = layouts.universe(type_.item)
+    if layouts.is_scalar(type_):
         body = f"return {word(2**count - 1)};"
     else:
-        masks = [2 ** min(count - WORD * n, WORD) - 1 for n in range(words(layouts, kind))]
+        masks = [2 ** min(count - WORD * n, WORD) - 1 for n in range(words(layouts, type_))]
         body = "\n".join(f"out->bits[{n}] = {word(mask)};" for n, mask in enumerate(masks))
-    return function(_named(layouts, "every", kind), result, parameters, body)
+    return function(_named(layouts, "every", type_), result, parameters, body)
 
 
-def _size(layouts: BaseLayouts, kind: SetType) -> Definition:
-    if layouts.is_scalar(kind):
+def _size(layouts: BaseLayouts, type_: SetType) -> Definition:
+    if layouts.is_scalar(type_):
         body = "return __builtin_popcountll(set);"
     else:
-        count = _each_word(layouts, kind, "size += __builtin_popcountll(set->bits[i]);")
+        count = _each_word(layouts, type_, "size += __builtin_popcountll(set->bits[i]);")
         body = f"int64_t size = 0;\n{count}\nreturn size;"
-    return function(_named(layouts, "size", kind), "int64_t", [_set(layouts, kind)], body)
+    return function(_named(layouts, "size", type_), "int64_t", [_set(layouts, type_)], body)
 
 
-def _combined(layouts: BaseLayouts, kind: SetType, operation: str, formula: str) -> Definition:
-    result, parameters = layouts.result(kind)
-    if layouts.is_scalar(kind):
+def _combined(layouts: BaseLayouts, type_: SetType, operation: str, formula: str) -> Definition:
+    result, parameters = layouts.result(type_)
+    if layouts.is_scalar(type_):
         body = f"return {formula.format(a='a', b='b')};"
     else:
-        body = _each_word(layouts, kind, f"out->bits[i] = {formula.format(a='a->bits[i]', b='b->bits[i]')};")
-    operands = [_set(layouts, kind, "a"), _set(layouts, kind, "b")]
-    return function(_named(layouts, operation, kind), result, [*parameters, *operands], body)
+        body = _each_word(layouts, type_, f"out->bits[i] = {formula.format(a='a->bits[i]', b='b->bits[i]')};")
+    operands = [_set(layouts, type_, "a"), _set(layouts, type_, "b")]
+    return function(_named(layouts, operation, type_), result, [*parameters, *operands], body)
 
 
-def _subset(layouts: BaseLayouts, kind: SetType) -> Definition:
-    operands = [_set(layouts, kind, "a"), _set(layouts, kind, "b")]
-    if layouts.is_scalar(kind):
+def _subset(layouts: BaseLayouts, type_: SetType) -> Definition:
+    operands = [_set(layouts, type_, "a"), _set(layouts, type_, "b")]
+    if layouts.is_scalar(type_):
         body = "return (a & ~b) == 0;"
     else:
-        outside = _each_word(layouts, kind, "outside |= a->bits[i] & ~b->bits[i];")
+        outside = _each_word(layouts, type_, "outside |= a->bits[i] & ~b->bits[i];")
         body = f"uint64_t outside = 0;\n{outside}\nreturn outside == 0;"
-    return function(_named(layouts, "subset", kind), "bool", operands, body)
+    return function(_named(layouts, "subset", type_), "bool", operands, body)
 
 
-def _meets(layouts: BaseLayouts, kind: SetType) -> Definition:
-    operands = [_set(layouts, kind, "a"), _set(layouts, kind, "b")]
-    if layouts.is_scalar(kind):
+def _meets(layouts: BaseLayouts, type_: SetType) -> Definition:
+    operands = [_set(layouts, type_, "a"), _set(layouts, type_, "b")]
+    if layouts.is_scalar(type_):
         body = "return (a & b) != 0;"
     else:
-        common = _each_word(layouts, kind, "common |= a->bits[i] & b->bits[i];")
+        common = _each_word(layouts, type_, "common |= a->bits[i] & b->bits[i];")
         body = f"uint64_t common = 0;\n{common}\nreturn common != 0;"
-    return function(_named(layouts, "meets", kind), "bool", operands, body)
+    return function(_named(layouts, "meets", type_), "bool", operands, body)
 
 
 _COMBINED = {
@@ -162,7 +166,7 @@ _COMBINED = {
 
 
 def _combination(operation: str, formula: str) -> Callable[..., Definition]:
-    return lambda layouts, kind: _combined(layouts, kind, operation, formula)
+    return lambda layouts, type_: _combined(layouts, type_, operation, formula)
 
 
 _SINGLE = {
@@ -178,4 +182,8 @@ _SINGLE = {
     **{operation: _combination(operation, formula) for operation, formula in _COMBINED.items()},
 }
 
-ROWS: Rows = {(operation, held): row for operation, row in _SINGLE.items() for held in ("bits", "words")}
+ROWS: Rows = {
+    (operation, representation): handler
+    for operation, handler in _SINGLE.items()
+    for representation in ("bits", "words")
+}

@@ -1,8 +1,8 @@
-"""Bounds in C: which bound a state leaves, the first in the order in which `FiniteType.fault` looks.
+"""Generates the C bounds checks, which report the first bound that a state exceeds, in `FiniteType.fault` order.
 
-`bound_` of a type gives 0, or the number, from 1, of the place in the type where a value leaves its
-bounds.  A place is a path without the keys that lead there, as the reference engine counts them
-(`checker.explore.bounds.general_path`).  Two places with the same text are one bound.
+The `bound_` function of a type returns 0, or the 1-based number of the site where the value is out of bounds.
+A site is a path into the type with the keys omitted, as in the reference engine
+(`checker.explore.bounds.general_path`). Sites with the same text count as one bound.
 """
 
 from __future__ import annotations
@@ -32,69 +32,73 @@ from checker.native.layout.shapes import size, storage_bits
 
 @frozen
 class Site:
-    """A place in a type where values may leave a bound: the path to it, and the bound."""
+    """A bound inside a type: the path to the bounded value, and the text of the bound."""
 
     path: str
     bound: str
 
     def under(self, prefix: str) -> Site:
-        """The same place, seen from a type around it."""
+        """Return this site with its path extended to start at an enclosing type."""
         return Site(prefix + self.path, self.bound)
 
     def __str__(self) -> str:
         return f"{self.path}: {self.bound}"
 
 
-def sites(layouts: BaseLayouts, kind: FiniteType) -> list[Site]:
-    """All such places of a type, in the order in which they are looked at."""
-    row = _SITES.get(layouts.representation(kind))
-    return row(layouts, kind) if row else []
+def sites(layouts: BaseLayouts, type_: FiniteType) -> list[Site]:
+    """List the bound sites of a type in the order in which they are checked."""
+    handler = _SITES.get(layouts.representation(type_))
+    return handler(layouts, type_) if handler else []
 
 
 def _by(text: str) -> str:
     return f" ({text})" if text else ""
 
 
-def _inside(layouts: BaseLayouts, kind: FiniteType, prefix: str) -> list[Site]:
-    return [site.under(prefix) for site in sites(layouts, kind)]
+def _inside(layouts: BaseLayouts, type_: FiniteType, prefix: str) -> list[Site]:
+    return [site.under(prefix) for site in sites(layouts, type_)]
 
 
-def _fields_sites(layouts: BaseLayouts, kind: RecordType) -> list[Site]:
-    return [site for name, inner in kind.fields for site in _inside(layouts, inner, f".{name}")]
+def _fields_sites(layouts: BaseLayouts, type_: RecordType) -> list[Site]:
+    return [site for name, inner in type_.fields for site in _inside(layouts, inner, f".{name}")]
 
 
-def _tuple_sites(layouts: BaseLayouts, kind: TupleType) -> list[Site]:
-    return [site for item in kind.items for site in _inside(layouts, item, "[]")]
+def _tuple_sites(layouts: BaseLayouts, type_: TupleType) -> list[Site]:
+    return [site for item in type_.items for site in _inside(layouts, item, "[]")]
 
 
-def _union_sites(layouts: BaseLayouts, kind: UnionType) -> list[Site]:
-    return [site for option in canonical_options(kind) for site in sites(layouts, option)]
+def _union_sites(layouts: BaseLayouts, type_: UnionType) -> list[Site]:
+    return [site for option in canonical_options(type_) for site in sites(layouts, option)]
 
 
-def _sequence_sites(layouts: BaseLayouts, kind: SeqType) -> list[Site]:
-    length = [Site("", f"length <= {kind.limit}{_by(kind.text)}")] if kind.limit is not None else []
-    return _inside(layouts, kind.item, "[]") + length
+def _sequence_sites(layouts: BaseLayouts, type_: SeqType) -> list[Site]:
+    length = [Site("", f"length <= {type_.limit}{_by(type_.text)}")] if type_.limit is not None else []
+    return _inside(layouts, type_.item, "[]") + length
 
 
-def _set_sites(layouts: BaseLayouts, kind: SetType) -> list[Site]:
-    """Those of members too where they are bits, which have no room beyond bounds: CPython may still find one."""
-    return _inside(layouts, kind.item, "{}") + _size_site(kind)
+def _set_sites(layouts: BaseLayouts, type_: SetType) -> list[Site]:
+    """List the bound sites of a set and of its members.
+
+    A bit set cannot store an out-of-bounds member, but CPython can still produce one, so those sites are
+    numbered too.
+    """
+    return _inside(layouts, type_.item, "{}") + _size_site(type_)
 
 
-def _size_site(kind: SetType | BagType) -> list[Site]:
-    possible = size(kind.item) if isinstance(kind, SetType) else None
-    if kind.capacity is None or (possible is not None and possible <= kind.capacity):
+def _size_site(type_: SetType | BagType) -> list[Site]:
+    universe_size = size(type_.item) if isinstance(type_, SetType) else None
+    if type_.capacity is None or (universe_size is not None and universe_size <= type_.capacity):
         return []
-    return [Site("", f"size <= {kind.capacity}{_by(kind.text)}")]
+    return [Site("", f"size <= {type_.capacity}{_by(type_.text)}")]
 
 
-def _bag_sites(layouts: BaseLayouts, kind: BagType) -> list[Site]:
-    copies = [] if kind.max_count is None else [Site("[]", f"copies <= {kind.max_count}{_by(kind.text)}")]
-    return [*_inside(layouts, kind.item, "{}"), *_size_site(kind), *copies]
+def _bag_sites(layouts: BaseLayouts, type_: BagType) -> list[Site]:
+    copies = [] if type_.max_count is None else [Site("[]", f"copies <= {type_.max_count}{_by(type_.text)}")]
+    return [*_inside(layouts, type_.item, "{}"), *_size_site(type_), *copies]
 
 
 _SITES: dict[str, Callable[[BaseLayouts, Any], list[Site]]] = {
-    "int": lambda layouts, kind: [Site("", str(kind))] if kind.low is not None else [],
+    "int": lambda layouts, type_: [Site("", str(type_))] if type_.low is not None else [],
     "record": _fields_sites,
     "tuple": _tuple_sites,
     "union": _union_sites,
@@ -102,103 +106,105 @@ _SITES: dict[str, Callable[[BaseLayouts, Any], list[Site]]] = {
     "bits": _set_sites,
     "words": _set_sites,
     "array": _set_sites,
-    "map": lambda layouts, kind: _inside(layouts, kind.value, "[]"),
+    "map": lambda layouts, type_: _inside(layouts, type_.value, "[]"),
     "bag": _bag_sites,
 }
-"""One row for each representation whose values may leave bounds."""
+"""Lists the bound sites, for each representation whose values can be out of bounds."""
 
 
-# -- in C -----------------------------------------------------------------------------------------
+# -- code generation------------------------------------------------------------------------------
 
 
-def outside(kind: IntType, place: str) -> str:
-    """Whether an integer leaves its bounds, as a C expression; empty where its storage cannot."""
-    bits = storage_bits(kind)
+def outside(type_: IntType, lvalue: str) -> str:
+    """Return a C test for an out-of-bounds integer, or "" if its storage type cannot hold one."""
+    bits = storage_bits(type_)
     tests = []
-    if kind.low is not None and kind.low > -(2 ** (bits - 1)):
-        tests.append(f"{place} < {kind.low}")
-    if kind.high is not None and kind.high < 2 ** (bits - 1) - 1:
-        tests.append(f"{place} > {kind.high}")
+    if type_.low is not None and type_.low > -(2 ** (bits - 1)):
+        tests.append(f"{lvalue} < {type_.low}")
+    if type_.high is not None and type_.high < 2 ** (bits - 1) - 1:
+        tests.append(f"{lvalue} > {type_.high}")
     return " || ".join(tests)
 
 
-def check(layouts: BaseLayouts, kind: FiniteType, place: str, before: int) -> str:
-    """The statement that returns where the value at a place leaves a bound; the numbers start after
-    `before`.  Empty where it cannot."""
-    if isinstance(kind, IntType):
-        test = outside(kind, place)
-        return f"if ({test}) return {before + 1};" if test else ""
-    if not sites(layouts, kind):
+def check(layouts: BaseLayouts, type_: FiniteType, lvalue: str, base: int) -> str:
+    """Return a C statement that returns the site number if `lvalue` is out of bounds, or "" if it cannot be.
+
+    Site numbers start at `base + 1`.
+    """
+    if isinstance(type_, IntType):
+        test = outside(type_, lvalue)
+        return f"if ({test}) return {base + 1};" if test else ""
+    if not sites(layouts, type_):
         return ""
-    call = layouts.call("bound", kind, layouts.argument(kind, place))
-    plus = f"{before} + " if before else ""
+    call = layouts.call("bound", type_, layouts.argument(type_, lvalue))
+    plus = f"{base} + " if base else ""
     return f"if ((bound = {call})) return {plus}bound;"
 
 
-def _bound(layouts: BaseLayouts, kind: FiniteType, lines: list[str]) -> Definition:
+def _bound(layouts: BaseLayouts, type_: FiniteType, lines: list[str]) -> Definition:
     body = [line for line in lines if line]
-    begin = ["int bound;"] if any("bound = " in line for line in body) else []
+    declarations = ["int bound;"] if any("bound = " in line for line in body) else []
     used = any("value" in line for line in body)
-    parameter = [layouts.parameter(kind, "value")]
-    name = f"bound_{layouts.exact_label(kind)}"
+    parameter = [layouts.parameter(type_, "value")]
+    name = f"bound_{layouts.exact_label(type_)}"
     end = [] if body and body[-1].startswith("return") else ["return 0;"]
-    return function(name, "int", parameter, [*begin, *([] if used else ["(void)value;"]), *body, *end])
+    return function(name, "int", parameter, [*declarations, *([] if used else ["(void)value;"]), *body, *end])
 
 
-def _fields(layouts: BaseLayouts, kind: FiniteType) -> Definition:
-    lines, before = [], 0
-    for name, inner in members_of(layouts, kind):
-        lines.append(check(layouts, inner, f"value->{name}", before))
-        before += len(sites(layouts, inner))
-    return _bound(layouts, kind, lines)
+def _fields(layouts: BaseLayouts, type_: FiniteType) -> Definition:
+    lines, base = [], 0
+    for name, inner in members_of(layouts, type_):
+        lines.append(check(layouts, inner, f"value->{name}", base))
+        base += len(sites(layouts, inner))
+    return _bound(layouts, type_, lines)
 
 
-def _union(layouts: BaseLayouts, kind: UnionType) -> Definition:
-    rows, before = [], 0
-    for option in canonical_options(kind):
-        statement = check(layouts, option, f"value->{alternative(layouts, option)}", before)
-        before += len(sites(layouts, option))
+def _union(layouts: BaseLayouts, type_: UnionType) -> Definition:
+    arms, base = [], 0
+    for option in canonical_options(type_):
+        statement = check(layouts, option, f"value->{alternative(layouts, option)}", base)
+        base += len(sites(layouts, option))
         if statement:
-            rows.append((layouts.tag(option), f"{statement}\nbreak;"))
-    return _bound(layouts, kind, [cases("value->tag", rows)])
+            arms.append((layouts.tag(option), f"{statement}\nbreak;"))
+    return _bound(layouts, type_, [cases("value->tag", arms)])
 
 
 def _loop(count: str, statement: str) -> str:
     return f"for (int i = 0; i < {count}; i++)\n    {statement}" if statement else ""
 
 
-def _sequence(layouts: BaseLayouts, kind: SeqType) -> Definition:
-    number = len(sites(layouts, kind.item)) + 1
-    items = _loop("value->length", check(layouts, kind.item, "value->item[i]", 0))
-    end = f"if (value->length > {kind.limit}) return {number};" if kind.limit is not None else ""
-    return _bound(layouts, kind, [items if layouts.capacity(kind) else "", end])
+def _sequence(layouts: BaseLayouts, type_: SeqType) -> Definition:
+    number = len(sites(layouts, type_.item)) + 1
+    items = _loop("value->length", check(layouts, type_.item, "value->item[i]", 0))
+    end = f"if (value->length > {type_.limit}) return {number};" if type_.limit is not None else ""
+    return _bound(layouts, type_, [items if layouts.capacity(type_) else "", end])
 
 
-def _set(layouts: BaseLayouts, kind: SetType) -> Definition:
-    lines, number = [], len(sites(layouts, kind.item)) + 1
-    if layouts.representation(kind) == "array":
-        lines.append(_loop("value->length", check(layouts, kind.item, "value->item[i]", 0)))
-    if _size_site(kind):
-        lines.append(f"if ({layouts.call('size', kind, 'value')} > {kind.capacity}) return {number};")
-    return _bound(layouts, kind, lines)
+def _set(layouts: BaseLayouts, type_: SetType) -> Definition:
+    lines, number = [], len(sites(layouts, type_.item)) + 1
+    if layouts.representation(type_) == "array":
+        lines.append(_loop("value->length", check(layouts, type_.item, "value->item[i]", 0)))
+    if _size_site(type_):
+        lines.append(f"if ({layouts.call('size', type_, 'value')} > {type_.capacity}) return {number};")
+    return _bound(layouts, type_, lines)
 
 
-def _map(layouts: BaseLayouts, kind: MapType) -> Definition:
-    statement = check(layouts, kind.value, "value->at[i]", 0) if layouts.keys(kind) else ""
-    return _bound(layouts, kind, [_loop(str(layouts.keys(kind)), statement)])
+def _map(layouts: BaseLayouts, type_: MapType) -> Definition:
+    statement = check(layouts, type_.value, "value->at[i]", 0) if layouts.keys(type_) else ""
+    return _bound(layouts, type_, [_loop(str(layouts.keys(type_)), statement)])
 
 
-def _bag(layouts: BaseLayouts, kind: BagType) -> Definition:
-    number = len(sites(layouts, kind.item)) + 1
-    lines = [_loop("value->length", check(layouts, kind.item, "value->entry[i].item", 0))]
-    if _size_site(kind):
-        total = layouts.call("total", kind, "value")
-        lines.append(f"if ({total} > {kind.capacity}) return {number};")
+def _bag(layouts: BaseLayouts, type_: BagType) -> Definition:
+    number = len(sites(layouts, type_.item)) + 1
+    lines = [_loop("value->length", check(layouts, type_.item, "value->entry[i].item", 0))]
+    if _size_site(type_):
+        total = layouts.call("total", type_, "value")
+        lines.append(f"if ({total} > {type_.capacity}) return {number};")
         number += 1
-    if kind.max_count is not None:
-        test = f"if (value->entry[i].count > {kind.max_count}) return {number};"
+    if type_.max_count is not None:
+        test = f"if (value->entry[i].count > {type_.max_count}) return {number};"
         lines.append(_loop("value->length", test))
-    return _bound(layouts, kind, lines)
+    return _bound(layouts, type_, lines)
 
 
 ROWS: Rows = {

@@ -1,8 +1,8 @@
-"""The canonical order of the values of a type, in Python: the one that `order_` of C follows.
+"""The canonical order of values in Python, which the generated `order_` functions must match.
 
-It is the order of `checker.lang.values.order`, but goes by the type, so that it also decides where two
-classes of a union have one name.  Sorted collections must look the same in C and in Python: equal
-states have equal words.
+This is the order of `checker.lang.values.order`, but driven by the type, so it also orders two classes of a
+union that have the same name. C and Python must sort collections identically, so that equal states pack to
+equal words.
 """
 
 from __future__ import annotations
@@ -32,9 +32,9 @@ from checker.lang.values import Bag, Map, number_of
 Key = Callable[[Any], Any]
 
 
-def option_order(kind: FiniteType) -> tuple[Any, ...]:
-    """Where the values of an option stand among those of the other options of a union."""
-    match kind:
+def option_order(type_: FiniteType) -> tuple[Any, ...]:
+    """Return the sort key that orders a type among the other options of a union."""
+    match type_:
         case NoneType():
             return (0,)
         case BoolType() | IntType():
@@ -58,32 +58,32 @@ def option_order(kind: FiniteType) -> tuple[Any, ...]:
 
 
 @cache
-def canonical_options(kind: UnionType) -> tuple[FiniteType, ...]:
-    """The options of a union in the canonical order of their values."""
-    return tuple(sorted(kind.options, key=option_order))
+def canonical_options(type_: UnionType) -> tuple[FiniteType, ...]:
+    """Return the options of a union in canonical order."""
+    return tuple(sorted(type_.options, key=option_order))
 
 
 @cache
-def places_of_options(kind: UnionType) -> dict[type[Any], int]:
-    """The place of the option that values of each Python class belong to."""
-    return {python_class(option): place for place, option in enumerate(canonical_options(kind))}
+def places_of_options(type_: UnionType) -> dict[type[Any], int]:
+    """Map the Python class of each option of a union to the option's canonical index."""
+    return {python_class(option): index for index, option in enumerate(canonical_options(type_))}
 
 
-def place_of_option(kind: UnionType, value: Any) -> int:
-    """The place of a value's option among the canonical ones, also where it leaves its bounds."""
+def place_of_option(type_: UnionType, value: Any) -> int:
+    """Return the canonical index of the union option that a value belongs to, even if it is out of bounds."""
     try:
-        return places_of_options(kind)[type(value)]
+        return places_of_options(type_)[type(value)]
     except KeyError:
-        raise InternalError(f"{value!r} is not a value of {kind}") from None
+        raise InternalError(f"{value!r} is not a value of {type_}") from None
 
 
-def python_class(kind: FiniteType) -> type[Any]:
-    """The class of all values of a type that is no union."""
-    match kind:
+def python_class(type_: FiniteType) -> type[Any]:
+    """Return the Python class of the values of a non-union type."""
+    match type_:
         case EnumType(cls=cls) | SortType(cls=cls) | RecordType(cls=cls):
             return cls
         case _:
-            return _CLASSES[type(kind)]
+            return _CLASSES[type(type_)]
 
 
 _CLASSES: dict[type[Any], type[Any]] = {
@@ -99,66 +99,66 @@ _CLASSES: dict[type[Any], type[Any]] = {
 
 
 @cache
-def canonical_key(kind: FiniteType) -> Key:
-    """A sort key for the values of a type."""
-    return _KEYS[type(kind)](kind)
+def canonical_key(type_: FiniteType) -> Key:
+    """Return a key function that sorts the values of a type in canonical order."""
+    return _KEYS[type(type_)](type_)
 
 
-def in_order(kind: FiniteType, values: Any) -> list[Any]:
-    """Values of a type in canonical order."""
-    return sorted(values, key=canonical_key(kind))
+def in_order(type_: FiniteType, values: Any) -> list[Any]:
+    """Sort values of a type in canonical order."""
+    return sorted(values, key=canonical_key(type_))
 
 
-def _enum(kind: EnumType) -> Key:
-    places = {member: place for place, member in enumerate(kind.cls)}
-    return places.__getitem__
+def _enum(type_: EnumType) -> Key:
+    indices = {member: index for index, member in enumerate(type_.cls)}
+    return indices.__getitem__
 
 
-def _record(kind: RecordType) -> Key:
-    keys = [(name, canonical_key(inner)) for name, inner in kind.fields]
+def _record(type_: RecordType) -> Key:
+    keys = [(name, canonical_key(inner)) for name, inner in type_.fields]
     return lambda value: tuple([key(getattr(value, name)) for name, key in keys])
 
 
-def _union(kind: UnionType) -> Key:
-    keys = [canonical_key(option) for option in canonical_options(kind)]
+def _union(type_: UnionType) -> Key:
+    keys = [canonical_key(option) for option in canonical_options(type_)]
 
     def key(value: Any) -> Any:
-        place = place_of_option(kind, value)
-        return place, keys[place](value)
+        index = place_of_option(type_, value)
+        return index, keys[index](value)
 
     return key
 
 
-def _tuple(kind: TupleType) -> Key:
-    keys = [canonical_key(item) for item in kind.items]
+def _tuple(type_: TupleType) -> Key:
+    keys = [canonical_key(item) for item in type_.items]
     return lambda value: tuple([key(item) for key, item in zip(keys, value, strict=True)])
 
 
-def _sequence(kind: SeqType) -> Key:
-    key = canonical_key(kind.item)
+def _sequence(type_: SeqType) -> Key:
+    key = canonical_key(type_.item)
     return lambda value: (len(value), [key(item) for item in value])
 
 
-def _set(kind: SetType) -> Key:
-    key = canonical_key(kind.item)
+def _set(type_: SetType) -> Key:
+    key = canonical_key(type_.item)
     return lambda value: (len(value), sorted(map(key, value)))
 
 
-def _map(kind: MapType) -> Key:
-    keys, key = canonical_key(kind.key), canonical_key(kind.value)
-    return lambda value: [key(value[at]) for at in sorted(value.keys(), key=keys)]
+def _map(type_: MapType) -> Key:
+    keys, key = canonical_key(type_.key), canonical_key(type_.value)
+    return lambda value: [key(value[map_key]) for map_key in sorted(value.keys(), key=keys)]
 
 
-def _bag(kind: BagType) -> Key:
-    key = canonical_key(kind.item)
+def _bag(type_: BagType) -> Key:
+    key = canonical_key(type_.item)
     return lambda value: (value.total(), sorted((key(item), count) for item, count in value.items()))
 
 
 _KEYS: dict[type[Any], Callable[[Any], Key]] = {
-    NoneType: lambda kind: lambda value: 0,
-    BoolType: lambda kind: int,
-    IntType: lambda kind: int,
-    SortType: lambda kind: number_of,
+    NoneType: lambda type_: lambda value: 0,
+    BoolType: lambda type_: int,
+    IntType: lambda type_: int,
+    SortType: lambda type_: number_of,
     EnumType: _enum,
     RecordType: _record,
     UnionType: _union,
@@ -168,4 +168,4 @@ _KEYS: dict[type[Any], Callable[[Any], Key]] = {
     MapType: _map,
     BagType: _bag,
 }
-"""One row for each member of `FiniteType`."""
+"""Builds the sort key for each member of `FiniteType`."""

@@ -1,7 +1,7 @@
-"""Packed states in Python: the same bits as the C of `packing`, from and to the spec's own objects.
+"""Packs and unpacks states in Python, with the same bit layout as the C that `packing` generates.
 
-A packed value is handled as one integer, bit 0 being bit 0 of the first word.  Only values within
-their bounds have a code.  Knows nothing of C.
+A packed value is handled as one integer whose bit 0 is bit 0 of the first word. Only values within their
+bounds can be encoded.
 """
 
 from __future__ import annotations
@@ -36,133 +36,137 @@ Pair = tuple[Encoder, Decoder]
 class Codec:
     """Encodes and decodes the states of one program."""
 
-    def __init__(self, layouts: Layouts, kind: FiniteType) -> None:
+    def __init__(self, layouts: Layouts, type_: FiniteType) -> None:
         self._layouts = layouts
         self.widths = layouts.widths
-        self._kind = kind
+        self._kind = type_
         self._known: dict[FiniteType, Pair] = {}
-        self._encode, self._decode = self.pair(kind)
-        self.words = words_of(self.widths.of(kind))
+        self._encode, self._decode = self.pair(type_)
+        self.words = words_of(self.widths.of(type_))
 
     def encode(self, state: Any) -> tuple[int, ...] | None:
-        """The words of a state; None where it is outside its type."""
+        """Pack a state into 64-bit words, or return None if it is not a valid value of the state type."""
         if self._kind.fault(state) is not None:
             return None
         code = self._encode(state)
         return tuple(code >> WORD * n & 2**WORD - 1 for n in range(self.words))
 
     def decode(self, words: Sequence[int]) -> Any:
-        """The state that has these words."""
+        """Unpack a state from its 64-bit words."""
         return self._decode(sum(word << WORD * n for n, word in enumerate(words)))
 
-    def pair(self, kind: FiniteType) -> Pair:
-        """How values of a type become numbers, and how numbers become values."""
-        known = self._known.get(kind)
-        if known is None:
-            row = _ROWS[self._layouts.representation(kind)]
-            known = self._known[kind] = row(self, kind)
-        return known
+    def pair(self, type_: FiniteType) -> Pair:
+        """Return the functions that encode values of a type as integers and decode them again."""
+        cached = self._known.get(type_)
+        if cached is None:
+            handler = _ROWS[self._layouts.representation(type_)]
+            cached = self._known[type_] = handler(self, type_)
+        return cached
 
-    def fields(self, kinds: Iterable[FiniteType]) -> list[tuple[Encoder, Decoder, int, int]]:
-        """For each of some types side by side: both functions, the place, and the mask."""
-        at, found = 0, []
-        for kind in kinds:
-            width = self.widths.of(kind)
-            found.append((*self.pair(kind), at, (1 << width) - 1))
-            at += width
-        return found
+    def fields(self, types: Iterable[FiniteType]) -> list[tuple[Encoder, Decoder, int, int]]:
+        """Return the encoder, decoder, bit offset and mask of each of several consecutively packed types."""
+        offset, entries = 0, []
+        for type_ in types:
+            width = self.widths.of(type_)
+            entries.append((*self.pair(type_), offset, (1 << width) - 1))
+            offset += width
+        return entries
 
     def list_of(
         self, length: int, stride: int
     ) -> tuple[Callable[[list[int]], int], Callable[[int], list[int]]]:
-        """Numbers of so many bits after a length of so many bits, as one number, and back."""
+        """Return functions that join a list of codes into one integer and split it again.
+
+        The integer holds the list's length in `length` bits, followed by `stride` bits for each code.
+        """
 
         def join(codes: list[int]) -> int:
             total = len(codes)
-            for place, code in enumerate(codes):
-                total |= code << length + place * stride
+            for index, code in enumerate(codes):
+                total |= code << length + index * stride
             return total
 
         def split(code: int) -> list[int]:
             count = code & (1 << length) - 1
-            return [code >> length + place * stride & (1 << stride) - 1 for place in range(count)]
+            return [code >> length + index * stride & (1 << stride) - 1 for index in range(count)]
 
         return join, split
 
 
-def _int(codec: Codec, kind: IntType) -> Pair:
-    low = kind.low or 0
+def _int(codec: Codec, type_: IntType) -> Pair:
+    low = type_.low or 0
     return (lambda value: value - low), (lambda code: code + low)
 
 
-def _listed_values(codec: Codec, kind: FiniteType) -> Pair:
-    """Numbered as in the canonical order."""
-    values = universe(kind)
-    places = {_identity(value): place for place, value in enumerate(values)}
-    return (lambda value: places[_identity(value)]), (lambda code: values[code])
+def _listed_values(codec: Codec, type_: FiniteType) -> Pair:
+    """Encode each value as its rank in canonical order."""
+    values = universe(type_)
+    ranks = {_identity(value): index for index, value in enumerate(values)}
+    return (lambda value: ranks[_identity(value)]), (lambda code: values[code])
 
 
 def _identity(value: Any) -> Any:
-    """What tells values apart that Python calls equal: False and a member of an IntEnum."""
+    """Return a key that distinguishes values that Python considers equal, such as False and an IntEnum member."""
     return type(value), value
 
 
-def _sort(codec: Codec, kind: Any) -> Pair:
-    cls = kind.cls
+def _sort(codec: Codec, type_: Any) -> Pair:
+    cls = type_.cls
     return (lambda value: number_of(value) - 1), (lambda code: cls(code + 1))
 
 
-def _record(codec: Codec, kind: RecordType) -> Pair:
-    rows = codec.fields(inner for _, inner in kind.fields)
-    names = [name for name, _ in kind.fields]
-    aliases = [attribute.alias or attribute.name for attribute in attrs.fields(kind.cls)]
+def _record(codec: Codec, type_: RecordType) -> Pair:
+    fields = codec.fields(inner for _, inner in type_.fields)
+    names = [name for name, _ in type_.fields]
+    aliases = [attribute.alias or attribute.name for attribute in attrs.fields(type_.cls)]
 
     def encode(value: Any) -> int:
         total = 0
-        for name, (inner, _, at, _) in zip(names, rows, strict=True):
-            total |= inner(getattr(value, name)) << at
+        for name, (inner, _, offset, _) in zip(names, fields, strict=True):
+            total |= inner(getattr(value, name)) << offset
         return total
 
     def decode(code: int) -> Any:
-        given = {
-            alias: inner(code >> at & mask) for alias, (_, inner, at, mask) in zip(aliases, rows, strict=True)
+        arguments = {
+            alias: inner(code >> offset & mask)
+            for alias, (_, inner, offset, mask) in zip(aliases, fields, strict=True)
         }
-        return kind.cls(**given)
+        return type_.cls(**arguments)
 
     return encode, decode
 
 
-def _tuple(codec: Codec, kind: TupleType) -> Pair:
-    rows = codec.fields(kind.items)
+def _tuple(codec: Codec, type_: TupleType) -> Pair:
+    fields = codec.fields(type_.items)
 
     def encode(value: Any) -> int:
         total = 0
-        for item, (inner, _, at, _) in zip(value, rows, strict=True):
-            total |= inner(item) << at
+        for item, (inner, _, offset, _) in zip(value, fields, strict=True):
+            total |= inner(item) << offset
         return total
 
-    return encode, lambda code: tuple([inner(code >> at & mask) for _, inner, at, mask in rows])
+    return encode, lambda code: tuple([inner(code >> offset & mask) for _, inner, offset, mask in fields])
 
 
-def _union(codec: Codec, kind: UnionType) -> Pair:
-    pairs = [codec.pair(option) for option in canonical_options(kind)]
-    width = codec.widths.tag(kind)
+def _union(codec: Codec, type_: UnionType) -> Pair:
+    pairs = [codec.pair(option) for option in canonical_options(type_)]
+    width = codec.widths.tag(type_)
 
     def encode(value: Any) -> int:
-        place = place_of_option(kind, value)
-        return place | pairs[place][0](value) << width
+        index = place_of_option(type_, value)
+        return index | pairs[index][0](value) << width
 
     def decode(code: int) -> Any:
-        place = code & (1 << width) - 1
-        mask = (1 << codec.widths.of(canonical_options(kind)[place])) - 1
-        return pairs[place][1](code >> width & mask)
+        index = code & (1 << width) - 1
+        mask = (1 << codec.widths.of(canonical_options(type_)[index])) - 1
+        return pairs[index][1](code >> width & mask)
 
     return encode, decode
 
 
-def _sequence(codec: Codec, kind: SeqType) -> Pair:
-    encode, decode = codec.pair(kind.item) if codec.widths.most(kind) else _nothing
-    join, split = codec.list_of(codec.widths.length(kind), codec.widths.of(kind.item))
+def _sequence(codec: Codec, type_: SeqType) -> Pair:
+    encode, decode = codec.pair(type_.item) if codec.widths.most(type_) else _nothing
+    join, split = codec.list_of(codec.widths.length(type_), codec.widths.of(type_.item))
     return (
         lambda value: join([encode(item) for item in value]),
         lambda code: tuple([decode(item) for item in split(code)]),
@@ -172,80 +176,80 @@ def _sequence(codec: Codec, kind: SeqType) -> Pair:
 _nothing: Pair = (lambda value: 0), (lambda code: None)
 
 
-def _array(codec: Codec, kind: SetType) -> Pair:
-    encode, decode = codec.pair(kind.item) if codec.widths.most(kind) else _nothing
-    join, split = codec.list_of(codec.widths.length(kind), codec.widths.of(kind.item))
+def _array(codec: Codec, type_: SetType) -> Pair:
+    encode, decode = codec.pair(type_.item) if codec.widths.most(type_) else _nothing
+    join, split = codec.list_of(codec.widths.length(type_), codec.widths.of(type_.item))
     return (
-        lambda value: join([encode(item) for item in in_order(kind.item, value)]),
+        lambda value: join([encode(item) for item in in_order(type_.item, value)]),
         lambda code: frozenset([decode(item) for item in split(code)]),
     )
 
 
-def _bits(codec: Codec, kind: SetType) -> Pair:
-    items = universe(kind.item)
-    places = {_identity(item): place for place, item in enumerate(items)}
-    if codec.widths.is_listed(kind):
-        join, split = codec.list_of(codec.widths.length(kind), codec.widths.listed_item(kind))
+def _bits(codec: Codec, type_: SetType) -> Pair:
+    items = universe(type_.item)
+    ranks = {_identity(item): index for index, item in enumerate(items)}
+    if codec.widths.is_listed(type_):
+        join, split = codec.list_of(codec.widths.length(type_), codec.widths.listed_item(type_))
         return (
-            lambda value: join(sorted(places[_identity(item)] for item in value)),
-            lambda code: frozenset([items[place] for place in split(code)]),
+            lambda value: join(sorted(ranks[_identity(item)] for item in value)),
+            lambda code: frozenset([items[index] for index in split(code)]),
         )
     return (
-        lambda value: sum(1 << places[_identity(item)] for item in value),
-        lambda code: frozenset([items[place] for place in _ones(code)]),
+        lambda value: sum(1 << ranks[_identity(item)] for item in value),
+        lambda code: frozenset([items[index] for index in _ones(code)]),
     )
 
 
 def _ones(code: int) -> Iterator[int]:
-    """The places of the bits that are set."""
+    """Yield the indices of the set bits."""
     while code:
         yield (code & -code).bit_length() - 1
         code &= code - 1
 
 
-def _map(codec: Codec, kind: MapType) -> Pair:
-    keys = universe(kind.key)
-    encode, decode = codec.pair(kind.value) if keys else _nothing
-    width = codec.widths.of(kind.value)
+def _map(codec: Codec, type_: MapType) -> Pair:
+    keys = universe(type_.key)
+    encode, decode = codec.pair(type_.value) if keys else _nothing
+    width = codec.widths.of(type_.value)
 
     def encode_map(value: Any) -> int:
-        return sum(encode(value[key]) << place * width for place, key in enumerate(keys))
+        return sum(encode(value[key]) << index * width for index, key in enumerate(keys))
 
     def decode_map(code: int) -> Any:
         mask = (1 << width) - 1
-        return Map([(key, decode(code >> place * width & mask)) for place, key in enumerate(keys)])
+        return Map([(key, decode(code >> index * width & mask)) for index, key in enumerate(keys)])
 
     return encode_map, decode_map
 
 
-def _bag(codec: Codec, kind: BagType) -> Pair:
-    if codec.widths.is_counted(kind):
-        return _counted_bag(codec, kind)
-    encode, decode = codec.pair(kind.item) if codec.widths.most(kind) else _nothing
-    width = codec.widths.of(kind.item)
-    join, split = codec.list_of(codec.widths.length(kind), width + codec.widths.count(kind))
+def _bag(codec: Codec, type_: BagType) -> Pair:
+    if codec.widths.is_counted(type_):
+        return _counted_bag(codec, type_)
+    encode, decode = codec.pair(type_.item) if codec.widths.most(type_) else _nothing
+    width = codec.widths.of(type_.item)
+    join, split = codec.list_of(codec.widths.length(type_), width + codec.widths.count(type_))
     mask = (1 << width) - 1
     return (
-        lambda bag: join([encode(item) | bag[item] - 1 << width for item in in_order(kind.item, bag)]),
+        lambda bag: join([encode(item) | bag[item] - 1 << width for item in in_order(type_.item, bag)]),
         lambda code: Bag.of_counts({decode(entry & mask): (entry >> width) + 1 for entry in split(code)}),
     )
 
 
-def _counted_bag(codec: Codec, kind: BagType) -> Pair:
-    items, width = universe(kind.item) if size(kind.item) else (), codec.widths.count(kind)
+def _counted_bag(codec: Codec, type_: BagType) -> Pair:
+    items, width = universe(type_.item) if size(type_.item) else (), codec.widths.count(type_)
     mask = (1 << width) - 1
     return (
-        lambda bag: sum(bag[item] << place * width for place, item in enumerate(items)),
-        lambda code: Bag.of_counts({item: code >> place * width & mask for place, item in enumerate(items)}),
+        lambda bag: sum(bag[item] << index * width for index, item in enumerate(items)),
+        lambda code: Bag.of_counts({item: code >> index * width & mask for index, item in enumerate(items)}),
     )
 
 
 _ROWS: dict[str, Callable[[Codec, Any], Pair]] = {
-    "bool": lambda codec, kind: (int, bool),
+    "bool": lambda codec, type_: (int, bool),
     "int": _int,
     "enum": _listed_values,
     "sort": _sort,
-    "none": lambda codec, kind: ((lambda value: 0), (lambda code: None)),
+    "none": lambda codec, type_: ((lambda value: 0), (lambda code: None)),
     "codes": _listed_values,
     "union": _union,
     "record": _record,
@@ -257,4 +261,4 @@ _ROWS: dict[str, Callable[[Codec, Any], Pair]] = {
     "map": _map,
     "bag": _bag,
 }
-"""One row for each representation."""
+"""Builds the encoder and decoder for each representation."""

@@ -1,7 +1,7 @@
-"""Equality and the canonical order of values, in C.
+"""Generates the C functions for equality and for the canonical order.
 
-The order is that of `checker.lang.values.order`: engines use it to keep collections sorted, so that
-equal ones look equal.  For integers and tuples of them it is the order of Python.
+The order is that of `checker.lang.values.order`. The engines keep collections sorted by it, so that equal
+collections are stored identically. For integers and tuples of integers it is Python's own order.
 """
 
 from __future__ import annotations
@@ -13,176 +13,178 @@ from checker.native.layout.function import Definition, Rows, block, cases, funct
 from checker.native.layout.structs import words
 
 
-def equality(layouts: BaseLayouts, kind: FiniteType, a: str, b: str) -> str:
-    """Whether the values at two places are equal, as a C expression."""
-    if layouts.is_scalar(kind):
+def equality(layouts: BaseLayouts, type_: FiniteType, a: str, b: str) -> str:
+    """Return a C expression that tests two lvalues for equality."""
+    if layouts.is_scalar(type_):
         return f"{a} == {b}"
-    return layouts.call("equal", kind, layouts.argument(kind, a), layouts.argument(kind, b))
+    return layouts.call("equal", type_, layouts.argument(type_, a), layouts.argument(type_, b))
 
 
-def comparison(layouts: BaseLayouts, kind: FiniteType, a: str, b: str) -> str:
-    """How the values at two places compare, as a C expression."""
-    return layouts.call("order", kind, layouts.argument(kind, a), layouts.argument(kind, b))
+def comparison(layouts: BaseLayouts, type_: FiniteType, a: str, b: str) -> str:
+    """Return a C expression that compares two lvalues, with a negative, zero or positive result."""
+    return layouts.call("order", type_, layouts.argument(type_, a), layouts.argument(type_, b))
 
 
-def _two(layouts: BaseLayouts, kind: FiniteType) -> list[str]:
-    return [layouts.parameter(kind, "a"), layouts.parameter(kind, "b")]
+def _two(layouts: BaseLayouts, type_: FiniteType) -> list[str]:
+    return [layouts.parameter(type_, "a"), layouts.parameter(type_, "b")]
 
 
 # -- equality -------------------------------------------------------------------------------------
 
 
-def _equal(layouts: BaseLayouts, kind: FiniteType, body: str) -> Definition:
-    return function(f"equal_{layouts.label(kind)}", "bool", _two(layouts, kind), body)
+def _equal(layouts: BaseLayouts, type_: FiniteType, body: str) -> Definition:
+    return function(f"equal_{layouts.label(type_)}", "bool", _two(layouts, type_), body)
 
 
-def _equal_scalar(layouts: BaseLayouts, kind: FiniteType) -> Definition:
-    return _equal(layouts, kind, "return a == b;")
+def _equal_scalar(layouts: BaseLayouts, type_: FiniteType) -> Definition:
+    return _equal(layouts, type_, "return a == b;")
 
 
-def members_of(layouts: BaseLayouts, kind: FiniteType) -> list[tuple[str, FiniteType]]:
-    """The members of the struct of a record or tuple, with their types, in order."""
-    if isinstance(kind, RecordType):
-        return [(layouts.field(kind, name), inner) for name, inner in kind.fields]
-    return [(f"item_{place}", item) for place, item in enumerate(getattr(kind, "items", ()))]
+def members_of(layouts: BaseLayouts, type_: FiniteType) -> list[tuple[str, FiniteType]]:
+    """Return the name and type of each C struct member of a record or tuple, in order."""
+    if isinstance(type_, RecordType):
+        return [(layouts.field(type_, name), inner) for name, inner in type_.fields]
+    return [(f"item_{index}", item) for index, item in enumerate(getattr(type_, "items", ()))]
 
 
-def _equal_fields(layouts: BaseLayouts, kind: FiniteType) -> Definition:
-    tests = [equality(layouts, inner, f"a->{n}", f"b->{n}") for n, inner in members_of(layouts, kind)]
+def _equal_fields(layouts: BaseLayouts, type_: FiniteType) -> Definition:
+    tests = [equality(layouts, inner, f"a->{n}", f"b->{n}") for n, inner in members_of(layouts, type_)]
     if not tests:
-        return _equal(layouts, kind, "(void)a, (void)b;\nreturn true;")
-    return _equal(layouts, kind, "return " + "\n    && ".join(tests) + ";")
+        return _equal(layouts, type_, "(void)a, (void)b;\nreturn true;")
+    return _equal(layouts, type_, "return " + "\n    && ".join(tests) + ";")
 
 
-def _equal_union(layouts: BaseLayouts, kind: UnionType) -> Definition:
-    rows = []
-    for option in canonical_options(kind):
+def _equal_union(layouts: BaseLayouts, type_: UnionType) -> Definition:
+    arms = []
+    for option in canonical_options(type_):
         if (member := alternative(layouts, option)) is not None:
             test = equality(layouts, option, f"a->{member}", f"b->{member}")
-            rows.append((layouts.tag(option), f"return {test};"))
-    body = ["if (a->tag != b->tag) return false;", cases("a->tag", rows), "return true;"]
-    return _equal(layouts, kind, "\n".join(line for line in body if line))
+            arms.append((layouts.tag(option), f"return {test};"))
+    body = ["if (a->tag != b->tag) return false;", cases("a->tag", arms), "return true;"]
+    return _equal(layouts, type_, "\n".join(line for line in body if line))
 
 
 def alternative(layouts: BaseLayouts, option: FiniteType) -> str | None:
-    """The member of a union that holds an option; None where the tag says it all."""
+    """Return the C member that stores a union option, or None if the option has no payload."""
     return None if layouts.representation(option) == "none" else f"as.{layouts.member(option)}"
 
 
-def _equal_items(layouts: BaseLayouts, kind: SeqType | SetType) -> Definition:
-    test = equality(layouts, kind.item, "a->item[i]", "b->item[i]")
+def _equal_items(layouts: BaseLayouts, type_: SeqType | SetType) -> Definition:
+    test = equality(layouts, type_.item, "a->item[i]", "b->item[i]")
     body = f"""
 if (a->length != b->length) return false;
 for (int i = 0; i < a->length; i++)
     if (!({test})) return false;
 return true;"""
-    return _equal(layouts, kind, body)
+    return _equal(layouts, type_, body)
 
 
-def _equal_words(layouts: BaseLayouts, kind: SetType) -> Definition:
+def _equal_words(layouts: BaseLayouts, type_: SetType) -> Definition:
     body = f"""
 uint64_t difference = 0;
-for (int i = 0; i < {words(layouts, kind)}; i++) difference |= a->bits[i] ^ b->bits[i];
+for (int i = 0; i < {words(layouts, type_)}; i++) difference |= a->bits[i] ^ b->bits[i];
 return difference == 0;"""
-    return _equal(layouts, kind, body)
+    return _equal(layouts, type_, body)
 
 
-def _equal_map(layouts: BaseLayouts, kind: MapType) -> Definition:
-    if layouts.keys(kind) and layouts.is_scalar(kind.value):  # no padding, and no branch for each key
-        return _equal(layouts, kind, "return memcmp(a->at, b->at, sizeof a->at) == 0;")
-    test = equality(layouts, kind.value, "a->at[i]", "b->at[i]")
+def _equal_map(layouts: BaseLayouts, type_: MapType) -> Definition:
+    if layouts.keys(type_) and layouts.is_scalar(type_.value):  # no padding, and no branch for each key
+        return _equal(layouts, type_, "return memcmp(a->at, b->at, sizeof a->at) == 0;")
+    test = equality(layouts, type_.value, "a->at[i]", "b->at[i]")
     body = f"""
-for (int i = 0; i < {layouts.keys(kind)}; i++)
+for (int i = 0; i < {layouts.keys(type_)}; i++)
     if (!({test})) return false;
 return true;"""
-    return _equal(layouts, kind, body if layouts.keys(kind) else "(void)a, (void)b;\nreturn true;")
+    return _equal(layouts, type_, body if layouts.keys(type_) else "(void)a, (void)b;\nreturn true;")
 
 
-def _equal_bag(layouts: BaseLayouts, kind: BagType) -> Definition:
-    test = equality(layouts, kind.item, "a->entry[i].item", "b->entry[i].item")
+def _equal_bag(layouts: BaseLayouts, type_: BagType) -> Definition:
+    test = equality(layouts, type_.item, "a->entry[i].item", "b->entry[i].item")
     body = f"""
 if (a->length != b->length) return false;
 for (int i = 0; i < a->length; i++)
     if (a->entry[i].count != b->entry[i].count || !({test})) return false;
 return true;"""
-    return _equal(layouts, kind, body)
+    return _equal(layouts, type_, body)
 
 
 # -- order ----------------------------------------------------------------------------------------
 
 
-def _order(layouts: BaseLayouts, kind: FiniteType, body: str) -> Definition:
-    return function(f"order_{layouts.label(kind)}", "int", _two(layouts, kind), body)
+def _order(layouts: BaseLayouts, type_: FiniteType, body: str) -> Definition:
+    return function(f"order_{layouts.label(type_)}", "int", _two(layouts, type_), body)
 
 
-def _order_scalar(layouts: BaseLayouts, kind: FiniteType) -> Definition:
-    return _order(layouts, kind, "return (a > b) - (a < b);")
+def _order_scalar(layouts: BaseLayouts, type_: FiniteType) -> Definition:
+    return _order(layouts, type_, "return (a > b) - (a < b);")
 
 
-def _order_bits(layouts: BaseLayouts, kind: SetType) -> Definition:
+def _order_bits(layouts: BaseLayouts, type_: SetType) -> Definition:
     body = """
 int difference = __builtin_popcountll(a) - __builtin_popcountll(b);
 if (difference) return difference;
 uint64_t first = (a ^ b) & -(a ^ b);
 return (b & first) != 0 ? 1 : -(first != 0);"""
-    return _order(layouts, kind, body)
+    return _order(layouts, type_, body)
 
 
-def _order_words(layouts: BaseLayouts, kind: SetType) -> Definition:
+def _order_words(layouts: BaseLayouts, type_: SetType) -> Definition:
     body = f"""
 int difference = 0;
-for (int i = 0; i < {words(layouts, kind)}; i++)
+for (int i = 0; i < {words(layouts, type_)}; i++)
     difference += __builtin_popcountll(a->bits[i]) - __builtin_popcountll(b->bits[i]);
 if (difference) return difference;
-for (int i = 0; i < {words(layouts, kind)}; i++) {{
+for (int i = 0; i < {words(layouts, type_)}; i++) {{
     uint64_t differs = a->bits[i] ^ b->bits[i];
     if (differs) return b->bits[i] & differs & -differs ? 1 : -1;
 }}
 return 0;"""
-    return _order(layouts, kind, body)
+    return _order(layouts, type_, body)
 
 
-def _order_fields(layouts: BaseLayouts, kind: FiniteType) -> Definition:
-    rows = [comparison(layouts, inner, f"a->{n}", f"b->{n}") for n, inner in members_of(layouts, kind)]
-    if not rows:
-        return _order(layouts, kind, "(void)a, (void)b;\nreturn 0;")
-    lines = [f"int difference = {rows[0]};"]
-    lines += [f"if (difference == 0) difference = {row};" for row in rows[1:]]
-    return _order(layouts, kind, "\n".join([*lines, "return difference;"]))
+def _order_fields(layouts: BaseLayouts, type_: FiniteType) -> Definition:
+    comparisons = [
+        comparison(layouts, inner, f"a->{n}", f"b->{n}") for n, inner in members_of(layouts, type_)
+    ]
+    if not comparisons:
+        return _order(layouts, type_, "(void)a, (void)b;\nreturn 0;")
+    lines = [f"int difference = {comparisons[0]};"]
+    lines += [f"if (difference == 0) difference = {term};" for term in comparisons[1:]]
+    return _order(layouts, type_, "\n".join([*lines, "return difference;"]))
 
 
-def _order_union(layouts: BaseLayouts, kind: UnionType) -> Definition:
-    rows = []
-    for option in canonical_options(kind):
+def _order_union(layouts: BaseLayouts, type_: UnionType) -> Definition:
+    arms = []
+    for option in canonical_options(type_):
         if (member := alternative(layouts, option)) is not None:
             result = comparison(layouts, option, f"a->{member}", f"b->{member}")
-            rows.append((layouts.tag(option), f"return {result};"))
-    body = ["if (a->tag != b->tag) return a->tag - b->tag;", cases("a->tag", rows), "return 0;"]
-    return _order(layouts, kind, "\n".join(line for line in body if line))
+            arms.append((layouts.tag(option), f"return {result};"))
+    body = ["if (a->tag != b->tag) return a->tag - b->tag;", cases("a->tag", arms), "return 0;"]
+    return _order(layouts, type_, "\n".join(line for line in body if line))
 
 
-def _order_items(layouts: BaseLayouts, kind: SeqType | SetType) -> Definition:
-    result = comparison(layouts, kind.item, "a->item[i]", "b->item[i]")
+def _order_items(layouts: BaseLayouts, type_: SeqType | SetType) -> Definition:
+    result = comparison(layouts, type_.item, "a->item[i]", "b->item[i]")
     body = f"""
 int difference = a->length - b->length;
 for (int i = 0; difference == 0 && i < a->length; i++)
     difference = {result};
 return difference;"""
-    return _order(layouts, kind, body)
+    return _order(layouts, type_, body)
 
 
-def _order_map(layouts: BaseLayouts, kind: MapType) -> Definition:
-    result = comparison(layouts, kind.value, "a->at[i]", "b->at[i]")
+def _order_map(layouts: BaseLayouts, type_: MapType) -> Definition:
+    result = comparison(layouts, type_.value, "a->at[i]", "b->at[i]")
     body = f"""
 int difference = 0;
-for (int i = 0; difference == 0 && i < {layouts.keys(kind)}; i++)
+for (int i = 0; difference == 0 && i < {layouts.keys(type_)}; i++)
     difference = {result};
 return difference;"""
-    return _order(layouts, kind, body if layouts.keys(kind) else "(void)a, (void)b;\nreturn 0;")
+    return _order(layouts, type_, body if layouts.keys(type_) else "(void)a, (void)b;\nreturn 0;")
 
 
-def _order_bag(layouts: BaseLayouts, kind: BagType) -> Definition:
-    result = comparison(layouts, kind.item, "a->entry[i].item", "b->entry[i].item")
+def _order_bag(layouts: BaseLayouts, type_: BagType) -> Definition:
+    result = comparison(layouts, type_.item, "a->entry[i].item", "b->entry[i].item")
     total = "difference += a->entry[i].count;", "difference -= b->entry[i].count;"
     body = [
         "int64_t difference = 0;",
@@ -195,7 +197,7 @@ def _order_bag(layouts: BaseLayouts, kind: BagType) -> Definition:
         ),
         "return (difference > 0) - (difference < 0);",
     ]
-    return _order(layouts, kind, "\n".join(body))
+    return _order(layouts, type_, "\n".join(body))
 
 
 ROWS: Rows = {

@@ -1,4 +1,4 @@
-"""The same value at another C type: `coerce`, `narrow`, and the options of unions."""
+"""Generates conversions between C types: `coerce`, `narrow`, and the `is` and `as` operations of unions."""
 
 from __future__ import annotations
 
@@ -17,54 +17,54 @@ from checker.native.layout.shapes import WORD, storage_bits
 # -- integers -------------------------------------------------------------------------------------
 
 
-def _narrow(layouts: BaseLayouts, kind: IntType) -> Definition:
-    bits, storage = storage_bits(kind), layouts.storage(kind)
+def _narrow(layouts: BaseLayouts, type_: IntType) -> Definition:
+    bits, storage = storage_bits(type_), layouts.storage(type_)
     if bits == WORD:
         return function("narrow_Int64", storage, ["int64_t value"], "return value;")
     body = f"if (value != ({storage})value) escape(w);\nreturn ({storage})value;"
     return function(f"narrow_Int{bits}", storage, ["int64_t value"], body, escapes=True)
 
 
-def stored(layouts: BaseLayouts, kind: FiniteType, value: str) -> str:
-    """The expression with which a value (an aggregate by its place) is written to storage."""
-    if isinstance(kind, IntType) and storage_bits(kind) < WORD:
-        return layouts.call("narrow", kind, value)
+def stored(layouts: BaseLayouts, type_: FiniteType, value: str) -> str:
+    """Return the C expression to assign when storing a value; integers are narrowed with a range check."""
+    if isinstance(type_, IntType) and storage_bits(type_) < WORD:
+        return layouts.call("narrow", type_, value)
     return value
 
 
-def narrows(kind: FiniteType) -> bool:
-    """Whether storing such a value may escape."""
-    return isinstance(kind, IntType) and storage_bits(kind) < WORD
+def narrows(type_: FiniteType) -> bool:
+    """True if storing a value of this type narrows an integer, which can escape."""
+    return isinstance(type_, IntType) and storage_bits(type_) < WORD
 
 
 # -- options of unions ----------------------------------------------------------------------------
 
 
-def _range(layouts: BaseLayouts, kind: UnionType, option: FiniteType) -> tuple[int, int]:
-    """The first code of an option and the first after it."""
-    shapes = [layouts.shape(each) for each in canonical_options(kind)]
-    first = offsets(layouts, kind)[shapes.index(layouts.shape(option))]
+def _range(layouts: BaseLayouts, type_: UnionType, option: FiniteType) -> tuple[int, int]:
+    """Return the half-open range of codes that an option occupies in a one-byte union."""
+    shapes = [layouts.shape(other) for other in canonical_options(type_)]
+    first = offsets(layouts, type_)[shapes.index(layouts.shape(option))]
     return first, first + layouts.universe(option)
 
 
-def _is(layouts: BaseLayouts, kind: UnionType, option: FiniteType) -> Definition:
-    name = f"is_{layouts.label(option)}_in_{layouts.label(kind)}"
-    parameter = [layouts.parameter(kind, "value")]
-    if layouts.representation(kind) == "union":
+def _is(layouts: BaseLayouts, type_: UnionType, option: FiniteType) -> Definition:
+    name = f"is_{layouts.label(option)}_in_{layouts.label(type_)}"
+    parameter = [layouts.parameter(type_, "value")]
+    if layouts.representation(type_) == "union":
         return function(name, "bool", parameter, f"return value->tag == {layouts.tag(option)};")
-    low, high = _range(layouts, kind, option)
+    low, high = _range(layouts, type_, option)
     tests = [f"value >= {low}"] if low else []
-    tests += [f"value < {high}"] if high < layouts.universe(kind) else []
+    tests += [f"value < {high}"] if high < layouts.universe(type_) else []
     test = f"value == {low}" if high == low + 1 else " && ".join(tests)
     return function(name, "bool", parameter, f"return {test};" if test else "(void)value;\nreturn true;")
 
 
-def _as(layouts: BaseLayouts, kind: UnionType, option: FiniteType) -> Definition:
-    name = f"as_{layouts.label(option)}_of_{layouts.label(kind)}"
-    parameter = [layouts.parameter(kind, "value")]
-    test = layouts.call("is", (kind, option), "value")
-    if layouts.representation(kind) == "codes":
-        low, _ = _range(layouts, kind, option)
+def _as(layouts: BaseLayouts, type_: UnionType, option: FiniteType) -> Definition:
+    name = f"as_{layouts.label(option)}_of_{layouts.label(type_)}"
+    parameter = [layouts.parameter(type_, "value")]
+    test = layouts.call("is", (type_, option), "value")
+    if layouts.representation(type_) == "codes":
+        low, _ = _range(layouts, type_, option)
         result, value = layouts.name(option), f"value - {low}" if low else "value"
     elif layouts.is_scalar(option):
         member = alternative(layouts, option)
@@ -79,7 +79,7 @@ def _as(layouts: BaseLayouts, kind: UnionType, option: FiniteType) -> Definition
 
 
 class _Coercion:
-    """One `coerce` function in the making: the lines of its body, and whether it may escape."""
+    """Builds one `coerce` function and tracks whether it can escape."""
 
     def __init__(self, layouts: BaseLayouts, source: FiniteType, target: FiniteType) -> None:
         self.layouts = layouts
@@ -87,23 +87,23 @@ class _Coercion:
         self.target = target
         self.escapes = False
 
-    def write(self, source: FiniteType, target: FiniteType, place: str, value: str) -> str:
-        """The statement that writes the value at one place to another place."""
+    def write(self, source: FiniteType, target: FiniteType, dest: str, value: str) -> str:
+        """Return a C statement that converts `value` and assigns it to `dest`."""
         layouts = self.layouts
         if layouts.storage(source) == layouts.storage(target):
-            return f"{place} = {value};"
+            return f"{dest} = {value};"
         if isinstance(source, IntType) and isinstance(target, IntType):
             self.escapes |= narrows(target)
-            return f"{place} = {stored(layouts, target, value)};"
-        given = layouts.argument(source, value)
+            return f"{dest} = {stored(layouts, target, value)};"
+        argument = layouts.argument(source, value)
         self.escapes |= layouts.can_escape("coerce", source, target)
         if layouts.is_scalar(target):
-            return f"{place} = {layouts.call('coerce', (source, target), given)};"
-        return f"{layouts.call('coerce', (source, target), f'&{place}', given)};"
+            return f"{dest} = {layouts.call('coerce', (source, target), argument)};"
+        return f"{layouts.call('coerce', (source, target), f'&{dest}', argument)};"
 
-    def call(self, operation: str, kind: FiniteType, *arguments: str) -> str:
-        self.escapes |= self.layouts.can_escape(operation, kind)
-        return self.layouts.call(operation, kind, *arguments)
+    def call(self, operation: str, type_: FiniteType, *arguments: str) -> str:
+        self.escapes |= self.layouts.can_escape(operation, type_)
+        return self.layouts.call(operation, type_, *arguments)
 
     def escape(self) -> str:
         self.escapes = True
@@ -125,21 +125,21 @@ def _coerce(layouts: BaseLayouts, source: FiniteType, target: FiniteType) -> Def
         return coercion.made(_from_union(coercion, source, target))
     if isinstance(target, UnionType):
         return coercion.made(_to_union(coercion, source, target))
-    for (left, right), row in _SHAPES.items():
+    for (left, right), handler in _SHAPES.items():
         if isinstance(source, left) and isinstance(target, right):
-            return coercion.made(row(coercion, source, target))
+            return coercion.made(handler(coercion, source, target))
     return coercion.made(_fields(coercion, source, target))
 
 
-def _option(kind: FiniteType, target: FiniteType) -> FiniteType:
-    found = option_for(kind, target)
-    if found is None:
-        raise InternalError(f"{kind} is no part of {target}")
-    return found
+def _option(type_: FiniteType, target: FiniteType) -> FiniteType:
+    option = option_for(type_, target)
+    if option is None:
+        raise InternalError(f"{type_} matches no option of {target}")
+    return option
 
 
-def _from_union(c: _Coercion, source: UnionType, target: FiniteType) -> list[str]:
-    layouts, rows = c.layouts, []
+def _from_union(coercion: _Coercion, source: UnionType, target: FiniteType) -> list[str]:
+    layouts, arms = coercion.layouts, []
     for option in canonical_options(source):
         if layouts.representation(source) == "codes":
             low, high = _range(layouts, source, option)
@@ -150,10 +150,12 @@ def _from_union(c: _Coercion, source: UnionType, target: FiniteType) -> list[str
         else:
             label, member = layouts.tag(option), alternative(layouts, option)
             value = "0" if member is None else f"value->{member}"
-        rows.append((label, "\n".join([*_alternative(c, option, target, value), _leave(layouts, target)])))
-    if not rows:
-        return ["(void)value;", *([] if layouts.is_scalar(target) else ["(void)out;"]), c.escape()]
-    body = cases("value", rows) if layouts.representation(source) == "codes" else cases("value->tag", rows)
+        arms.append(
+            (label, "\n".join([*_alternative(coercion, option, target, value), _leave(layouts, target)]))
+        )
+    if not arms:
+        return ["(void)value;", *([] if layouts.is_scalar(target) else ["(void)out;"]), coercion.escape()]
+    body = cases("value", arms) if layouts.representation(source) == "codes" else cases("value->tag", arms)
     lines = (_begin(layouts, target), body, "__builtin_unreachable();")
     return [line for line in lines if line]
 
@@ -166,77 +168,83 @@ def _leave(layouts: BaseLayouts, target: FiniteType) -> str:
     return "return made;" if layouts.is_scalar(target) else "return;"
 
 
-def _to_union(c: _Coercion, source: FiniteType, target: UnionType) -> list[str]:
-    layouts = c.layouts
-    value = c.layouts.place(source, "value")
-    lines = [_begin(layouts, target), *_alternative(c, source, target, value)]
+def _to_union(coercion: _Coercion, source: FiniteType, target: UnionType) -> list[str]:
+    layouts = coercion.layouts
+    value = coercion.layouts.place(source, "value")
+    lines = [_begin(layouts, target), *_alternative(coercion, source, target, value)]
     lines += ["return made;"] if layouts.is_scalar(target) else []
     void = ["(void)value;"] if layouts.representation(source) == "none" else []
     return [line for line in (*void, *lines) if line]
 
 
-def _alternative(c: _Coercion, source: FiniteType, target: FiniteType, value: str) -> list[str]:
-    """Write the value at a place, of no union type, as one of the target, which may be a union."""
-    layouts = c.layouts
-    place = "made" if layouts.is_scalar(target) else "(*out)"
+def _alternative(coercion: _Coercion, source: FiniteType, target: FiniteType, value: str) -> list[str]:
+    """Return statements that convert a non-union value to the target type, which may be a union."""
+    layouts = coercion.layouts
+    dest = "made" if layouts.is_scalar(target) else "(*out)"
     option = _option(source, target)
     if not isinstance(target, UnionType):
-        return [_whole(c, source, option, place, value)]
+        return [_whole(coercion, source, option, dest, value)]
     if layouts.representation(target) == "codes":
         low, _ = _range(layouts, target, option)
         return [f"made = {f'{low} + ' if low else ''}{value};"]
     lines, member = [f"out->tag = {layouts.tag(option)};"], alternative(layouts, option)
     if member is not None:
-        lines.append(c.write(source, option, f"out->{member}", value))
+        lines.append(coercion.write(source, option, f"out->{member}", value))
     return lines
 
 
-def _whole(c: _Coercion, source: FiniteType, target: FiniteType, place: str, value: str) -> str:
+def _whole(coercion: _Coercion, source: FiniteType, target: FiniteType, dest: str, value: str) -> str:
     if isinstance(source, IntType):
-        return f"{place} = {value};"
-    return c.write(source, target, place, value).replace("&(*out)", "out")
+        return f"{dest} = {value};"
+    return coercion.write(source, target, dest, value).replace("&(*out)", "out")
 
 
-def _sequence(c: _Coercion, source: SeqType, target: SeqType) -> list[str]:
-    room = c.layouts.capacity(target)
-    lines = [f"if (value->length > {room}) {c.escape()}"] if c.layouts.capacity(source) > room else []
-    step = c.write(source.item, target.item, "out->item[i]", "value->item[i]")
+def _sequence(coercion: _Coercion, source: SeqType, target: SeqType) -> list[str]:
+    capacity = coercion.layouts.capacity(target)
+    lines = (
+        [f"if (value->length > {capacity}) {coercion.escape()}"]
+        if coercion.layouts.capacity(source) > capacity
+        else []
+    )
+    step = coercion.write(source.item, target.item, "out->item[i]", "value->item[i]")
     loop = f"for (int i = 0; i < value->length; i++) {step}"
     return [*lines, "out->length = value->length;", loop]
 
 
-def _tuple_to_sequence(c: _Coercion, source: Any, target: SeqType) -> list[str]:
-    if len(source.items) > c.layouts.capacity(target):
-        return ["(void)out, (void)value;", c.escape()]
+def _tuple_to_sequence(coercion: _Coercion, source: Any, target: SeqType) -> list[str]:
+    if len(source.items) > coercion.layouts.capacity(target):
+        return ["(void)out, (void)value;", coercion.escape()]
     lines = [] if source.items else ["(void)value;"]
     lines.append(f"out->length = {len(source.items)};")
-    for place, item in enumerate(source.items):
-        lines.append(c.write(item, target.item, f"out->item[{place}]", f"value->item_{place}"))
+    for index, item in enumerate(source.items):
+        lines.append(coercion.write(item, target.item, f"out->item[{index}]", f"value->item_{index}"))
     return lines
 
 
-def _map(c: _Coercion, source: MapType, target: MapType) -> list[str]:
-    """Key by key: the same key may have another place."""
-    layouts = c.layouts
+def _map(coercion: _Coercion, source: MapType, target: MapType) -> list[str]:
+    """Convert a map key by key, because the same key can have a different slot in the target type."""
+    layouts = coercion.layouts
     if layouts.keys(source) != layouts.keys(target):
-        return ["(void)out, (void)value;", c.escape()]
+        return ["(void)out, (void)value;", coercion.escape()]
     if not layouts.keys(source):
         return ["(void)out, (void)value;"]
     loop = f"for (int i = 0; i < {layouts.keys(source)}; i++)"
     if source.key == target.key:
-        return [f"{loop} {c.write(source.value, target.value, 'out->at[i]', 'value->at[i]')}"]
-    key, lines = _converted(c, source.key, target.key, layouts.call("unrank", source.key, "i"))
-    lines += [f"int slot = {c.call('slot', target, key)};"]
-    lines += [c.write(source.value, target.value, "out->at[slot]", "value->at[i]")]
+        return [f"{loop} {coercion.write(source.value, target.value, 'out->at[i]', 'value->at[i]')}"]
+    key, lines = _converted(coercion, source.key, target.key, layouts.call("unrank", source.key, "i"))
+    lines += [f"int slot = {coercion.call('slot', target, key)};"]
+    lines += [coercion.write(source.value, target.value, "out->at[slot]", "value->at[i]")]
     return [block(loop, lines)]
 
 
-def _converted(c: _Coercion, source: FiniteType, target: FiniteType, value: str) -> tuple[str, list[str]]:
-    """An argument of the target type for one of the source type, after some statements."""
-    layouts = c.layouts
+def _converted(
+    coercion: _Coercion, source: FiniteType, target: FiniteType, value: str
+) -> tuple[str, list[str]]:
+    """Convert a call argument to the target type. Returns the new argument and the statements that compute it."""
+    layouts = coercion.layouts
     if layouts.name(source) == layouts.name(target):
         return value, []
-    c.escapes |= layouts.can_escape("coerce", source, target)
+    coercion.escapes |= layouts.can_escape("coerce", source, target)
     if layouts.is_scalar(target):
         return layouts.call("coerce", (source, target), value), []
     lines = [
@@ -246,39 +254,39 @@ def _converted(c: _Coercion, source: FiniteType, target: FiniteType, value: str)
     return "&converted", lines
 
 
-def _set(c: _Coercion, source: SetType, target: SetType) -> list[str]:
-    layouts = c.layouts
-    begin, place = _empty(c, target)
+def _set(coercion: _Coercion, source: SetType, target: SetType) -> list[str]:
+    layouts = coercion.layouts
+    begin, dest = _empty(coercion, target)
     item = f"{layouts.name(source.item)} item;"
     if not layouts.is_scalar(source.item):
         item = f"const {layouts.name(source.item)} *item;"
-    value, lines = _converted(c, source.item, target.item, "item")
-    lines.append(f"{c.call('add', target, place, value)};")
+    value, lines = _converted(coercion, source.item, target.item, "item")
+    lines.append(f"{coercion.call('add', target, dest, value)};")
     loop = block(f"while ({layouts.call('next', source, 'value', '&cursor', '&item')})", lines)
     end = ["return made;"] if layouts.is_scalar(target) else []
     return [*begin, item, "int cursor = 0;", loop, *end]
 
 
-def _empty(c: _Coercion, target: FiniteType) -> tuple[list[str], str]:
-    """An empty collection to add to, and a pointer to it."""
-    if c.layouts.is_scalar(target):
-        return [f"{c.layouts.name(target)} made = {c.layouts.call('empty', target)};"], "&made"
-    return [f"{c.layouts.call('empty', target, 'out')};"], "out"
+def _empty(coercion: _Coercion, target: FiniteType) -> tuple[list[str], str]:
+    """Return the statements that create an empty result collection, and a pointer to it."""
+    if coercion.layouts.is_scalar(target):
+        return [f"{coercion.layouts.name(target)} made = {coercion.layouts.call('empty', target)};"], "&made"
+    return [f"{coercion.layouts.call('empty', target, 'out')};"], "out"
 
 
-def _bag(c: _Coercion, source: BagType, target: BagType) -> list[str]:
-    given = c.layouts.argument(source.item, "value->entry[i].item")
-    value, lines = _converted(c, source.item, target.item, given)
-    lines.append(f"{c.call('put', target, 'out', value, 'value->entry[i].count')};")
-    begin, _ = _empty(c, target)
+def _bag(coercion: _Coercion, source: BagType, target: BagType) -> list[str]:
+    argument = coercion.layouts.argument(source.item, "value->entry[i].item")
+    value, lines = _converted(coercion, source.item, target.item, argument)
+    lines.append(f"{coercion.call('put', target, 'out', value, 'value->entry[i].count')};")
+    begin, _ = _empty(coercion, target)
     return [*begin, block("for (int i = 0; i < value->length; i++)", lines)]
 
 
-def _fields(c: _Coercion, source: FiniteType, target: FiniteType) -> list[str]:
-    """Records of one class, tuples of one length: field by field."""
-    before, after = members_of(c.layouts, source), members_of(c.layouts, target)
+def _fields(coercion: _Coercion, source: FiniteType, target: FiniteType) -> list[str]:
+    """Convert field by field, between records of the same class or tuples of the same length."""
+    before, after = members_of(coercion.layouts, source), members_of(coercion.layouts, target)
     lines = [
-        c.write(old, new, f"out->{name}", f"value->{name}")
+        coercion.write(old, new, f"out->{name}", f"value->{name}")
         for (name, old), (_, new) in zip(before, after, strict=True)
     ]
     return lines or ["(void)out, (void)value;"]
@@ -291,7 +299,7 @@ _SHAPES: dict[tuple[type[Any], type[Any]], Any] = {
     (SetType, SetType): _set,
     (BagType, BagType): _bag,
 }
-"""How collections are converted, by what they were and become."""
+"""Converters for collections, keyed by source and target type class."""
 
 ROWS: Rows = {
     ("narrow", "int"): _narrow,

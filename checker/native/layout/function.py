@@ -1,7 +1,4 @@
-"""C functions as text: a definition, what it is called, and whether it may escape.
-
-Knows how a C function is written down, and nothing of types or operations.
-"""
+"""Formats C functions, blocks and switch statements as text, independently of types and operations."""
 
 from __future__ import annotations
 
@@ -15,7 +12,7 @@ LONGEST_LINE = 100
 
 @frozen
 class Definition:
-    """A named piece of C; `escapes`: a function that takes the worker first, and may not return."""
+    """A named C definition. `escapes` marks a function that takes the worker first and may not return."""
 
     name: str
     text: str
@@ -23,7 +20,7 @@ class Definition:
 
 
 Rows = dict[tuple[str, str], Callable[..., Definition]]
-"""What writes an operation, by its name and the representation of its first type."""
+"""Maps an operation name and the representation of its first type to the function that generates its C."""
 
 
 def function(
@@ -34,15 +31,15 @@ def function(
     *,
     escapes: bool = False,
 ) -> Definition:
-    """A small `static inline` function; parameters that the body leaves aside may stay unused."""
+    """Build a `static inline` C function. If it can escape, `Worker *w` is added as its first parameter."""
     lines = body if isinstance(body, str) else "\n".join(body)
-    given = ["Worker *w", *parameters] if escapes else list(parameters)
-    head = signature(f"static inline {result} {name}".replace("* ", "*"), given)
+    all_parameters = ["Worker *w", *parameters] if escapes else list(parameters)
+    head = signature(f"static inline {result} {name}".replace("* ", "*"), all_parameters)
     return Definition(name, f"{head}\n{{\n{indent(lines.strip(chr(10)), '    ')}\n}}\n", escapes)
 
 
 def signature(start: str, parameters: Sequence[str]) -> str:
-    """The head of a function, on several lines where one would be too long."""
+    """Format a C function signature, with one parameter per line if it is too long for one line."""
     line = f"{start}({', '.join(parameters) or 'void'})"
     if len(line) <= LONGEST_LINE:
         return line
@@ -50,19 +47,19 @@ def signature(start: str, parameters: Sequence[str]) -> str:
 
 
 def block(head: str, body: str | Iterable[str]) -> str:
-    """A statement with a body in braces."""
+    """Format a C statement whose body is enclosed in braces."""
     lines = body if isinstance(body, str) else "\n".join(body)
     return f"{head} {{\n{indent(lines, '    ')}\n}}"
 
 
-def cases(on: str, rows: Iterable[tuple[str, str]]) -> str:
-    """A switch over some labels, with a statement that returns or a block for each."""
-    inner = "\n".join(f"case {label}:\n{indent(statement, '    ')}" for label, statement in rows)
-    return f"switch ({on}) {{\n{inner}\n}}" if inner else ""
+def cases(subject: str, arms: Iterable[tuple[str, str]]) -> str:
+    """Format a C `switch` from (label, statements) pairs, or return "" if there are none. No `break` is added."""
+    inner = "\n".join(f"case {label}:\n{indent(statement, '    ')}" for label, statement in arms)
+    return f"switch ({subject}) {{\n{inner}\n}}" if inner else ""
 
 
 def wrapped(items: Iterable[str], width: int = 92) -> str:
-    """Items separated by commas, as many on a line as fit."""
+    """Join items with commas and wrap the result at `width` columns."""
     lines, line = [], ""
     for item in items:
         if line and len(line) + len(item) + 2 > width:

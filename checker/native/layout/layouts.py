@@ -33,18 +33,18 @@ OPERATIONS: Rows = {
     **bounds.ROWS,
     **packing.ROWS,
 }
-"""What writes an operation, by its name and the representation of its first type."""
+"""Maps an operation name and the representation of its first type to the function that generates its C."""
 
 
 class Layouts(BaseLayouts):
     """Generates the C types of a program and, on demand, the C functions that operate on them."""
 
-    def literal(self, kind: FiniteType, value: Any) -> str:
+    def literal(self, type_: FiniteType, value: Any) -> str:
         """Format a value as a C constant: an expression for a scalar, a braced initialiser for an aggregate."""
-        return literals.literal(self, kind, value)
+        return literals.literal(self, type_, value)
 
     def _find_handler(self, operation: str, representation: str) -> Callable[..., Definition] | None:
         return OPERATIONS.get((operation, representation)) or OPERATIONS.get((operation, "any"))
 
-    def _generate_type(self, representation: str, kind: FiniteType) -> Definition:
-        return structs.STRUCTS[representation](self, kind, self.label(kind))
+    def _generate_type(self, representation: str, type_: FiniteType) -> Definition:
+        return structs.STRUCTS[representation](self, type_, self.label(type_))

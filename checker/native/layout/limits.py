@@ -1,11 +1,11 @@
-"""How much room C gives to sequences, arrays and bags, from the limits that a program declares.
+"""Chooses the capacity of the C structs for sequences, array sets and bags from the limits that a program declares.
 
-A temporary value may be larger than what its type allows, so there is more room than the limit says:
-as much again, and one item for each member of the largest sort, since a step often sends one message to
-everybody.  What outgrows even that escapes.  A declared limit is only looked at when a state is packed.
+An intermediate value may exceed its type's limit, so the capacity is twice the limit, plus one item for each
+member of the largest sort, because a step often sends a message to every node. A value that outgrows the
+capacity escapes. The declared limit is checked only when a state is packed.
 
-A collection that must be empty, and that nothing in the program adds to, has no room at all: the links of a
-cluster whose messages go in a bag would otherwise be the largest part of each state that is copied.
+A collection with limit 0 that the program never adds to gets capacity 0. Otherwise the unused links of a
+cluster whose messages are kept in a bag would dominate the cost of copying a state.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ from checker.lang.types import BagType, FiniteType, MapType, SeqType, SetType, S
 from checker.native.layout.shapes import LARGEST_UNIVERSE, Shapes, size
 
 UNDECLARED = {SeqType: 16, SetType: 32, BagType: 32}
-"""Room for collections whose types declare no limit."""
+"""Default capacity of a collection whose type declares no limit."""
 
 EACH = {SeqType: 4, SetType: 8, BagType: 8}
-"""At least so much room there for each member of the largest sort."""
+"""Minimum capacity per member of the largest sort, for a collection whose type declares no limit."""
 
 Collection = SeqType | SetType | BagType
 
 READING = (ir.Literal, ir.Local, ir.Field, ir.Get, ir.Index, ir.Item, ir.Slice, ir.As, ir.Let, ir.If, ir.Call)
-"""What gives a collection that is there already, or a part of it.  A literal says how much room it needs."""
+"""IR nodes that yield an existing collection or a part of one, and so never grow it. Literals are sized separately."""
 
 
 class Limits:
-    """The room of each shape of collection in one program."""
+    """The struct capacity of each collection shape in one program."""
 
     def __init__(self, shapes: Shapes, mentioned: Iterable[FiniteType], nodes: Iterable[Expr] = ()) -> None:
         self._shapes = shapes
@@ -40,49 +40,49 @@ class Limits:
         self._displayed: dict[FiniteType, int] = {}
         self._made: set[FiniteType] = set()
         self._crowd = 1
-        for kind in all_parts(*mentioned):
-            if isinstance(kind, SortType):
-                self._crowd = max(self._crowd, kind.size)
-            elif isinstance(kind, Collection):
-                self._note(self._declared, kind, declared(kind))
+        for type_ in all_parts(*mentioned):
+            if isinstance(type_, SortType):
+                self._crowd = max(self._crowd, type_.size)
+            elif isinstance(type_, Collection):
+                self._note(self._declared, type_, declared(type_))
         for node in nodes:
             self._note_display(node)
 
-    def room(self, kind: Collection) -> int:
-        """How many items the struct of this type has room for."""
-        shape = self._shapes.shape(kind)
+    def room(self, type_: Collection) -> int:
+        """Return the number of items that fit in the C struct of a collection type."""
+        shape = self._shapes.shape(type_)
         limit = self._declared.get(shape)
         if limit is None:
-            room = max(UNDECLARED[type(kind)], EACH[type(kind)] * self._crowd)
+            capacity = max(UNDECLARED[type(type_)], EACH[type(type_)] * self._crowd)
         elif limit == 0 and shape not in self._made:
-            room = 0
+            capacity = 0
         else:
-            room = 2 * limit + self._crowd
-        room = max(room, self._displayed.get(shape, 0))
+            capacity = 2 * limit + self._crowd
+        capacity = max(capacity, self._displayed.get(shape, 0))
         if isinstance(shape, BagType):
-            possible = size(shape.item)
-            room = room if possible is None else min(room, max(possible, 1))
-        return room
+            universe_size = size(shape.item)
+            capacity = capacity if universe_size is None else min(capacity, max(universe_size, 1))
+        return capacity
 
-    def keys(self, kind: MapType) -> int:
-        """How many keys a map has; SpecError for more than C could reasonably hold."""
-        found = size(kind.key)
-        if found is None:
+    def keys(self, type_: MapType) -> int:
+        """Return the number of keys of a map type. Raises SpecError if there are too many to store in an array."""
+        count = size(type_.key)
+        if count is None:
             raise SpecError(
                 "native/too-large",
-                f"`{kind}` has more than {LARGEST_UNIVERSE} keys",
+                f"`{type_}` has more than {LARGEST_UNIVERSE} keys",
                 why="The native engine keeps a value for every key in every state.",
                 instead="Tighten the bounds of the key, or run with --engine python.",
             )
-        return found
+        return count
 
-    def _note(self, table: dict[FiniteType, int], kind: FiniteType, limit: int | None) -> None:
+    def _note(self, table: dict[FiniteType, int], type_: FiniteType, limit: int | None) -> None:
         if limit is not None:
-            shape = self._shapes.shape(kind)
+            shape = self._shapes.shape(type_)
             table[shape] = max(table.get(shape, 0), limit)
 
     def _note_display(self, node: Expr) -> None:
-        """A collection that the spec writes out item by item needs room for that many items."""
+        """Record that a node builds a collection, and reserve capacity for the items that it lists explicitly."""
         if not isinstance(node.type, Collection):
             return
         if not isinstance(node, READING):
@@ -93,12 +93,12 @@ class Limits:
             self._note(self._displayed, node.type, len(node.value))
 
 
-def declared(kind: Collection) -> int | None:
-    """The most items that a value of this type may have, if that is a small number."""
-    if isinstance(kind, SeqType):
-        return kind.limit
-    if isinstance(kind, SetType):
-        return kind.capacity
-    if kind.capacity is not None:
-        return kind.capacity
-    return size(kind.item) if kind.max_count is not None else None
+def declared(type_: Collection) -> int | None:
+    """Return the maximum number of items that a collection type allows, or None if there is no small limit."""
+    if isinstance(type_, SeqType):
+        return type_.limit
+    if isinstance(type_, SetType):
+        return type_.capacity
+    if type_.capacity is not None:
+        return type_.capacity
+    return size(type_.item) if type_.max_count is not None else None

@@ -1,4 +1,4 @@
-"""Values that are known as C constants: expressions for scalars, initialisers for aggregates."""
+"""Formats Python values as C constants: expressions for scalars, initialisers for aggregates."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from checker.native.layout.shapes import WORD, universe
 from checker.native.layout.structs import words
 
 
-def literal(layouts: BaseLayouts, kind: FiniteType, value: Any) -> str:
-    """A value of a type, or one that only leaves its bounds, as C."""
-    layouts.name(kind)
-    return _ROWS[layouts.representation(kind)](layouts, kind, value)
+def literal(layouts: BaseLayouts, type_: FiniteType, value: Any) -> str:
+    """Format a value as a C constant of the given type. The value may exceed the type's bounds."""
+    layouts.name(type_)
+    return _ROWS[layouts.representation(type_)](layouts, type_, value)
 
 
-def _int(layouts: BaseLayouts, kind: Any, value: int) -> str:
+def _int(layouts: BaseLayouts, type_: Any, value: int) -> str:
     if not -(2**63) <= value < 2**63:
         raise InternalError(f"{value} does not fit 64 bits")
     if value == -(2**63):
@@ -30,22 +30,22 @@ def _int(layouts: BaseLayouts, kind: Any, value: int) -> str:
     return str(value) if abs(value) < 2**31 else f"INT64_C({value})"
 
 
-def _codes(layouts: BaseLayouts, kind: UnionType, value: Any) -> str:
-    place = place_of_option(kind, value)
-    rank = universe(canonical_options(kind)[place]).index(value)
-    return str(offsets(layouts, kind)[place] + rank)
+def _codes(layouts: BaseLayouts, type_: UnionType, value: Any) -> str:
+    index = place_of_option(type_, value)
+    rank = universe(canonical_options(type_)[index]).index(value)
+    return str(offsets(layouts, type_)[index] + rank)
 
 
-def _union(layouts: BaseLayouts, kind: UnionType, value: Any) -> str:
-    option = canonical_options(kind)[place_of_option(kind, value)]
+def _union(layouts: BaseLayouts, type_: UnionType, value: Any) -> str:
+    option = canonical_options(type_)[place_of_option(type_, value)]
     tag, member = f".tag = {layouts.tag(option)}", alternative(layouts, option)
     return f"{{ {tag} }}" if member is None else f"{{ {tag}, .{member} = {literal(layouts, option, value)} }}"
 
 
-def _record(layouts: BaseLayouts, kind: RecordType, value: Any) -> str:
+def _record(layouts: BaseLayouts, type_: RecordType, value: Any) -> str:
     fields = [
-        f".{layouts.field(kind, name)} = {literal(layouts, inner, getattr(value, name))}"
-        for name, inner in kind.fields
+        f".{layouts.field(type_, name)} = {literal(layouts, inner, getattr(value, name))}"
+        for name, inner in type_.fields
     ]
     return _braces(fields)
 
@@ -54,63 +54,67 @@ def _braces(items: list[str]) -> str:
     return f"{{ {', '.join(items)} }}" if items else "{}"
 
 
-def _tuple(layouts: BaseLayouts, kind: Any, value: Any) -> str:
-    members = zip(members_of(layouts, kind), value, strict=True)
+def _tuple(layouts: BaseLayouts, type_: Any, value: Any) -> str:
+    members = zip(members_of(layouts, type_), value, strict=True)
     return _braces([literal(layouts, inner, item) for (_, inner), item in members])
 
 
-def _items(layouts: BaseLayouts, kind: Any, value: Any) -> str:
-    listed = value if isinstance(value, tuple) else in_order(kind.item, value)
-    _fits(layouts, kind, len(listed))
-    items = [literal(layouts, kind.item, item) for item in listed]
+def _items(layouts: BaseLayouts, type_: Any, value: Any) -> str:
+    ordered = value if isinstance(value, tuple) else in_order(type_.item, value)
+    _fits(layouts, type_, len(ordered))
+    items = [literal(layouts, type_.item, item) for item in ordered]
     return f"{{ .length = {len(items)}, .item = {_braces(items)} }}" if items else "{ .length = 0 }"
 
 
-def _fits(layouts: BaseLayouts, kind: Any, length: int) -> None:
-    if length > layouts.capacity(kind):
-        raise InternalError(f"a constant of {length} items has no room in {kind}")
+def _fits(layouts: BaseLayouts, type_: Any, length: int) -> None:
+    if length > layouts.capacity(type_):
+        raise InternalError(f"a constant with {length} items exceeds the capacity of {type_}")
 
 
-def _mask(kind: Any, value: Any) -> int:
-    places = {item: place for place, item in enumerate(universe(kind.item))}
-    return sum(1 << places[item] for item in value)
+def _mask(type_: Any, value: Any) -> int:
+    ranks = {item: index for index, item in enumerate(universe(type_.item))}
+    return sum(1 << ranks[item] for item in value)
 
 
-def _bits(layouts: BaseLayouts, kind: Any, value: Any) -> str:
-    return set_of(layouts, kind, _mask(kind, value))
+def _bits(layouts: BaseLayouts, type_: Any, value: Any) -> str:
+    return set_of(layouts, type_, _mask(type_, value))
 
 
-def set_of(layouts: BaseLayouts, kind: Any, mask: int) -> str:
-    """The bit set of the members with these ranks."""
-    if layouts.representation(kind) == "bits":
+def set_of(layouts: BaseLayouts, type_: Any, mask: int) -> str:
+    """Format a bit set as a C constant, given the mask of its members' ranks."""
+    if layouts.representation(type_) == "bits":
         return word(mask)
-    pieces = [mask >> WORD * n & 2**WORD - 1 for n in range(words(layouts, kind))]
+    pieces = [mask >> WORD * n & 2**WORD - 1 for n in range(words(layouts, type_))]
     return f"{{ .bits = {{ {', '.join(map(word, pieces))} }} }}"
 
 
 def word(value: int) -> str:
-    """An unsigned number of up to 64 bits."""
+    """Format an unsigned integer of up to 64 bits as a C literal."""
     return str(value) if value < 2**31 else f"UINT64_C({value:#x})"
 
 
-def _map(layouts: BaseLayouts, kind: Any, value: Any) -> str:
-    items = [literal(layouts, kind.value, value[key]) for key in universe(kind.key)]
+def _map(layouts: BaseLayouts, type_: Any, value: Any) -> str:
+    items = [literal(layouts, type_.value, value[key]) for key in universe(type_.key)]
     return f"{{ .at = {_braces(items)} }}"
 
 
-def _bag(layouts: BaseLayouts, kind: Any, value: Any) -> str:
-    entries = [(item, value[item]) for item in in_order(kind.item, value)]
-    _fits(layouts, kind, len(entries))
-    listed = [f"{{ {literal(layouts, kind.item, item)}, {count} }}" for item, count in entries]
-    return f"{{ .length = {len(listed)}, .entry = {_braces(listed)} }}" if listed else "{ .length = 0 }"
+def _bag(layouts: BaseLayouts, type_: Any, value: Any) -> str:
+    entries = [(item, value[item]) for item in in_order(type_.item, value)]
+    _fits(layouts, type_, len(entries))
+    initialisers = [f"{{ {literal(layouts, type_.item, item)}, {count} }}" for item, count in entries]
+    return (
+        f"{{ .length = {len(initialisers)}, .entry = {_braces(initialisers)} }}"
+        if initialisers
+        else "{ .length = 0 }"
+    )
 
 
 _ROWS: dict[str, Callable[[BaseLayouts, Any, Any], str]] = {
-    "bool": lambda layouts, kind, value: "true" if value else "false",
+    "bool": lambda layouts, type_, value: "true" if value else "false",
     "int": _int,
-    "enum": lambda layouts, kind, value: layouts.constant(kind, value),
-    "sort": lambda layouts, kind, value: str(number_of(value) - 1),
-    "none": lambda layouts, kind, value: "0",
+    "enum": lambda layouts, type_, value: layouts.constant(type_, value),
+    "sort": lambda layouts, type_, value: str(number_of(value) - 1),
+    "none": lambda layouts, type_, value: "0",
     "codes": _codes,
     "union": _union,
     "record": _record,
@@ -122,4 +126,4 @@ _ROWS: dict[str, Callable[[BaseLayouts, Any, Any], str]] = {
     "map": _map,
     "bag": _bag,
 }
-"""One row for each representation."""
+"""The formatter for each representation."""

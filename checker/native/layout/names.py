@@ -1,7 +1,7 @@
-"""C identifiers from the names of a spec: readable, unique, and never a word that means something else.
+"""Derives readable, unique C identifiers from the names in a spec.
 
-Knows C's keywords, the macros that system headers bring along, and every identifier of the runtime,
-with which generated code shares one translation unit.
+The identifiers avoid C keywords, macros of the system headers, and every identifier of the runtime, which
+shares a translation unit with the generated code.
 """
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ KEYWORDS = frozenset(
     int8_t int16_t int32_t int64_t uint8_t uint16_t uint32_t uint64_t size_t ssize_t
     """.split()  # noqa: SIM905 - fifty names in quotes read worse
 )
-"""What no name of ours may be: keywords, macros in lower case, functions that are macros."""
+"""Names that no generated identifier may have: C keywords, standard types, and common macros."""
 
 COMMON = frozenset({"main", "index", "rindex", "abs", "div", "time", "clock", "read", "write", "signal", "w"})
-"""What no type or function of ours may be called, though a field may."""
+"""Names that a struct field may have, but a generated type or function may not."""
 
 SYSTEM = frozenset(
     """ADJ AIO AT ATOMIC BC BIG BOOL CHAR CHARCLASS CLD CLOCK CLOCKS CLONE COLL CPU DELAYTIMER DN F
@@ -34,7 +34,7 @@ SYSTEM = frozenset(
     STA STDERR STDIN STDOUT SYNC TMP TRAP UCHAR UINT UINTMAX UINTPTR ULLONG ULONG USHRT UTIME W
     WCHAR WINT X XATTR""".split()  # noqa: SIM905 - as above
 )
-"""First words of whole families of macros of system headers, as in CLOCK_MONOTONIC."""
+"""Prefixes of macro families in the system headers, such as CLOCK in CLOCK_MONOTONIC."""
 
 SINGLE = frozenset(
     """BUS_ADRALN BUS_ADRERR BUS_MCEERR_AO BUS_MCEERR_AR BUS_OBJERR BYTE_ORDER CLOSE_RANGE_CLOEXEC
@@ -43,76 +43,76 @@ SINGLE = frozenset(
     PIPE_BUF PKEY_DISABLE_ACCESS PKEY_DISABLE_WRITE RENAME_EXCHANGE RENAME_NOREPLACE RENAME_WHITEOUT
     SIZE_MAX SIZE_WIDTH TEMP_FAILURE_RETRY TIMER_ABSTIME TIME_UTC TTY_NAME_MAX WORD_BIT""".split()  # noqa: SIM905 - as above
 )
-"""Single macros of system headers, whose first word is good for names of ours."""
+"""Individual macros of the system headers whose prefix is otherwise free to use."""
 
 
 VIEW = RUNTIME.parent / "cycles" / "graph_view.h"
 
 FOR_LETTERS = ("letters", "graph")
-"""How files of the runtime begin that only a program with letters includes."""
+"""Name prefixes of the runtime files that are included only when temporal properties are checked."""
 
 
 @cache
 def runtime_identifiers(*, letters: bool = False) -> frozenset[str]:
-    """Every identifier that the runtime's code uses, comments aside; that for letters only if asked."""
-    found: set[str] = set()
+    """Collect the identifiers in the runtime's C code. `letters` includes the files for temporal properties."""
+    identifiers: set[str] = set()
     for path in sorted((*RUNTIME.glob("*.h"), *RUNTIME.glob("*.c"), VIEW)):
         if path.name.startswith(FOR_LETTERS) and not letters:
             continue
         code = re.sub(r"/\*.*?\*/|//[^\n]*", " ", path.read_text(encoding="utf-8"), flags=re.DOTALL)
-        found.update(re.findall(r"[A-Za-z_]\w*", code))
-    return frozenset(found)
+        identifiers.update(re.findall(r"[A-Za-z_]\w*", code))
+    return frozenset(identifiers)
 
 
 def identifier(name: str) -> str:
-    """The name as a C identifier that is none of C's words."""
-    plain = re.sub(r"\W", "_", name, flags=re.ASCII)
-    if plain[:1].isdigit() or not plain or re.match(r"_[_A-Z]", plain):
-        plain = f"x{plain}"
-    return f"{plain}_" if plain in KEYWORDS else plain
+    """Convert a name to a valid C identifier that is not reserved."""
+    sanitised = re.sub(r"\W", "_", name, flags=re.ASCII)
+    if sanitised[:1].isdigit() or not sanitised or re.match(r"_[_A-Z]", sanitised):
+        sanitised = f"x{sanitised}"
+    return f"{sanitised}_" if sanitised in KEYWORDS else sanitised
 
 
 def constant(name: str, member: str) -> str:
-    """The name of a member of an enumeration: PHASE_WORKING."""
-    first = snake(name).upper()
-    made = identifier(f"{first}_{member}")
-    taken = first.partition("_")[0] in SYSTEM or made in SINGLE
-    return f"{made}_" if taken else made
+    """Build the C name of an Enum member, such as PHASE_WORKING."""
+    prefix = snake(name).upper()
+    c_name = identifier(f"{prefix}_{member}")
+    taken = prefix.partition("_")[0] in SYSTEM or c_name in SINGLE
+    return f"{c_name}_" if taken else c_name
 
 
 def snake(name: str) -> str:
-    """RequestVote as request_vote, RM as rm."""
+    """Convert a name to snake case: RequestVote becomes request_vote, and RM becomes rm."""
     return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name).lower()
 
 
 class Names:
-    """Gives each thing one name, and no name to two things."""
+    """Assigns each key one unique file-scope C identifier."""
 
     def __init__(self, reserved: Collection[str] = (), *, letters: bool = False) -> None:
         self._taken: set[str] = {*KEYWORDS, *COMMON, *runtime_identifiers(letters=letters), *reserved}
         self._given: dict[Hashable, str] = {}
 
-    def name(self, key: Hashable, wanted: str) -> str:
-        """The name of a thing: the wanted one, or one made from it where that is taken."""
-        known = self._given.get(key)
-        if known is None:
-            known = self._given[key] = self._free(identifier(wanted))
-            self._taken.add(known)
-        return known
+    def name(self, key: Hashable, preferred: str) -> str:
+        """Return the identifier of a key. A new key gets `preferred`, with a numeric suffix if that is taken."""
+        assigned = self._given.get(key)
+        if assigned is None:
+            assigned = self._given[key] = self._free(identifier(preferred))
+            self._taken.add(assigned)
+        return assigned
 
-    def unused(self, wanted: str) -> str:
-        """The wanted name if nothing has it, or one made from it; nothing has it after this either."""
-        return self._free(identifier(wanted))
+    def unused(self, preferred: str) -> str:
+        """Return a free identifier based on `preferred`, without reserving it."""
+        return self._free(identifier(preferred))
 
     def claim(self, key: Hashable, name: str) -> None:
-        """Give a thing a name that is reserved for it."""
+        """Assign a specific identifier to a key, even if the identifier is reserved."""
         self._given[key] = name
         self._taken.add(name)
 
-    def _free(self, wanted: str) -> str:
-        if wanted not in self._taken:
-            return wanted
+    def _free(self, preferred: str) -> str:
+        if preferred not in self._taken:
+            return preferred
         number = 2
-        while f"{wanted}_{number}" in self._taken:
+        while f"{preferred}_{number}" in self._taken:
             number += 1
-        return f"{wanted}_{number}"
+        return f"{preferred}_{number}"

@@ -1,8 +1,8 @@
-"""How one packed value is written down in C: the statements that put its parts into place, and take them.
+"""Generates the C statements that write the components of a packed value and read them back.
 
-A type of at most 64 bits has `code_` and `decode_`: its value as one number, shifts and ors in a
-register.  A wider one has `pack_` and `unpack_`, which put its parts at an offset into an array of
-words that was zero before.  Which parts a type has is in `packing`.
+A type of at most 64 bits gets `code_` and `decode_` functions, which convert to and from one integer with
+shifts and ORs. A wider type gets `pack_` and `unpack_` functions, which work at a bit offset in a
+zero-initialised array of words. `packing` decides which components each type has.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ static inline uint64_t get_bits(const uint64_t *words, unsigned at, unsigned cou
 
 
 class Offset:
-    """A place among bits: a number, and so many steps of a loop variable."""
+    """A bit offset of the form `base + variable * stride`, where `variable` is a C loop variable."""
 
     def __init__(self, base: int, stride: int = 0, variable: str = "i") -> None:
         self.base = base
@@ -55,35 +55,35 @@ class Offset:
         return f"{self.base} + {steps}" if self.base else steps
 
     def shifted(self, code: str, operator: str) -> str:
-        """A code moved to this place, or from it."""
+        """Return a C expression that shifts `code` by this offset, with `<<` or `>>`."""
         if not self.stride and not self.base:
             return code
         return f"{code} {operator} {self}" if not self.stride else f"{code} {operator} ({self})"
 
 
 class Packer:
-    """Writes the statements that put the parts of one value into place, or take them from there."""
+    """Generates the statements that pack or unpack the components of one type."""
 
-    def __init__(self, layouts: BaseLayouts, kind: FiniteType) -> None:
+    def __init__(self, layouts: BaseLayouts, type_: FiniteType) -> None:
         self.layouts = layouts
-        self.kind = kind
-        self.width = layouts.widths.of(kind)
+        self.kind = type_
+        self.width = layouts.widths.of(type_)
         self.narrow = self.width <= WORD
 
     # -- writing --
 
-    def put(self, kind: FiniteType, place: str, offset: Offset) -> str:
-        """The statement that packs the value at a place; empty for one without bits."""
-        width = self.layouts.widths.of(kind)
+    def put(self, type_: FiniteType, lvalue: str, offset: Offset) -> str:
+        """Return a C statement that packs an lvalue at an offset, or "" if its type takes no bits."""
+        width = self.layouts.widths.of(type_)
         if width == 0:
             return ""
         if width > WORD:
-            packed = self.layouts.call("pack", kind, f"&{place}", "words", f"at + {offset}")
+            packed = self.layouts.call("pack", type_, f"&{lvalue}", "words", f"at + {offset}")
             return f"{packed};"
-        return self.put_code(code(self.layouts, kind, place), width, offset)
+        return self.put_code(code(self.layouts, type_, lvalue), width, offset)
 
     def put_code(self, expression: str, width: int, offset: Offset) -> str:
-        """The statement that packs a number of so many bits."""
+        """Return a C statement that writes a `width`-bit integer at an offset."""
         if width == 0:
             return ""
         if self.narrow:
@@ -92,7 +92,7 @@ class Packer:
         return f"put_bits(words, at + {offset}, {width}, {expression});"
 
     def packing(self, lines: list[str]) -> Definition:
-        """The `code_` or `pack_` function with such a body."""
+        """Wrap statements in the type's `code_` or `pack_` function."""
         layouts, body = self.layouts, [line for line in lines if line]
         parameter = layouts.parameter(self.kind, "value")
         body = body if any("value" in line for line in body) else ["(void)value;", *body]
@@ -107,18 +107,18 @@ class Packer:
 
     # -- reading --
 
-    def take(self, kind: FiniteType, place: str, offset: Offset) -> str:
-        """The statement that unpacks a value into a place; empty where there is nothing to write."""
-        layouts, width = self.layouts, self.layouts.widths.of(kind)
+    def take(self, type_: FiniteType, lvalue: str, offset: Offset) -> str:
+        """Return a C statement that unpacks the value at an offset into an lvalue."""
+        layouts, width = self.layouts, self.layouts.widths.of(type_)
         if width > WORD:
-            return f"{layouts.call('unpack', kind, f'&{place}', 'words', f'at + {offset}')};"
-        found = self.take_code(width, offset)
-        if layouts.is_scalar(kind):
-            return f"{place} = {decoded(layouts, kind, found)};"
-        return f"{layouts.call('decode', kind, f'&{place}', found)};"
+            return f"{layouts.call('unpack', type_, f'&{lvalue}', 'words', f'at + {offset}')};"
+        bits = self.take_code(width, offset)
+        if layouts.is_scalar(type_):
+            return f"{lvalue} = {decoded(layouts, type_, bits)};"
+        return f"{layouts.call('decode', type_, f'&{lvalue}', bits)};"
 
     def take_code(self, width: int, offset: Offset) -> str:
-        """A number of so many bits, as a C expression."""
+        """Return a C expression that reads a `width`-bit integer at an offset."""
         if width == 0:
             return "0"
         if not self.narrow:
@@ -130,7 +130,7 @@ class Packer:
         return f"{shifted} & {mask(width)}"
 
     def unpacking(self, lines: list[str]) -> Definition:
-        """The `decode_` or `unpack_` function with such a body."""
+        """Wrap statements in the type's `decode_` or `unpack_` function."""
         layouts, body = self.layouts, [line for line in lines if line]
         text = "\n".join(body)
         void = [
@@ -153,41 +153,41 @@ def _mentions(text: str, name: str) -> bool:
 
 
 def mask(width: int) -> str:
-    """The number with so many bits set."""
+    """Format a C literal with the low `width` bits set."""
     return f"{2**width - 1:#x}" if width < 32 else f"UINT64_C({2**width - 1:#x})"
 
 
 def grouped(expression: str) -> str:
-    """An expression that binds tighter than a cast."""
+    """Parenthesise a shift or mask expression so that a cast applies to all of it."""
     return f"({expression})" if expression.startswith("code ") else expression
 
 
-# -- scalars, in place ----------------------------------------------------------------------------
+# -- inline encodings - ----------------------------------------------------------------------------
 
 
-def code(layouts: BaseLayouts, kind: FiniteType, place: str) -> str:
-    """The value at a place as a number of the width of its type, at most 64 bits."""
-    if isinstance(kind, IntType):
-        low = kind.low or 0
+def code(layouts: BaseLayouts, type_: FiniteType, lvalue: str) -> str:
+    """Return a C expression for the packed integer of an lvalue whose type takes at most 64 bits."""
+    if isinstance(type_, IntType):
+        low = type_.low or 0
         if low == 0:
-            return f"(uint64_t){place}"
-        return f"((uint64_t){place} {'-' if low > 0 else '+'} {word(abs(low))})"
-    if isinstance(kind, SetType) and layouts.is_scalar(kind) and not layouts.widths.is_listed(kind):
-        return place
-    if layouts.is_scalar(kind) and not isinstance(kind, SetType):
-        return f"(uint64_t){place}"
-    return layouts.call("code", kind, layouts.argument(kind, place))
+            return f"(uint64_t){lvalue}"
+        return f"((uint64_t){lvalue} {'-' if low > 0 else '+'} {word(abs(low))})"
+    if isinstance(type_, SetType) and layouts.is_scalar(type_) and not layouts.widths.is_listed(type_):
+        return lvalue
+    if layouts.is_scalar(type_) and not isinstance(type_, SetType):
+        return f"(uint64_t){lvalue}"
+    return layouts.call("code", type_, layouts.argument(type_, lvalue))
 
 
-def decoded(layouts: BaseLayouts, kind: FiniteType, number: str) -> str:
-    """A scalar from the number that it was packed as."""
-    if isinstance(kind, SetType):
-        listed = layouts.widths.is_listed(kind)
-        return layouts.call("decode", kind, number) if listed else number
+def decoded(layouts: BaseLayouts, type_: FiniteType, number: str) -> str:
+    """Return a C expression that decodes a scalar from its packed integer."""
+    if isinstance(type_, SetType):
+        listed = layouts.widths.is_listed(type_)
+        return layouts.call("decode", type_, number) if listed else number
     number = grouped(number)
-    if isinstance(kind, IntType):
-        low = kind.low or 0
+    if isinstance(type_, IntType):
+        low = type_.low or 0
         if low == 0:
-            return f"({layouts.storage(kind)}){number}"
-        return f"({layouts.storage(kind)})({number} {'+' if low > 0 else '-'} {word(abs(low))})"
-    return f"({layouts.name(kind)}){number}"
+            return f"({layouts.storage(type_)}){number}"
+        return f"({layouts.storage(type_)})({number} {'+' if low > 0 else '-'} {word(abs(low))})"
+    return f"({layouts.name(type_)}){number}"

@@ -1,8 +1,7 @@
-"""How values of each type are held in C: the choice of representation, and what it depends on.
+"""Chooses the C representation of each type, and counts and enumerates a type's values.
 
-A *shape* is what two types have in common that share one C type: a sequence whatever its maximal
-length, an integer in a record by its storage class.  What depends on bounds (ranks, packing) goes by
-the type itself.  Nothing here writes C.
+A *shape* is a type without the details that do not affect its C type: a sequence loses its maximum length,
+and an integer keeps only its storage width. Ranks and packing depend on bounds, so they use the full type.
 """
 
 from __future__ import annotations
@@ -34,33 +33,33 @@ from checker.lang.values import Bag, Map
 from checker.native.layout.canonical import canonical_options, in_order
 
 SMALL_UNIVERSE = 512
-"""A set over at most so many possible members is always a bit set."""
+"""A set with at most this many possible members is always a bit set."""
 
 LARGEST_UNIVERSE = 4096
-"""The most possible members of a bit set without a capacity, and the most keys of a map."""
+"""Maximum number of possible members of a bit set without a capacity, and of keys of a map."""
 
 LARGEST_CODES = 255
-"""A union of atoms with at most so many values is one byte."""
+"""Maximum number of values for which a union of atomic types is stored in one byte."""
 
 WORD = 64
 
 ATOMS = (BoolType, EnumType, SortType, NoneType)
-"""Types whose values C holds exactly in a byte or two: none of them can leave its bounds."""
+"""Atomic types: C stores their values as small integers, and they can never be out of bounds."""
 
 INTEGERS = {bits: IntType(-(2 ** (bits - 1)), 2 ** (bits - 1) - 1) for bits in (8, 16, 32)}
-"""The shapes of stored integers that are narrower than 64 bits."""
+"""The shapes of integers that are stored in fewer than 64 bits, keyed by width."""
 
 _STORED = ((100, 8), (30_000, 16), (2_000_000_000, 32))
 
 
-def storage_bits(kind: IntType) -> int:
-    """How many bits an integer of this type takes where it is stored, with room beyond its bounds."""
+def storage_bits(type_: IntType) -> int:
+    """Return the width of the C integer that stores this type, with headroom for out-of-bounds values."""
     for bits, shape in INTEGERS.items():
-        if kind == shape:
+        if type_ == shape:
             return bits
-    if kind.low is not None and kind.high is not None:
+    if type_.low is not None and type_.high is not None:
         for limit, bits in _STORED:
-            if -limit <= kind.low and kind.high <= limit:
+            if -limit <= type_.low and type_.high <= limit:
                 return bits
     return WORD
 
@@ -69,145 +68,145 @@ def storage_bits(kind: IntType) -> int:
 
 
 @cache
-def size(kind: FiniteType, most: int = LARGEST_UNIVERSE) -> int | None:
-    """How many values a type has; None for more than so many, or without end."""
-    match kind:
+def size(type_: FiniteType, maximum: int = LARGEST_UNIVERSE) -> int | None:
+    """Count the values of a type. Returns None if there are more than `maximum`, or infinitely many."""
+    match type_:
         case IntType(low=low, high=high):
-            found = None if low is None or high is None else max(0, high - low + 1)
+            count = None if low is None or high is None else max(0, high - low + 1)
         case SetType(item=item, capacity=capacity):
-            found = _sets(size(item, most), capacity, most)
+            count = _sets(size(item, maximum), capacity, maximum)
         case BagType():
-            found = None if size(kind.item, 64) is None else _count(kind)
+            count = None if size(type_.item, 64) is None else _count(type_)
         case SeqType(item=item, limit=limit):
-            found = _sequences(size(item, most), limit, most)
+            count = _sequences(size(item, maximum), limit, maximum)
         case MapType(key=key, value=value):
-            found = _power(size(value, most), size(key, most), most)
+            count = _power(size(value, maximum), size(key, maximum), maximum)
         case UnionType(options=options):
-            found = _combined(sum, [size(option, most) for option in options])
+            count = _combined(sum, [size(option, maximum) for option in options])
         case RecordType() | TupleType():
-            found = _combined(prod, [size(part, most) for part in direct_parts(kind)])
+            count = _combined(prod, [size(part, maximum) for part in direct_parts(type_)])
         case _:
-            found = kind.count()
-    return None if found is None or found > most else found
+            count = type_.count()
+    return None if count is None or count > maximum else count
 
 
-def _count(kind: BagType) -> int | None:
-    return None if kind.capacity is None and kind.max_count is None else kind.count()
+def _count(type_: BagType) -> int | None:
+    return None if type_.capacity is None and type_.max_count is None else type_.count()
 
 
-def _combined(how: Any, sizes: list[int | None]) -> int | None:
-    if how is prod and 0 in sizes:
+def _combined(combine: Any, sizes: list[int | None]) -> int | None:
+    if combine is prod and 0 in sizes:
         return 0
-    return None if None in sizes else int(how(sizes))
+    return None if None in sizes else int(combine(sizes))
 
 
-def _sets(items: int | None, capacity: int | None, most: int) -> int | None:
+def _sets(items: int | None, capacity: int | None, maximum: int) -> int | None:
     if items is None:
         return 1 if capacity == 0 else None
     if capacity is None or capacity >= items:
-        return 2**items if items <= most.bit_length() else None
+        return 2**items if items <= maximum.bit_length() else None
     total = 0
     for members in range(capacity + 1):
         total += comb(items, members)
-        if total > most:
+        if total > maximum:
             return None
     return total
 
 
-def _sequences(items: int | None, limit: int | None, most: int) -> int | None:
+def _sequences(items: int | None, limit: int | None, maximum: int) -> int | None:
     if limit == 0 or items == 0:
         return 1
     if items is None or limit is None:
         return None
     if items == 1:
         return limit + 1
-    return sum(items**length for length in range(limit + 1)) if limit <= most.bit_length() else None
+    return sum(items**length for length in range(limit + 1)) if limit <= maximum.bit_length() else None
 
 
-def _power(base: int | None, exponent: int | None, most: int) -> int | None:
+def _power(base: int | None, exponent: int | None, maximum: int) -> int | None:
     if exponent == 0:
         return 1
     if base is None or exponent is None:
         return None
-    return base if base <= 1 else (base**exponent if exponent <= most.bit_length() else None)
+    return base if base <= 1 else (base**exponent if exponent <= maximum.bit_length() else None)
 
 
 @cache
-def universe(kind: FiniteType) -> tuple[Any, ...]:
-    """All values of a type in canonical order: the place of each is its rank."""
-    match kind:
+def universe(type_: FiniteType) -> tuple[Any, ...]:
+    """Return all values of a type in canonical order, so that the index of each is its rank."""
+    match type_:
         case UnionType():
-            return tuple(value for option in canonical_options(kind) for value in universe(option))
+            return tuple(value for option in canonical_options(type_) for value in universe(option))
         case RecordType(cls=cls):
             names = [attribute.alias or attribute.name for attribute in attrs.fields(cls)]
-            rows = product(*[universe(part) for part in direct_parts(kind)])
-            return tuple(cls(**dict(zip(names, row, strict=True))) for row in rows)
+            tuples = product(*[universe(part) for part in direct_parts(type_)])
+            return tuple(cls(**dict(zip(names, choice, strict=True))) for choice in tuples)
         case TupleType():
-            return tuple(product(*[universe(part) for part in direct_parts(kind)]))
+            return tuple(product(*[universe(part) for part in direct_parts(type_)]))
         case SeqType(item=item, limit=limit):
             lengths = range((limit or 0) + 1) if size(item) else range(1)
-            return tuple(row for length in lengths for row in product(universe(item), repeat=length))
+            return tuple(choice for length in lengths for choice in product(universe(item), repeat=length))
         case SetType(item=item, capacity=capacity):
             items = universe(item) if capacity != 0 else ()
-            most = len(items) if capacity is None else min(capacity, len(items))
-            return tuple(frozenset(row) for n in range(most + 1) for row in combinations(items, n))
+            maximum = len(items) if capacity is None else min(capacity, len(items))
+            return tuple(frozenset(choice) for n in range(maximum + 1) for choice in combinations(items, n))
         case MapType(key=key, value=value):
             keys = universe(key)
-            rows = product(universe(value) if keys else (), repeat=len(keys))
-            return tuple(Map(zip(keys, row, strict=True)) for row in rows)
+            tuples = product(universe(value) if keys else (), repeat=len(keys))
+            return tuple(Map(zip(keys, choice, strict=True)) for choice in tuples)
         case BagType():
-            return tuple(in_order(kind, kind.members())) if size(kind.item) else (Bag(),)
+            return tuple(in_order(type_, type_.members())) if size(type_.item) else (Bag(),)
         case _:
-            return tuple(kind.members())
+            return tuple(type_.members())
 
 
 # -- representations ------------------------------------------------------------------------------
 
 
 class Shapes:
-    """The representation of each type in one program; `held` are the types of its states."""
+    """Chooses the representation of each type in one program, given the types stored in its states."""
 
-    def __init__(self, held: tuple[FiniteType, ...] = ()) -> None:
+    def __init__(self, state_types: tuple[FiniteType, ...] = ()) -> None:
         self._full = {
             inner.item
-            for inner in all_parts(*held)
+            for inner in all_parts(*state_types)
             if isinstance(inner, SetType) and inner.capacity is None and size(inner.item) is not None
         }
         self._shapes: dict[FiniteType, FiniteType] = {}
 
-    def representation(self, kind: FiniteType) -> str:
-        """How values of the type are held, a key of the tables of operations.
+    def representation(self, type_: FiniteType) -> str:
+        """Return the name of a type's C representation, which keys the handler tables.
 
-        `codes` is a union of atoms as one byte, `bits` a set in one word, `words` one in several,
-        `array` a sorted array.
+        `codes` is a union of atomic types in one byte, `bits` a bit set in one word, `words` a bit set in
+        several words, and `array` a set stored as a sorted array.
         """
-        if isinstance(kind, SetType):
-            return self._of_set(kind)
-        if isinstance(kind, UnionType):
-            return "codes" if _is_codes(kind) else "union"
-        return _NAMES[type(kind)]
+        if isinstance(type_, SetType):
+            return self._of_set(type_)
+        if isinstance(type_, UnionType):
+            return "codes" if _is_codes(type_) else "union"
+        return _NAMES[type(type_)]
 
-    def _of_set(self, kind: SetType) -> str:
-        possible = size(kind.item)
-        if possible is None or (possible > SMALL_UNIVERSE and kind.item not in self._full):
+    def _of_set(self, type_: SetType) -> str:
+        universe_size = size(type_.item)
+        if universe_size is None or (universe_size > SMALL_UNIVERSE and type_.item not in self._full):
             return "array"
-        return "bits" if possible <= WORD else "words"
+        return "bits" if universe_size <= WORD else "words"
 
-    def is_scalar(self, kind: FiniteType) -> bool:
-        """Whether C passes values of the type by value."""
-        return self.representation(kind) in SCALARS
+    def is_scalar(self, type_: FiniteType) -> bool:
+        """True if C passes values of the type by value."""
+        return self.representation(type_) in SCALARS
 
-    def shape(self, kind: FiniteType) -> FiniteType:
-        """What all types have in common whose values C holds in the same way."""
-        found = self._shapes.get(kind)
-        if found is None:
-            found = self._shapes[kind] = _SHAPES[type(kind)](self, kind)
-        return found
+    def shape(self, type_: FiniteType) -> FiniteType:
+        """Return the key shared by all types that map to the same C type."""
+        cached = self._shapes.get(type_)
+        if cached is None:
+            cached = self._shapes[type_] = _SHAPES[type(type_)](self, type_)
+        return cached
 
-    def set_shape(self, kind: SetType) -> SetType:
-        """Bit sets go by all of their item type, arrays by its shape alone."""
-        exact = self.representation(kind) != "array"
-        return SetType(kind.item if exact else self.shape(kind.item))
+    def set_shape(self, type_: SetType) -> SetType:
+        """Return the shape of a set. A bit set depends on its exact item type, an array only on the item's shape."""
+        exact = self.representation(type_) != "array"
+        return SetType(type_.item if exact else self.shape(type_.item))
 
 
 SCALARS = frozenset({"bool", "int", "enum", "sort", "none", "codes", "bits"})
@@ -227,29 +226,29 @@ _NAMES: dict[type[Any], str] = {
 }
 
 
-def _is_codes(kind: UnionType) -> bool:
-    if not all(isinstance(option, ATOMS) for option in kind.options):
+def _is_codes(type_: UnionType) -> bool:
+    if not all(isinstance(option, ATOMS) for option in type_.options):
         return False
-    return size(kind, LARGEST_CODES) is not None
+    return size(type_, LARGEST_CODES) is not None
 
 
-def _union_shape(shapes: Shapes, kind: UnionType) -> FiniteType:
-    return UnionType(tuple(shapes.shape(option) for option in canonical_options(kind)))
+def _union_shape(shapes: Shapes, type_: UnionType) -> FiniteType:
+    return UnionType(tuple(shapes.shape(option) for option in canonical_options(type_)))
 
 
 _SHAPES: dict[type[Any], Any] = {
-    BoolType: lambda shapes, kind: kind,
-    IntType: lambda shapes, kind: INTEGERS.get(storage_bits(kind), IntType(None, None)),
-    EnumType: lambda shapes, kind: kind,
-    SortType: lambda shapes, kind: kind,
-    NoneType: lambda shapes, kind: kind,
-    RecordType: lambda shapes, kind: RecordType(
-        kind.cls, tuple((name, shapes.shape(inner)) for name, inner in kind.fields)
+    BoolType: lambda shapes, type_: type_,
+    IntType: lambda shapes, type_: INTEGERS.get(storage_bits(type_), IntType(None, None)),
+    EnumType: lambda shapes, type_: type_,
+    SortType: lambda shapes, type_: type_,
+    NoneType: lambda shapes, type_: type_,
+    RecordType: lambda shapes, type_: RecordType(
+        type_.cls, tuple((name, shapes.shape(inner)) for name, inner in type_.fields)
     ),
     UnionType: _union_shape,
-    TupleType: lambda shapes, kind: TupleType(tuple(shapes.shape(item) for item in kind.items)),
-    SeqType: lambda shapes, kind: SeqType(shapes.shape(kind.item), None),
+    TupleType: lambda shapes, type_: TupleType(tuple(shapes.shape(item) for item in type_.items)),
+    SeqType: lambda shapes, type_: SeqType(shapes.shape(type_.item), None),
     SetType: Shapes.set_shape,
-    MapType: lambda shapes, kind: MapType(kind.key, shapes.shape(kind.value)),
-    BagType: lambda shapes, kind: BagType(shapes.shape(kind.item), None, None),
+    MapType: lambda shapes, type_: MapType(type_.key, shapes.shape(type_.value)),
+    BagType: lambda shapes, type_: BagType(shapes.shape(type_.item), None, None),
 }

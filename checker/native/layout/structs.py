@@ -1,4 +1,4 @@
-"""The C types themselves: one maker for each representation that is not built into C."""
+"""Generates the C typedef for each representation that is not a built-in C type."""
 
 from __future__ import annotations
 
@@ -26,82 +26,86 @@ from checker.native.layout.shapes import WORD
 
 
 def struct(name: str, members: list[str], comment: str = "") -> Definition:
-    """A struct with its name as a type."""
+    """Build a C struct definition with a typedef of the same name."""
     body = "".join(f"    {member};\n" for member in members)
     return Definition(name, f"{comment}typedef struct {name} {{\n{body}}} {name};\n")
 
 
-def _enum(layouts: BaseLayouts, kind: EnumType, name: str) -> Definition:
-    width = 8 if len(kind.cls) <= 256 else 16
+def _enum(layouts: BaseLayouts, type_: EnumType, name: str) -> Definition:
+    width = 8 if len(type_.cls) <= 256 else 16
     members = [
-        layouts.names.name(("constant", kind, member.name), constant(name, member.name))
-        for member in kind.cls
+        layouts.names.name(("constant", type_, member.name), constant(name, member.name))
+        for member in type_.cls
     ]
-    listed = f"enum {{\n{indent(wrapped(members), '    ')}\n}};\n" if members else ""
-    return Definition(name, f"typedef uint{width}_t {name};\n{listed}")
+    constants = f"enum {{\n{indent(wrapped(members), '    ')}\n}};\n" if members else ""
+    return Definition(name, f"typedef uint{width}_t {name};\n{constants}")
 
 
-def _sort(layouts: BaseLayouts, kind: SortType, name: str) -> Definition:
-    width = 8 if kind.size <= 256 else 16 if kind.size <= 65536 else 32
+def _sort(layouts: BaseLayouts, type_: SortType, name: str) -> Definition:
+    width = 8 if type_.size <= 256 else 16 if type_.size <= 65536 else 32
     return Definition(
-        name, f"typedef uint{width}_t {name};\nenum {{ {name.upper()}_COUNT = {kind.size} }};\n"
+        name, f"typedef uint{width}_t {name};\nenum {{ {name.upper()}_COUNT = {type_.size} }};\n"
     )
 
 
-def _none(layouts: BaseLayouts, kind: NoneType, name: str) -> Definition:
+def _none(layouts: BaseLayouts, type_: NoneType, name: str) -> Definition:
     return Definition(name, f"typedef uint8_t {name};\n")
 
 
-def _codes(layouts: BaseLayouts, kind: UnionType, name: str) -> Definition:
-    options = ", then ".join(layouts.label(option) for option in canonical_options(kind))
+def _codes(layouts: BaseLayouts, type_: UnionType, name: str) -> Definition:
+    options = ", then ".join(layouts.label(option) for option in canonical_options(type_))
     return Definition(name, f"typedef uint8_t {name};    /* numbered through: {options or 'nothing'} */\n")
 
 
-def _union(layouts: BaseLayouts, kind: UnionType, name: str) -> Definition:
-    options = canonical_options(kind)
+def _union(layouts: BaseLayouts, type_: UnionType, name: str) -> Definition:
+    options = canonical_options(type_)
     for option in options:
         layouts.tag(option)
-    held = [f"{layouts.storage(o)} {layouts.member(o)}" for o in options if not isinstance(o, NoneType)]
-    inner = "".join(f"        {member};\n" for member in held)
+    payloads = [f"{layouts.storage(o)} {layouts.member(o)}" for o in options if not isinstance(o, NoneType)]
+    inner = "".join(f"        {member};\n" for member in payloads)
     return struct(name, ["uint8_t tag", f"union {{\n{inner}    }} as"])
 
 
-def _record(layouts: BaseLayouts, kind: RecordType, name: str) -> Definition:
-    fields = [f"{layouts.storage(inner)} {layouts.field(kind, field)}" for field, inner in kind.fields]
+def _record(layouts: BaseLayouts, type_: RecordType, name: str) -> Definition:
+    fields = [f"{layouts.storage(inner)} {layouts.field(type_, field)}" for field, inner in type_.fields]
     return struct(name, fields)
 
 
-def _tuple(layouts: BaseLayouts, kind: TupleType, name: str) -> Definition:
-    return struct(name, [f"{layouts.storage(item)} item_{n}" for n, item in enumerate(kind.items)])
+def _tuple(layouts: BaseLayouts, type_: TupleType, name: str) -> Definition:
+    return struct(name, [f"{layouts.storage(item)} item_{n}" for n, item in enumerate(type_.items)])
 
 
-def _array(layouts: BaseLayouts, kind: SeqType | SetType, name: str) -> Definition:
-    """An array without items is an extension of C that every compiler here has: the struct is its length alone."""
-    return struct(name, ["int32_t length", f"{layouts.storage(kind.item)} item[{layouts.capacity(kind)}]"])
+def _array(layouts: BaseLayouts, type_: SeqType | SetType, name: str) -> Definition:
+    """Define the struct of a sequence or array set. Capacity 0 uses zero-length arrays, which all supported
+    compilers accept.
+    """
+    return struct(name, ["int32_t length", f"{layouts.storage(type_.item)} item[{layouts.capacity(type_)}]"])
 
 
-def _bits(layouts: BaseLayouts, kind: SetType, name: str) -> Definition:
+def _bits(layouts: BaseLayouts, type_: SetType, name: str) -> Definition:
     return Definition(
-        name, f"typedef uint64_t {name};    /* a bit for each of {layouts.universe(kind.item)} */\n"
+        name, f"typedef uint64_t {name};    /* a bit for each of {layouts.universe(type_.item)} */\n"
     )
 
 
-def _words(layouts: BaseLayouts, kind: SetType, name: str) -> Definition:
-    return struct(name, [f"uint64_t bits[{words(layouts, kind)}]"])
+def _words(layouts: BaseLayouts, type_: SetType, name: str) -> Definition:
+    return struct(name, [f"uint64_t bits[{words(layouts, type_)}]"])
 
 
-def words(layouts: BaseLayouts, kind: SetType) -> int:
-    """How many words a bit set takes."""
-    return -(-layouts.universe(kind.item) // WORD)
+def words(layouts: BaseLayouts, type_: SetType) -> int:
+    """Return the number of 64-bit words in a bit set."""
+    return -(-layouts.universe(type_.item) // WORD)
 
 
-def _map(layouts: BaseLayouts, kind: MapType, name: str) -> Definition:
-    return struct(name, [f"{layouts.storage(kind.value)} at[{layouts.keys(kind) or 1}]"])
+def _map(layouts: BaseLayouts, type_: MapType, name: str) -> Definition:
+    return struct(name, [f"{layouts.storage(type_.value)} at[{layouts.keys(type_) or 1}]"])
 
 
-def _bag(layouts: BaseLayouts, kind: BagType, name: str) -> Definition:
-    item = layouts.storage(kind.item)
-    entry = f"struct {{\n        {item} item;\n        int32_t count;\n    }} entry[{layouts.capacity(kind)}]"
+def _bag(layouts: BaseLayouts, type_: BagType, name: str) -> Definition:
+    item = layouts.storage(type_.item)
+    entry = (
+        f"struct {{\n        {item} item;\n        int32_t count;\n    }} entry[{layouts.capacity(type_)}]"
+    )
     return struct(name, ["int32_t length", entry])
 
 
@@ -120,4 +124,4 @@ STRUCTS: dict[str, Callable[[BaseLayouts, Any, str], Definition]] = {
     "map": _map,
     "bag": _bag,
 }
-"""One row for each representation but truth values and integers, which C has."""
+"""The typedef generator for each representation except Booleans and integers, which are built into C."""

@@ -1,7 +1,7 @@
-"""How many bits the packed values of each type take, and which of two packed forms is the smaller.
+"""Computes the packed width of each type, and picks the smaller encoding for sets and bags.
 
-Packed values are canonical: equal values have equal bits.  Only values within the bounds of their
-type are packed.  `packing` writes C from this, `codec` does the same in Python.
+The encoding is canonical: equal values have equal bits. Only values within their bounds are packed. `packing`
+implements the encoding in C, and `codec` in Python.
 """
 
 from __future__ import annotations
@@ -24,126 +24,126 @@ from checker.native.layout.limits import Limits
 from checker.native.layout.shapes import LARGEST_UNIVERSE, Shapes, size
 
 MOST_BITS = 8192
-"""A state that needs more is refused."""
+"""Maximum width of a packed state. Wider states are rejected."""
 
 
 class Widths:
-    """The widths of the types of one program."""
+    """The packed bit widths of the types of one program."""
 
     def __init__(self, shapes: Shapes, limits: Limits) -> None:
         self._shapes = shapes
         self._limits = limits
         self._known: dict[FiniteType, int] = {}
 
-    def of(self, kind: FiniteType) -> int:
-        """How many bits a value of the type takes."""
-        known = self._known.get(kind)
-        if known is None:
-            known = self._known[kind] = self._rows[self._shapes.representation(kind)](kind)
-            if known > MOST_BITS:
-                raise _too_large(kind, f"needs {known} bits")
-        return known
+    def of(self, type_: FiniteType) -> int:
+        """Return the number of bits in a packed value of a type."""
+        width = self._known.get(type_)
+        if width is None:
+            width = self._known[type_] = self._rows[self._shapes.representation(type_)](type_)
+            if width > MOST_BITS:
+                raise _too_large(type_, f"needs {width} bits")
+        return width
 
-    def tag(self, kind: UnionType) -> int:
-        """How many bits say which option of a union is there."""
-        return for_numbers(len(kind.options))
+    def tag(self, type_: UnionType) -> int:
+        """Return the number of bits in the tag of a packed union."""
+        return for_numbers(len(type_.options))
 
-    def length(self, kind: SeqType | SetType | BagType) -> int:
-        """How many bits hold the number of items."""
-        return for_numbers(self.most(kind) + 1)
+    def length(self, type_: SeqType | SetType | BagType) -> int:
+        """Return the number of bits in the length field of a packed collection."""
+        return for_numbers(self.most(type_) + 1)
 
-    def most(self, kind: SeqType | SetType | BagType) -> int:
-        """How many items the packed form has room for."""
-        limit = kind.limit if isinstance(kind, SeqType) else kind.capacity
+    def most(self, type_: SeqType | SetType | BagType) -> int:
+        """Return the maximum number of items in a packed collection."""
+        limit = type_.limit if isinstance(type_, SeqType) else type_.capacity
         if limit is None:
-            raise _too_large(kind, f"has no capacity and more than {LARGEST_UNIVERSE} possible members")
-        possible = None if isinstance(kind, SeqType) else size(kind.item)
-        return limit if possible is None else min(limit, possible)
+            raise _too_large(type_, f"has no capacity and more than {LARGEST_UNIVERSE} possible members")
+        universe_size = None if isinstance(type_, SeqType) else size(type_.item)
+        return limit if universe_size is None else min(limit, universe_size)
 
-    def listed_item(self, kind: SetType) -> int:
-        """How many bits each member of a listed set takes: the rank, if it has one."""
-        if self._shapes.representation(kind) == "array":
-            return self.of(kind.item)
-        return for_numbers(size(kind.item) or 0)
+    def listed_item(self, type_: SetType) -> int:
+        """Return the bits per member of a set that is packed as a list. A bit set's members are stored as ranks."""
+        if self._shapes.representation(type_) == "array":
+            return self.of(type_.item)
+        return for_numbers(size(type_.item) or 0)
 
-    def is_listed(self, kind: SetType) -> bool:
-        """Whether a set is packed as a list of members, and not as a bit for each possible one."""
-        possible = size(kind.item)
-        if self._shapes.representation(kind) == "array" or possible is None:
+    def is_listed(self, type_: SetType) -> bool:
+        """True if a set is packed as a list of members instead of one bit per possible member."""
+        universe_size = size(type_.item)
+        if self._shapes.representation(type_) == "array" or universe_size is None:
             return True
-        return kind.capacity is not None and self._listed(kind) < possible
+        return type_.capacity is not None and self._listed(type_) < universe_size
 
-    def count(self, kind: BagType) -> int:
-        """How many bits hold how many copies there are of a member: of a listed one, less one."""
-        return self._counter(kind, counted=self.is_counted(kind))
+    def count(self, type_: BagType) -> int:
+        """Return the number of bits in each counter of a packed bag. The list encoding stores the count minus one."""
+        return self._counter(type_, counted=self.is_counted(type_))
 
-    def is_counted(self, kind: BagType) -> bool:
-        """Whether a bag is packed as a counter for each possible member, and not as a list."""
-        possible = size(kind.item)
-        if kind.capacity is None:
-            if possible is None:
-                raise _too_large(kind, f"has no capacity and more than {LARGEST_UNIVERSE} possible members")
+    def is_counted(self, type_: BagType) -> bool:
+        """True if a bag is packed as one counter per possible member instead of a list of entries."""
+        universe_size = size(type_.item)
+        if type_.capacity is None:
+            if universe_size is None:
+                raise _too_large(type_, f"has no capacity and more than {LARGEST_UNIVERSE} possible members")
             return True
-        if possible is None:
+        if universe_size is None:
             return False
-        entry = self.of(kind.item) + self._counter(kind, counted=False)
-        listed = self.length(kind) + self.most(kind) * entry
-        return possible * self._counter(kind, counted=True) < listed
+        entry = self.of(type_.item) + self._counter(type_, counted=False)
+        listed = self.length(type_) + self.most(type_) * entry
+        return universe_size * self._counter(type_, counted=True) < listed
 
-    def _counter(self, kind: BagType, *, counted: bool) -> int:
-        most = min(limit for limit in (kind.capacity, kind.max_count) if limit is not None)
-        return for_numbers(most + 1 if counted else max(most, 1))
+    def _counter(self, type_: BagType, *, counted: bool) -> int:
+        max_copies = min(limit for limit in (type_.capacity, type_.max_count) if limit is not None)
+        return for_numbers(max_copies + 1 if counted else max(max_copies, 1))
 
-    def _listed(self, kind: SetType) -> int:
-        return self.length(kind) + self.most(kind) * self.listed_item(kind)
+    def _listed(self, type_: SetType) -> int:
+        return self.length(type_) + self.most(type_) * self.listed_item(type_)
 
-    def _set(self, kind: SetType) -> int:
-        return self._listed(kind) if self.is_listed(kind) else size(kind.item) or 0
+    def _set(self, type_: SetType) -> int:
+        return self._listed(type_) if self.is_listed(type_) else size(type_.item) or 0
 
-    def _bag(self, kind: BagType) -> int:
-        if self.is_counted(kind):
-            return (size(kind.item) or 0) * self.count(kind)
-        return self.length(kind) + self.most(kind) * (self.of(kind.item) + self.count(kind))
+    def _bag(self, type_: BagType) -> int:
+        if self.is_counted(type_):
+            return (size(type_.item) or 0) * self.count(type_)
+        return self.length(type_) + self.most(type_) * (self.of(type_.item) + self.count(type_))
 
-    def _int(self, kind: IntType) -> int:
-        if kind.low is None or kind.high is None:
-            raise _too_large(kind, "has no bounds")
-        if kind.low < -(2**63) or kind.high >= 2**63:
-            raise _too_large(kind, "does not fit 64 bits")
-        return for_numbers(kind.high - kind.low + 1)
+    def _int(self, type_: IntType) -> int:
+        if type_.low is None or type_.high is None:
+            raise _too_large(type_, "has no bounds")
+        if type_.low < -(2**63) or type_.high >= 2**63:
+            raise _too_large(type_, "does not fit 64 bits")
+        return for_numbers(type_.high - type_.low + 1)
 
     @cached_property
     def _rows(self) -> dict[str, Callable[[Any], int]]:
-        """One row for each representation."""
+        """The function that computes the width, for each representation."""
         return {
-            "bool": lambda kind: 1,
+            "bool": lambda type_: 1,
             "int": self._int,
-            "enum": lambda kind: for_numbers(len(kind.cls)),
-            "sort": lambda kind: for_numbers(kind.size),
-            "none": lambda kind: 0,
-            "codes": lambda kind: for_numbers(size(kind) or 0),
-            "union": lambda kind: self.tag(kind) + max(map(self.of, kind.options), default=0),
-            "record": lambda kind: sum(map(self.of, direct_parts(kind))),
-            "tuple": lambda kind: sum(map(self.of, direct_parts(kind))),
-            "sequence": lambda kind: self.length(kind) + self.most(kind) * self.of(kind.item),
+            "enum": lambda type_: for_numbers(len(type_.cls)),
+            "sort": lambda type_: for_numbers(type_.size),
+            "none": lambda type_: 0,
+            "codes": lambda type_: for_numbers(size(type_) or 0),
+            "union": lambda type_: self.tag(type_) + max(map(self.of, type_.options), default=0),
+            "record": lambda type_: sum(map(self.of, direct_parts(type_))),
+            "tuple": lambda type_: sum(map(self.of, direct_parts(type_))),
+            "sequence": lambda type_: self.length(type_) + self.most(type_) * self.of(type_.item),
             "bits": self._set,
             "words": self._set,
             "array": self._set,
-            "map": lambda kind: self._limits.keys(kind) * self.of(kind.value),
+            "map": lambda type_: self._limits.keys(type_) * self.of(type_.value),
             "bag": self._bag,
         }
 
 
 def for_numbers(count: int) -> int:
-    """How many bits tell so many things apart."""
+    """Return the number of bits needed to distinguish `count` values."""
     return max(count - 1, 0).bit_length()
 
 
-def _too_large(kind: FiniteType, why: str) -> SpecError:
+def _too_large(type_: FiniteType, why: str) -> SpecError:
     return SpecError(
         "native/too-large",
-        f"`{kind}` {why}",
+        f"`{type_}` {why}",
         why=f"The native engine packs every state into at most {MOST_BITS} bits.",
-        instead="Declare a bound, as in Annotated[frozenset[Message], Capacity(4)], or tighten those that "
-        "there are; or run with --engine python.",
+        instead="Declare a bound, as in Annotated[frozenset[Message], Capacity(4)], or tighten the "
+        "existing bounds; or run with --engine python.",
     )

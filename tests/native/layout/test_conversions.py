@@ -92,7 +92,7 @@ PAIRS: list[tuple[FiniteType, FiniteType]] = [
 @pytest.fixture(scope="module")
 def conversions(tmp_path_factory: pytest.TempPathFactory) -> tuple[Library, list[Operation]]:
     """One library that converts each of the pairs."""
-    layouts = Layouts(kinds=[kind for pair in PAIRS for kind in pair])
+    layouts = Layouts(types=[kind for pair in PAIRS for kind in pair])
     operations = [Operation("coerce", pair, pair[:1], pair[1]) for pair in PAIRS]
     return Library(layouts, operations, tmp_path_factory.mktemp("conversions")), operations
 
@@ -157,7 +157,7 @@ def bounded(kind: FiniteType) -> FiniteType:
 @pytest.mark.slow
 def test_constants_are_the_values(tmp_path: Path) -> None:
     """A literal in C is the value that Python has, also one beyond its bounds."""
-    layouts = Layouts(kinds=[*CHOSEN, *random_kinds(3, 30)])
+    layouts = Layouts(types=[*CHOSEN, *random_kinds(3, 30)])
     kinds = [k for k in carried(layouts, [*CHOSEN, *random_kinds(3, 30)]) if not strategy(k).is_empty]
     examples: list[tuple[FiniteType, Any]] = []
 
@@ -186,7 +186,7 @@ def test_constants_are_the_values(tmp_path: Path) -> None:
 
 def test_a_constant_without_room_is_our_fault() -> None:
     """The room is made for every constant of a program, so one without is an internal error."""
-    layouts = Layouts(kinds=[SeqType(NODES, 1)])
+    layouts = Layouts(types=[SeqType(NODES, 1)])
     node = NODES.cls(1)
     with pytest.raises(InternalError):
         layouts.literal(SeqType(NODES, None), (node,) * 9)
@@ -197,7 +197,7 @@ def test_a_constant_without_room_is_our_fault() -> None:
 
 def test_what_has_one_name_is_held_in_one_way() -> None:
     """Limits, capacities and the bounds of stored integers make no new C type; universes do."""
-    layouts = Layouts(kinds=[SeqType(SMALL, 2)])
+    layouts = Layouts(types=[SeqType(SMALL, 2)])
     assert layouts.name(SeqType(SMALL, 2)) == layouts.name(SeqType(IntType(0, 9), None)) == "Seq_Int8"
     assert layouts.name(SeqType(INT, None)) == "Seq_Int64"
     assert layouts.name(SetType(NODES, 2)) == layouts.name(SetType(NODES)) == "Set_Node"
@@ -208,7 +208,7 @@ def test_what_has_one_name_is_held_in_one_way() -> None:
 
 def test_there_is_more_room_than_a_limit_says() -> None:
     """Twice the largest declared limit and a sort more; a fixed number where none is declared."""
-    layouts = Layouts(kinds=[SeqType(SMALL, 2), SeqType(SMALL, 5), SetType(INT, 4), BagType(NODES, 9, None)])
+    layouts = Layouts(types=[SeqType(SMALL, 2), SeqType(SMALL, 5), SetType(INT, 4), BagType(NODES, 9, None)])
     rooms = [
         SeqType(SMALL, 2),
         SeqType(INT, None),
@@ -245,7 +245,7 @@ def test_names_that_mean_something_else_are_changed(tmp_path: Path) -> None:
     int_record = record("int", BoolType())
     other = record("Same", BoolType())
     same = record("Same", NODES)
-    layouts = Layouts(kinds=[worker, int_record, same, other])
+    layouts = Layouts(types=[worker, int_record, same, other])
     assert [layouts.name(kind) for kind in (worker, int_record, other, same)] == [
         "Worker_2", "int_", "Same", "Same_2",
     ]  # fmt: skip
@@ -262,14 +262,14 @@ def test_a_union_is_called_by_its_options_while_that_is_short() -> None:
         RecordType(type(name, (), {}), (("x", IntType(0, 10**6)),))
         for name in ("OneRequest", "OneReply", "OneMoreReply")
     )
-    layouts = Layouts(kinds=[])
+    layouts = Layouts(types=[])
     names = [layouts.name(UnionType(kinds)) for kinds in ((first, second), (first, second, third))]
     assert names == ["OneReply_or_OneRequest", "OneMoreReply_or_2_more"]
 
 
 def test_definitions_come_once_and_on_demand() -> None:
     """Nothing that nobody asked for, and nothing twice."""
-    layouts = Layouts(kinds=[SetType(PAIR)])
+    layouts = Layouts(types=[SetType(PAIR)])
     assert layouts.definitions() == ""
     assert (
         layouts.operation("add", SetType(PAIR))

@@ -34,7 +34,7 @@ def library(tmp_path_factory: pytest.TempPathFactory) -> tuple[Library, dict[str
 
 
 def built(kinds: list[FiniteType], folder: Path) -> tuple[Library, dict[str, list[Case]]]:
-    layouts = Layouts(kinds=kinds)
+    layouts = Layouts(types=kinds)
     parts = list(dict.fromkeys(part for kind in carried(layouts, kinds) for part in all_parts(kind)))
     rows = [case for kind in carried(layouts, parts) for case in cases(layouts, kind)]
     by_name: dict[str, list[Case]] = {}

@@ -53,7 +53,7 @@ class Packing:
     """A library that packs, unpacks and checks bounds of several record types."""
 
     def __init__(self, kinds: list[FiniteType], folder: Path) -> None:
-        self.layouts = Layouts(kinds=kinds)
+        self.layouts = Layouts(types=kinds)
         self.kinds = [kind for kind in carried(self.layouts, kinds) if isinstance(kind, RecordType)]
         self.near = {kind: near(self.layouts, kind) for kind in self.kinds}
         self.codecs = {k: Codec(self.layouts, k) for k in [*self.kinds, *self.near.values()]}
@@ -224,7 +224,7 @@ SPECS = [
 def test_the_states_of_the_specs(model: Model[Any], bits: int, tmp_path: Path) -> None:
     """`state_pack` and `state_unpack` compile without a warning, and agree with Python."""
     kind = declare(model).state
-    layouts = Layouts(kinds=[kind])
+    layouts = Layouts(types=[kind])
     layouts.names.claim(("type", layouts.shape(kind)), "State")
     state = packed_state(layouts, kind)
     exported = (
@@ -251,7 +251,7 @@ def test_the_states_of_the_specs(model: Model[Any], bits: int, tmp_path: Path) -
 def test_bounds_with_one_text_have_one_number(tmp_path: Path) -> None:
     """The reference engine counts by text, so two places with the same text are one bound."""
     kind = record("State", TupleType((IntType(0, 2), IntType(0, 2))), IntType(0, 5))
-    layouts = Layouts(kinds=[kind])
+    layouts = Layouts(types=[kind])
     layouts.names.claim(("type", layouts.shape(kind)), "State")
     state = packed_state(layouts, kind)
     assert state.bounds == ("field_0[]: 0..2", "field_1: 0..5")
@@ -278,7 +278,7 @@ def test_bounds_with_one_text_have_one_number(tmp_path: Path) -> None:
 def test_a_type_that_is_too_large_is_refused(kind: FiniteType, what: str) -> None:
     """The message says which type, why, and what to declare."""
     with pytest.raises(SpecError) as caught:
-        Layouts(kinds=[kind]).widths.of(kind)
+        Layouts(types=[kind]).widths.of(kind)
     assert caught.value.problem.code == "native/too-large"
     assert str(kind) in caught.value.problem.what
     assert what in caught.value.problem.what
@@ -287,15 +287,15 @@ def test_a_type_that_is_too_large_is_refused(kind: FiniteType, what: str) -> Non
 def test_a_large_universe_without_a_capacity_is_a_bit_set_in_a_state() -> None:
     """A set that may hold everything takes a bit for each; elsewhere in the program it is the same."""
     kind = SetType(IntType(0, 999))
-    assert Layouts(kinds=[kind]).widths.of(kind) == 1000
-    assert Layouts(kinds=[kind]).representation(SetType(IntType(0, 999), 3)) == "words"
-    assert Layouts(kinds=[SetType(IntType(0, 999), 3)]).representation(kind) == "array"
+    assert Layouts(types=[kind]).widths.of(kind) == 1000
+    assert Layouts(types=[kind]).representation(SetType(IntType(0, 999), 3)) == "words"
+    assert Layouts(types=[SetType(IntType(0, 999), 3)]).representation(kind) == "array"
 
 
 def test_the_smaller_form_of_a_set_is_taken() -> None:
     """A capacity makes a list of ranks of a set where that is smaller than a bit for each."""
     widths = {
-        capacity: Layouts(kinds=[kind]).widths.of(kind)
+        capacity: Layouts(types=[kind]).widths.of(kind)
         for capacity in (None, 2, 40)
         for kind in [SetType(IntType(0, 99), capacity)]
     }

@@ -60,7 +60,7 @@ def box(content: FiniteType) -> RecordType:
 
 def text_of(state: RecordType, sorts: Sequence[SortType]) -> str:
     """The C that finds representatives of the values of a record type."""
-    layouts = Layouts(kinds=[state])
+    layouts = Layouts(types=[state])
     name = layouts.name(state)
     packed = packed_state(layouts, state)
     part = symmetry_part(layouts, state, sorts)
@@ -86,7 +86,7 @@ class Representatives:
         runtime: Path = RUNTIME,
     ) -> None:
         self.text = text_of(state, sorts)
-        self.codec = Codec(Layouts(kinds=[state]), state)
+        self.codec = Codec(Layouts(types=[state]), state)
         self._folder = folder
         self._flags = [*flags, f"-I{runtime}"]
 

@@ -97,7 +97,7 @@ def built(tmp_path_factory: pytest.TempPathFactory) -> Built:
     """Libraries of the chosen types and of some random ones that hold identities."""
     kinds = [box(kind) for kind in (*COLUMNS, *OTHERS, *random_kinds(7, 60))]
     group = Group(SORTS)
-    kinds = [kind for kind in carried(Layouts(kinds=kinds), kinds) if Orbits(group, kind)._fields]
+    kinds = [kind for kind in carried(Layouts(types=kinds), kinds) if Orbits(group, kind)._fields]
     return [
         (kind, Representatives(kind, SORTS, tmp_path_factory.mktemp("state"))) for kind in kinds[: 30 + 24]
     ]
@@ -213,7 +213,7 @@ def test_columns_need_no_special_instruction(tmp_path: Path) -> None:
 def test_columns_in_different_orders_are_none() -> None:
     """The same bits of two identities, but not in the same order, cannot be exchanged as columns."""
     one, other = Client(1), Client(2)
-    identities = Identities(Layouts(kinds=[CLIENTS]), (CLIENTS,))
+    identities = Identities(Layouts(types=[CLIENTS]), (CLIENTS,))
     alike = [columns.Bits(place, 1, part) for place, part in enumerate([("a", one), ("b", one)])]
     same = [columns.Bits(place, 1, part) for place, part in enumerate([("a", other), ("b", other)], start=2)]
     turned = [
