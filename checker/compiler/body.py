@@ -1,6 +1,6 @@
 """One function being compiled: what every handler of a statement or an expression works with.
 
-The handlers are functions in modules of their own, one idea each; the table in `checker.compiler.table`
+The handlers are functions in modules of their own, one idea each; the table in `checker.compiler.compile_model`
 says which class of syntax goes to which.  A handler for an expression gets the node, what is known at
 its place (`Scope`), and the type that is wanted, if any; it may give a value of another type, and
 `Body.fit` then sees that it fits.
@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from attrs import evolve, field, frozen
 
@@ -21,6 +21,7 @@ from checker.compiler.ir.nodes import INT, As, Expr, Is, Literal, Local
 from checker.compiler.ir.typing import fits, joined, options
 from checker.compiler.scope import SELF, Scope, Self
 from checker.compiler.sources import MISSING, Source
+from checker.compiler.unit import Unit
 from checker.lang.errors import InternalError, Location, QuorateError
 from checker.lang.hints import Place
 from checker.lang.types import (
@@ -33,9 +34,6 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
-
-if TYPE_CHECKING:
-    from checker.compiler.unit import Unit
 
 Handler = Callable[["Body", Any, Scope, FiniteType | None], Expr]
 """Compiles an expression: the function it is in, the node, its place, the type wanted."""

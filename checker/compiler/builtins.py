@@ -9,9 +9,8 @@ import attrs
 
 from checker.compiler import build
 from checker.compiler.body import Body, Handler
-from checker.compiler.choosing import first_of
 from checker.compiler.conditions import condition
-from checker.compiler.displays import listed
+from checker.compiler.displays import item_hint, listed
 from checker.compiler.faults import outside
 from checker.compiler.flavours import ONCE, SEVERAL_TIMES, refused, require
 from checker.compiler.ir.nodes import (
@@ -19,33 +18,37 @@ from checker.compiler.ir.nodes import (
     INT,
     Aggregate,
     Arithmetic,
+    Comprehension,
+    Equal,
     Expr,
     Extreme,
+    For,
+    Index,
     Keys,
     Length,
     Less,
     Literal,
+    Local,
     Quantifier,
     Stuck,
     Subsets,
     Support,
 )
+from checker.compiler.ir.typing import is_ordered
 from checker.compiler.iteration import collected, comprehended, domain, is_lazy, over
 from checker.compiler.maps import all_maps, fill, make_bag, make_map, of_counts
-from checker.compiler.records import evolve, kept
+from checker.compiler.records import evolve, extend, kept
 from checker.compiler.scope import Scope
 from checker.compiler.sequences import (
     arguments,
     backwards,
     enumerated,
-    item_hint,
     list_of,
     range_of,
     settled,
     tuple_of,
     zipped,
 )
-from checker.compiler.widening import extend
 from checker.lang import collections, protocol, records
 from checker.lang.types import (
     NOTHING,
@@ -129,7 +132,7 @@ def _is_number(value: Expr) -> bool:
 
 def _comparable(body: Body, values: list[Expr], node: ast.Call) -> FiniteType:
     kind = body.join([value.type for value in values], body.at(node))
-    if not _ordered(kind):
+    if not is_ordered(kind):
         raise outside(
             "subset/operator",
             f"`{kind}` has no least and no greatest value",
@@ -138,10 +141,6 @@ def _comparable(body: Body, values: list[Expr], node: ast.Call) -> FiniteType:
             body.at(node),
         )
     return INT if isinstance(kind, IntType) else kind
-
-
-def _ordered(kind: FiniteType) -> bool:
-    return isinstance(kind, IntType) or (isinstance(kind, TupleType) and all(map(_ordered, kind.items)))
 
 
 def _length(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
@@ -235,6 +234,74 @@ def _majorities(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | N
         return Subsets(base, size, type=SetType(base.type), at=at)
 
     return body.named(as_set(body, node.args[0], scope, None, node.args[0]), "members", most)
+
+
+# -- next ------------------------------------------------------------------------------------------
+
+
+def first_of(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
+    """`next(xs)`, `next(xs, default)`."""
+    arguments(body, node, 1, 2)
+    here = domain(body, _iterated(body, node.args[0], scope), scope.inner(), wanted=wanted)
+    default = scope.view(body.expr(node.args[1], scope, wanted)) if len(node.args) > 1 else None
+    if body.unit.kinds.empty(here.item.type):
+        return default or Stuck("there is no item", type=NOTHING, at=body.at(node))
+    body.immutable(here.item, body.at(node))
+    items = collected(body, here, SeqType if here.ordered else SetType, node)
+    choose = _first if here.ordered else _sole
+    if default is None:
+        return body.named(items, "items", lambda found: choose(body, found, None, node))
+    return body.named(
+        default,
+        "default",
+        lambda other: body.named(items, "items", lambda found: choose(body, found, other, node)),
+    )
+
+
+def _iterated(body: Body, node: ast.expr, scope: Scope) -> ast.expr:
+    """What `next` goes through: a generator, or what stands in `iter(...)`."""
+    if isinstance(node, ast.GeneratorExp):
+        return node
+    if (
+        isinstance(node, ast.Call)
+        and body.source.static(node.func, scope.names) is iter
+        and len(node.args) == 1
+    ):
+        return node.args[0]
+    raise outside(
+        "subset/arguments",
+        "`next` takes a generator",
+        "An iterator is no value: the compiler must see what it goes through.",
+        "Write next(x for x in xs if ...).",
+        body.at(node),
+    )
+
+
+def _first(body: Body, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
+    """The first item of a sequence."""
+    assert isinstance(items.type, SeqType)
+    at = body.at(node)
+    item = Index(items, build.number(0), type=items.type.item, at=at)
+    if default is None:
+        return item
+    some = Less(build.number(0), Length(items, type=INT, at=at), True, type=BOOL, at=at)
+    return build.condition(some, item, default, at)
+
+
+def _sole(body: Body, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
+    """The only member of a set."""
+    assert isinstance(items.type, SetType)
+    at, kind = body.at(node), items.type.item
+    one = Local(body.names.fresh("item"), type=kind, at=at)
+    listed = Comprehension((For(one.name, items),), one, type=SeqType(kind, None), at=at)
+    length = Length(items, type=INT, at=at)
+    alone = Equal(length, build.number(1), type=BOOL, at=at)
+    item = Index(listed, build.number(0), type=kind, at=at)
+    found = build.condition(alone, item, Stuck("there is more than one item, or none", type=kind, at=at), at)
+    if default is None:
+        return found
+    none = Equal(length, build.number(0), type=BOOL, at=at)
+    return build.condition(none, default, found, at)
 
 
 # -- others ---------------------------------------------------------------------------------------

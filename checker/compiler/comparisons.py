@@ -25,7 +25,8 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Subset,
 )
-from checker.compiler.ir.typing import fits, options
+from checker.compiler.ir.scopes import item_of
+from checker.compiler.ir.typing import fits, is_ordered, options
 from checker.compiler.iteration import collection, domain, is_lazy
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
@@ -38,7 +39,6 @@ from checker.lang.types import (
     EnumType,
     FiniteType,
     IntType,
-    MapType,
     NoneType,
     SeqType,
     SetType,
@@ -169,7 +169,7 @@ def _ordered(body: Body, left: Expr, right: Expr, strict: bool, scope: Scope, no
     if isinstance(left.type, BagType) and isinstance(right.type, BagType) and not strict:
         first, second = alike(body, left, right, node)
         return BagIncluded(first, second, type=BOOL, at=at)
-    if _numbers(left.type) and _numbers(right.type):
+    if is_ordered(left.type) and is_ordered(right.type):
         first, second = alike(body, left, right, node)
         if isinstance(first.type, TupleType):
             return Less(first, second, strict, type=BOOL, at=at)
@@ -181,11 +181,6 @@ def _ordered(body: Body, left: Expr, right: Expr, strict: bool, scope: Scope, no
         "Compare numbers, or ask for equality.",
         at,
     )
-
-
-def _numbers(kind: FiniteType) -> bool:
-    """Whether values are integers, or tuples of such."""
-    return isinstance(kind, IntType) or (isinstance(kind, TupleType) and all(map(_numbers, kind.items)))
 
 
 def alike(body: Body, left: Expr, right: Expr, node: Any) -> tuple[Expr, Expr]:
@@ -223,7 +218,7 @@ def member(body: Body, value: Expr, collection: Expr, scope: Scope, node: Any) -
     at = body.at(node)
     body.immutable(value, at)
     collection = as_sequence(scope.view(collection))
-    kind = _item(collection.type)
+    kind = item_of(collection.type)
     if kind is None:
         raise outside("subset/type", f"`{collection.type}` is no collection",
                       "`in` asks a set, a sequence, a map for a key, or a bag.", "Ask one of these.", at)  # fmt: skip
@@ -261,13 +256,3 @@ def _among(body: Body, value: Expr, collection: Expr, kind: FiniteType, scope: S
     item = Local(body.names.fresh("item"), type=kind, at=body.at(node))
     test = equality(body, value, item, scope, node)
     return Quantifier("any", (For(item.name, collection),), test, type=BOOL, at=body.at(node))
-
-
-def _item(kind: FiniteType) -> FiniteType | None:
-    match kind:
-        case SeqType(item=item) | SetType(item=item) | BagType(item=item):
-            return item
-        case MapType(key=key):
-            return key
-        case _:
-            return None

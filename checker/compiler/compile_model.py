@@ -6,28 +6,70 @@ the subset of Python that the compiler reads is a located `SpecError` with a cod
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import ast
+from collections.abc import Callable, Mapping
 from typing import Any
 
 import attrs
 
-from checker.compiler.body import Body
+from checker.compiler.body import Body, Handler
+from checker.compiler.calls import call
+from checker.compiler.comparisons import comparison
+from checker.compiler.displays import generator, list_comprehension, sequence, set_comprehension, set_display
+from checker.compiler.expressions import (
+    attribute,
+    choice,
+    compile_name,
+    constant,
+    junction,
+    subscript,
+    walrus,
+)
 from checker.compiler.faults import mismatch
-from checker.compiler.instances import Target, call_values
+from checker.compiler.flow import Statement
+from checker.compiler.instances import Target, call_values, whole
 from checker.compiler.ir.nodes import BOOL, Expr, Field, Local
+from checker.compiler.ir.passes.unused import drop_unused
 from checker.compiler.ir.program import Choice, Predicate, Program, Transition
 from checker.compiler.ir.scopes import item_of
 from checker.compiler.ir.typing import fits
-from checker.compiler.renaming import reachable
+from checker.compiler.loops import loop
+from checker.compiler.maps import dictionary
+from checker.compiler.operators import binary, unary
+from checker.compiler.patterns import match
 from checker.compiler.scope import SELF, Bound, Scope
 from checker.compiler.sources import Source
-from checker.compiler.table import EXPRESSIONS, STATEMENTS
+from checker.compiler.statements import SIMPLE
 from checker.compiler.temporal_atoms import LetterCompiler, Letters
-from checker.compiler.unit import Unit, whole
+from checker.compiler.unit import Unit
 from checker.lang import source as places
 from checker.lang.declarations import Action, Declaration, Property
 from checker.lang.parameters import Parameter
 from checker.lang.types import FiniteType, NoneType, RecordType, SetType, UnionType
+
+EXPRESSIONS: Mapping[type[ast.expr], Handler] = {
+    ast.Constant: constant,
+    ast.Name: compile_name,
+    ast.NamedExpr: walrus,
+    ast.Attribute: attribute,
+    ast.Subscript: subscript,
+    ast.IfExp: choice,
+    ast.BoolOp: junction,
+    ast.Compare: comparison,
+    ast.BinOp: binary,
+    ast.UnaryOp: unary,
+    ast.Tuple: sequence,
+    ast.List: sequence,
+    ast.Set: set_display,
+    ast.Dict: dictionary,
+    ast.DictComp: dictionary,
+    ast.ListComp: list_comprehension,
+    ast.SetComp: set_comprehension,
+    ast.GeneratorExp: generator,
+    ast.Call: call,
+}
+
+STATEMENTS: Mapping[type[ast.stmt], Statement] = {**SIMPLE, ast.For: loop, ast.Match: match}
 
 
 def compile_model(declaration: Declaration, letters: Letters | None = None) -> Program:
@@ -69,8 +111,8 @@ class _Compiler:
         )
         if letters is not None:
             program = LetterCompiler(self.unit, program, self.state).with_letters(letters)
-        functions = tuple(reachable(program, self.unit.functions))
-        return attrs.evolve(program, functions=functions, sources=tuple(self.unit.files))
+        functions = tuple(self.unit.functions)
+        return drop_unused(attrs.evolve(program, functions=functions, sources=tuple(self.unit.files)))
 
     def _source(self, function: Callable[..., Any]) -> Source:
         order = type(self.declaration.model).__mro__

@@ -22,7 +22,7 @@ from checker.compiler.targets import as_sequence
 from checker.lang.types import BagType, FiniteType, SeqType, SetType, TupleType
 
 
-def item_of(
+def item_hint(
     wanted: FiniteType | None, kinds: type[SeqType] | type[SetType] | type[BagType]
 ) -> FiniteType | None:
     """The type of items that is wanted, where a collection of a kind is."""
@@ -35,7 +35,7 @@ def sequence(body: Body, node: ast.Tuple | ast.List, scope: Scope, wanted: Finit
     if isinstance(node, ast.List):
         return _list(body, node, scope, wanted)
     if any(isinstance(part, ast.Starred) for part in node.elts):
-        return _with_stars(body, node, scope, item_of(wanted, SeqType))
+        return _with_stars(body, node, scope, item_hint(wanted, SeqType))
     hints = _hints(len(node.elts), wanted)
     items = tuple(
         body.immutable(scope.view(body.expr(part, scope, hint)), body.at(part))
@@ -50,7 +50,7 @@ def sequence(body: Body, node: ast.Tuple | ast.List, scope: Scope, wanted: Finit
 
 def _list(body: Body, node: ast.List, scope: Scope, wanted: FiniteType | None) -> Expr:
     """A list: a sequence that may not be part of a value."""
-    hint = item_of(wanted, SeqType)
+    hint = item_hint(wanted, SeqType)
     if any(isinstance(part, ast.Starred) for part in node.elts):
         found = as_sequence(_with_stars(body, node, scope, hint))
     else:
@@ -110,7 +110,7 @@ def _starred(body: Body, node: ast.expr, scope: Scope, wanted: FiniteType | None
 
 def set_display(body: Body, node: ast.Set, scope: Scope, wanted: FiniteType | None) -> Expr:
     """`{a, b}`, `{*a, b}`."""
-    hint = item_of(wanted, SetType)
+    hint = item_hint(wanted, SetType)
     items = [
         body.immutable(scope.view(body.expr(part, scope, hint)), body.at(part))
         for part in node.elts
@@ -138,12 +138,12 @@ def _set(items: tuple[Expr, ...], kind: SetType, body: Body, node: ast.expr) -> 
 
 def list_comprehension(body: Body, node: ast.ListComp, scope: Scope, wanted: FiniteType | None) -> Expr:
     """`[f(x) for x in xs if p(x)]`."""
-    return _comprehension(body, node, scope, item_of(wanted, SeqType), SeqType)
+    return _comprehension(body, node, scope, item_hint(wanted, SeqType), SeqType)
 
 
 def set_comprehension(body: Body, node: ast.SetComp, scope: Scope, wanted: FiniteType | None) -> Expr:
     """`{f(x) for x in xs if p(x)}`."""
-    return _comprehension(body, node, scope, item_of(wanted, SetType), SetType)
+    return _comprehension(body, node, scope, item_hint(wanted, SetType), SetType)
 
 
 def _comprehension(

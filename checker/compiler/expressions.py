@@ -66,7 +66,7 @@ def constant(body: Body, node: ast.Constant, scope: Scope, wanted: FiniteType | 
     )
 
 
-def name(body: Body, node: ast.Name, scope: Scope, wanted: FiniteType | None) -> Expr:
+def compile_name(body: Body, node: ast.Name, scope: Scope, wanted: FiniteType | None) -> Expr:
     """A local, or a constant at the top level of a module."""
     found = body.variable(node, scope)
     if isinstance(found, NODES):

@@ -7,18 +7,23 @@ and those of the arguments where it declares none.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from attrs import frozen
 
 from checker.compiler.body import Body
-from checker.compiler.faults import outside, unknown_field
+from checker.compiler.faults import not_understood, outside, unknown_field
 from checker.compiler.flavours import DICT, SEVERAL_TIMES, require
-from checker.compiler.ir.nodes import INT, Call, Expr, Stuck
+from checker.compiler.flow import Flow, block, returned
+from checker.compiler.ir.nodes import INT, Call, Expr, Local, Stuck
+from checker.compiler.ir.program import Function, Variable
 from checker.compiler.records import Given
 from checker.compiler.scope import SELF, Bound, Scope, Self
 from checker.compiler.sources import MISSING, Source
+from checker.compiler.unit import Unit
+from checker.lang import source as locations
+from checker.lang.errors import InternalError, Location, QuorateError
 from checker.lang.extensions import is_larger_record
 from checker.lang.hints import Place
 from checker.lang.introspection import signature
@@ -89,7 +94,7 @@ def _called(body: Body, target: Target, arguments: dict[str, Bound], node: Any) 
     values = [value for value in arguments.values() if isinstance(value, Expr)]
     if any(body.unit.kinds.empty(value.type) for value in values):
         return Stuck("there is no such value", type=NOTHING, at=body.at(node))
-    function = body.unit.instance(target.source, arguments, body.at(node))
+    function = instance(body.unit, target.source, arguments, body.at(node))
     return Call(function.name, tuple(values), type=function.body.type, at=body.at(node))
 
 
@@ -114,8 +119,7 @@ def _arguments(body: Body, target: Target, given: Given, node: ast.expr, scope: 
             found[name] = body.literal(defaults[name], node)
         else:
             raise _wrong(body, target, f"gets no value for `{name}`", node)
-    order = [*found]
-    return {name: found[name] for name in order}
+    return found
 
 
 def _parameters(body: Body, source: Source, node: ast.expr) -> tuple[list[str], list[str], dict[str, Any]]:
@@ -141,7 +145,7 @@ def _parameters(body: Body, source: Source, node: ast.expr) -> tuple[list[str], 
 def _argument(body: Body, target: Target, name: str, node: ast.expr, scope: Scope) -> Bound:
     if body.is_model(node, scope):
         return SELF
-    kind = parameter_type(body, target.source, name)
+    kind = declared(body.unit, target.source, name)
     if kind is None:
         value = scope.view(body.expr(node, scope))
         require(value.type, body.at(node), *SEVERAL_TIMES, DICT)  # an iterator would be used up
@@ -151,12 +155,7 @@ def _argument(body: Body, target: Target, name: str, node: ast.expr, scope: Scop
     return body.fit(node, scope, kind)
 
 
-def parameter_type(body: Body, source: Source, name: str) -> FiniteType | None:
-    """The type that a parameter declares (or the result: "return"); None where it declares none."""
-    return declared(body.unit, source, name)
-
-
-def declared(unit: Any, source: Source, name: str) -> FiniteType | None:
+def declared(unit: Unit, source: Source, name: str) -> FiniteType | None:
     """The type that a function declares for a parameter, or for its result ("return")."""
     hints = unit.hints(source)
     if name not in hints:
@@ -170,10 +169,10 @@ def declared(unit: Any, source: Source, name: str) -> FiniteType | None:
 
 
 def _where(source: Source, name: str) -> Any:
-    from checker.lang import source as places
-
     return (
-        places.at_returns(source.function) if name == "return" else places.at_parameter(source.function, name)
+        locations.at_returns(source.function)
+        if name == "return"
+        else locations.at_parameter(source.function, name)
     )
 
 
@@ -184,4 +183,77 @@ def _wrong(body: Body, target: Target, what: str, node: ast.expr) -> Exception:
         "A call gives each parameter one argument.",
         f"It is defined as def {target.source.function.__name__}{signature(target.source.function)}.",
         body.at(node),
+    )
+
+
+# -- specialisation --------------------------------------------------------------------------------
+
+
+def instance(unit: Unit, source: Source, arguments: Mapping[str, Bound], at: Location | None) -> Function:
+    """A function compiled for arguments of these types."""
+    kinds = {
+        name: unit.kinds.interned(INT if isinstance(value.type, IntType) else value.type)
+        for name, value in arguments.items()
+        if not isinstance(value, Self)
+    }
+    key = (source.function, source.owner, tuple((name, id(kind)) for name, kind in kinds.items()))
+    if key not in unit.instances:
+        if any(other == key for other, _ in unit.in_progress):
+            raise _recursion(source, [one for _, one in unit.in_progress], at)
+        unit.in_progress.append((key, source))
+        unit.instances[key] = _compiled(unit, source, arguments, kinds)
+        unit.in_progress.pop()
+    return unit.instances[key]
+
+
+def _compiled(
+    unit: Unit, source: Source, arguments: Mapping[str, Bound], kinds: Mapping[str, FiniteType]
+) -> Function:
+    body = Body(unit, source, declared(unit, source, "return"))
+    names: dict[str, Bound] = {}
+    parameters = []
+    for name, value in arguments.items():
+        if isinstance(value, Self):
+            names[name] = value
+            continue
+        variable = Variable(body.names.fresh(name), kinds[name])
+        parameters.append(variable)
+        names[name] = Local(variable.name, type=variable.type)
+    at = locations.at_function(source.function)
+    value = unit.finished(whole(body, Scope(names), at), [one.name for one in parameters])
+    name = unit.fresh_name(source.function.__name__.strip("_<>") or "function", source.owner)
+    doc = (ast.get_docstring(source.node) or "").partition("\n")[0]
+    function = Function(name, tuple(parameters), value, source.title, doc, at)
+    unit.functions.append(function)
+    return function
+
+
+def whole(body: Body, scope: Scope, at: Location | None) -> Expr:
+    """The value of a function's whole body."""
+    flow = Flow(lambda scope: returned(body, scope, None), lambda scope, value: value)
+    try:
+        found = block(body, body.source.node.body, scope, flow)
+    except RecursionError:
+        raise outside(
+            "subset/too-long",
+            f"`{body.source.title}` is too long, or too deep",
+            "Each statement is compiled inside the one before it.",
+            "Split it into several functions.",
+            at,
+        ) from None  # a thousand frames tell nothing
+    except (QuorateError, InternalError):
+        raise
+    except Exception as error:  # a gap in the compiler must not stop CPython
+        raise not_understood(f"`{body.source.title}`", at) from error
+    return found if body.result is None else body.fitted(found, scope, body.result, at)
+
+
+def _recursion(source: Source, open_: list[Source], at: Location | None) -> Exception:
+    chain = " calls ".join(f"`{one.title}`" for one in [*open_[open_.index(source) :], source])
+    return outside(
+        "subset/recursion",
+        f"`{source.title}` calls itself",
+        f"{chain}. How often a function calls itself cannot be bounded beforehand.",
+        "Write a `for` over a range that is long enough.",
+        at,
     )

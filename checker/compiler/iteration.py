@@ -31,6 +31,7 @@ from checker.compiler.ir.nodes import (
     Where,
     With,
 )
+from checker.compiler.ir.scopes import item_of
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
 from checker.compiler.targets import as_sequence, parts
@@ -111,7 +112,7 @@ def collection(body: Body, node: ast.expr, scope: Scope, wanted: FiniteType | No
 def over(body: Body, value: Expr, scope: Scope, node: ast.expr, name: str = "item") -> Domain:
     """What a collection ranges over."""
     value = as_sequence(scope.view(value))
-    item = item_type(value.type)
+    item = item_of(value.type)
     if item is None:
         raise outside(
             "subset/type",
@@ -122,17 +123,6 @@ def over(body: Body, value: Expr, scope: Scope, node: ast.expr, name: str = "ite
         )
     local = Local(body.names.fresh(name), type=item, at=body.at(node))
     return Domain((For(local.name, value),), local, isinstance(value.type, SeqType))
-
-
-def item_type(kind: FiniteType) -> FiniteType | None:
-    """The type of what a collection gives one by one; None for what is no collection."""
-    match kind:
-        case SeqType(item=item) | SetType(item=item) | BagType(item=item):
-            return item
-        case MapType(key=key):
-            return key
-        case _:
-            return None
 
 
 # -- views of maps and bags -----------------------------------------------------------------------

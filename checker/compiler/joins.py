@@ -8,12 +8,13 @@ function of its own, so that many branches one after the other cost no more than
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Sequence
 
 from attrs import evolve, frozen
 
 from checker.compiler import build
 from checker.compiler.body import Body
+from checker.compiler.control_flow import assigned, falls, leaves, read
 from checker.compiler.flavours import flavours
 from checker.compiler.flow import Flow, block
 from checker.compiler.ir.nodes import INT, Call, Expr, Item, Literal, Local, MakeTuple
@@ -61,61 +62,6 @@ def _way(body: Body, way: Branch, flow: Flow) -> Callable[[], Expr]:
         return body.bind(name, value, scope, lambda scope: enter(tuple(others), scope))
 
     return lambda: enter(way.names, way.scope)
-
-
-# -- what statements do ---------------------------------------------------------------------------
-
-
-def falls(statements: Sequence[ast.stmt]) -> bool:
-    """Whether a block may come to its end."""
-    return all(_falls(statement) for statement in statements)
-
-
-def _falls(node: ast.stmt) -> bool:
-    match node:
-        case ast.Return() | ast.Raise() | ast.Continue() | ast.Break():
-            return False
-        case ast.If(body=then, orelse=other):
-            return falls(then) or falls(other)
-        case ast.Match(cases=cases):
-            last = cases[-1]
-            whole = last.guard is None and isinstance(last.pattern, ast.MatchAs) and not last.pattern.pattern
-            return not whole or any(falls(case.body) for case in cases)
-        case _:
-            return True
-
-
-def leaves(statements: Sequence[ast.stmt]) -> bool:
-    """Whether a block may be left by `return`, `continue` or `break` before its end."""
-    return any(_leaves(statement, in_loop=False) for statement in statements)
-
-
-def _leaves(node: ast.AST, *, in_loop: bool) -> bool:
-    if isinstance(node, ast.Return):
-        return True
-    if isinstance(node, ast.Continue | ast.Break):
-        return not in_loop
-    if isinstance(node, ast.expr):
-        return False
-    inside = in_loop or isinstance(node, ast.For)
-    return any(_leaves(child, in_loop=inside) for child in ast.iter_child_nodes(node))
-
-
-def assigned(nodes: Iterable[ast.AST]) -> list[str]:
-    """The names that statements give a value, in order, each once."""
-    found: dict[str, None] = {}
-    for node in nodes:
-        for inner in ast.walk(node):
-            if isinstance(inner, ast.Name) and isinstance(inner.ctx, ast.Store):
-                found[inner.id] = None
-            elif isinstance(inner, ast.MatchAs | ast.MatchStar) and inner.name is not None:
-                found[inner.name] = None
-    return list(found)
-
-
-def read(nodes: Iterable[ast.AST]) -> set[str]:
-    """The names whose values statements use."""
-    return {n.id for node in nodes for n in ast.walk(node) if isinstance(n, ast.Name)}
 
 
 # -- carrying values over -------------------------------------------------------------------------

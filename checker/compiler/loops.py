@@ -13,13 +13,13 @@ from attrs import evolve, frozen
 
 from checker.compiler import build
 from checker.compiler.body import Body
+from checker.compiler.control_flow import assigned, has_break, read
 from checker.compiler.faults import outside
 from checker.compiler.flavours import flavours, met, remembered
 from checker.compiler.flow import Flow, block
 from checker.compiler.ir.nodes import BOOL, INT, As, Expr, Fold, For, Is, Item, Literal, Local, MakeTuple
 from checker.compiler.ir.typing import fits, is_open, join, same
 from checker.compiler.iteration import Domain, collected, domain
-from checker.compiler.joins import assigned, read
 from checker.compiler.scope import Scope
 from checker.compiler.targets import unpack
 from checker.lang.types import FiniteType, IntType, NoneType, SeqType, TupleType, UnionType
@@ -66,23 +66,8 @@ def loop(body: Body, node: ast.For, scope: Scope, flow: Flow) -> Expr:
             "Annotate the result of the function: def f(...) -> bool.",
             body.at(node),
         )
-    whole = _Loop(node, ranged, carried, _breaks(node.body), body.result if returns else None)
+    whole = _Loop(node, ranged, carried, has_break(node.body), body.result if returns else None)
     return _after(body, whole, _fold(body, whole, scope, flow, changed), scope.without(changed), flow)
-
-
-def _breaks(statements: list[ast.stmt]) -> bool:
-    """Whether a `break` among statements is one of this loop."""
-    for statement in statements:
-        if isinstance(statement, ast.Break):
-            return True
-        if not isinstance(statement, ast.For):
-            children = [n for n in ast.iter_child_nodes(statement) if isinstance(n, ast.stmt)]
-            cases = [
-                s for n in ast.iter_child_nodes(statement) if isinstance(n, ast.match_case) for s in n.body
-            ]
-            if _breaks([*children, *cases]):
-                return True
-    return False
 
 
 def _fold(body: Body, whole: _Loop, scope: Scope, flow: Flow, changed: list[str]) -> Fold:

@@ -11,12 +11,13 @@ from typing import Any
 
 from checker.compiler.compile_model import _Compiler
 from checker.compiler.faults import outside
-from checker.compiler.ir.nodes import Call, Coerce, Expr, Local
+from checker.compiler.instances import whole
+from checker.compiler.ir.nodes import Coerce, Local
+from checker.compiler.ir.passes.unused import reachable_functions
 from checker.compiler.ir.program import Function, Variable
 from checker.compiler.ir.walk import everything
 from checker.compiler.kinds import Kinds
 from checker.compiler.scope import SELF, Bound, Scope
-from checker.compiler.unit import whole
 from checker.lang import source as places
 from checker.lang.declarations import Declaration
 from checker.lang.errors import SpecError
@@ -66,8 +67,7 @@ def _compiled(
     made = Function(
         function.__name__, (Variable(names[1], declaration.state),), value, function.__name__, at=at
     )
-    called = _called(value, {one.name: one for one in unit.functions})
-    found = tuple(one for one in unit.functions if one.name in called)
+    found = reachable_functions([value], unit.functions)
     for one in (made, *found):
         _keys_are_kept(one, at)
     return made, found, tuple(unit.files)
@@ -81,17 +81,6 @@ def _both(declaration: Declaration, abstract: Declaration) -> Resolver:
         **sort_sizes(type(declaration.model), here),
     }
     return Resolver(declaration.name, {**there, **here}, sizes)
-
-
-def _called(value: Expr, known: dict[str, Function]) -> set[str]:
-    found: set[str] = set()
-    waiting = [value]
-    while waiting:
-        for node in everything(waiting.pop()):
-            if isinstance(node, Call) and node.function not in found:
-                found.add(node.function)
-                waiting.append(known[node.function].body)
-    return found
 
 
 def _keys_are_kept(function: Function, at: Any) -> None:

@@ -7,8 +7,7 @@ from typing import Any
 
 import attrs
 
-from checker.compiler.ir.nodes import Call, Expr, Fold, For, Let, Local, Qualifier, With
-from checker.compiler.ir.program import Function, Program
+from checker.compiler.ir.nodes import Expr, Fold, For, Let, Local, Qualifier, With
 from checker.compiler.ir.walk import binders, everything, rebuilt
 
 
@@ -91,25 +90,3 @@ class _Renamer:
             changes["default"] = self.renamed(node.default, outside)
         found: Expr = attrs.evolve(node, **changes)
         return found
-
-
-def bodies(program: Program) -> list[Expr]:
-    """All expressions of a program, each whole; callees before callers."""
-    transitions = (*program.initial, *program.actions)
-    found = [one.body for one in transitions]
-    found += [choice.domain for one in transitions for choice in one.choices if choice.domain is not None]
-    found += program.conditions()
-    return [*(function.body for function in program.functions), *found]
-
-
-def reachable(program: Program, functions: list[Function]) -> list[Function]:
-    """The functions that something calls, in order."""
-    known = {function.name: function for function in functions}
-    roots = bodies(program)
-    found: set[str] = set()
-    while roots:
-        for node in everything(roots.pop()):
-            if isinstance(node, Call) and node.function not in found:
-                found.add(node.function)
-                roots.append(known[node.function].body)
-    return [function for function in functions if function.name in found]

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 import ast
-from typing import Any, cast
 
 import attrs
 
 from checker.compiler import build
 from checker.compiler.body import Body
-from checker.compiler.displays import listed
+from checker.compiler.displays import item_hint, listed
 from checker.compiler.faults import outside
 from checker.compiler.flavours import MIXED, MUTABLE, ONCE, PLAIN, RANGE, flavour, flavoured, refused, require
 from checker.compiler.ir.nodes import (
@@ -26,7 +25,6 @@ from checker.compiler.ir.nodes import (
     Range,
     Zip,
 )
-from checker.compiler.ir.typing import options
 from checker.compiler.iteration import collected, domain, is_lazy, over
 from checker.compiler.scope import Scope
 from checker.compiler.targets import as_sequence
@@ -51,12 +49,6 @@ def arguments(body: Body, node: ast.Call, least: int, most: int, *names: str) ->
             body.at(unknown.value if unknown is not None else node),
         )
     return {keyword.arg: keyword.value for keyword in node.keywords if keyword.arg is not None}
-
-
-def item_hint(wanted: FiniteType | None, kind: type[Any]) -> FiniteType | None:
-    """The type of items that is wanted, where a collection of a kind is."""
-    found = [k for k in options(wanted) if isinstance(k, kind)] if wanted is not None else []
-    return cast(FiniteType, found[0].item) if len(found) == 1 else None
 
 
 def range_of(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:

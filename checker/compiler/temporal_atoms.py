@@ -18,13 +18,14 @@ import attrs
 from checker.compiler import build
 from checker.compiler.body import Body
 from checker.compiler.faults import outside
+from checker.compiler.instances import whole
 from checker.compiler.ir.nodes import BOOL, Equal, Literal, Local, Stuck
 from checker.compiler.ir.program import Marking, Predicate, Program, Transition, Variable
 from checker.compiler.lambdas import lambda_definition
 from checker.compiler.scope import SELF, Bound, Scope
 from checker.compiler.sources import Source, plain
 from checker.compiler.temporal_labels import Atom, Chosen, Mark
-from checker.compiler.unit import Unit, whole
+from checker.compiler.unit import Unit
 from checker.lang import source as places
 from checker.lang.errors import SpecError
 from checker.lang.extensions import meaning

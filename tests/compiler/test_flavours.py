@@ -91,13 +91,14 @@ def _compiled(declared: Any, name: str) -> Any:
     from attrs import evolve
 
     from checker.compiler.compile_model import _Compiler
+    from checker.compiler.instances import instance
     from checker.compiler.ir.nodes import Local
     from checker.compiler.scope import SELF
 
     compiler = _Compiler(evolve(declared, actions=(), initial=(), properties=(), lemmas=()))
     function = next(lemma.function for lemma in declared.lemmas if lemma.name == name)
     state = Local("s", type=compiler.state)
-    made = compiler.unit.instance(compiler._source(function), {"self": SELF, "s": state}, None)
+    made = instance(compiler.unit, compiler._source(function), {"self": SELF, "s": state}, None)
     program = evolve(compiler.program(None), functions=tuple(compiler.unit.functions))
     verify(program)
     run = Machine(program).function(made.name)

@@ -12,8 +12,8 @@ from functools import partial
 from itertools import combinations
 from typing import Any
 
-from checker.compiler.interpreter.machine import Machine
-from checker.compiler.interpreter.stuck import Environment, Evaluate, Stuck
+from checker.compiler.interpreter.machine import Environment, Evaluate, Machine
+from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir import program as ir
 from checker.explore.system import Arguments, Predicate, State, Transition
 from checker.lang.errors import InternalError

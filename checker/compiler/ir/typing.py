@@ -5,6 +5,8 @@ Bounds of integers, lengths and sizes do not count here: inside an expression th
 
 from __future__ import annotations
 
+from typing import Any
+
 from checker.compiler.ir.nodes import INT
 from checker.lang.types import (
     BagType,
@@ -17,6 +19,7 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
+from checker.lang.values import Bag, Map, Sort
 
 
 def same(left: FiniteType, right: FiniteType) -> bool:
@@ -142,3 +145,23 @@ def closed(kind: FiniteType, found: FiniteType) -> FiniteType:
     assert isinstance(kind, MapType)
     key = found.key if unbounded(kind.key) and fits(found.key, kind.key) else kind.key
     return MapType(key, closed(kind.value, found.value))
+
+
+# -- predicates ------------------------------------------------------------------------------------
+
+
+def is_ordered(kind: FiniteType) -> bool:
+    """Whether values of a type can be compared by `<`."""
+    return isinstance(kind, IntType) or (isinstance(kind, TupleType) and all(map(is_ordered, kind.items)))
+
+
+def holds_identity(value: Any) -> bool:
+    """Whether a value is an identity of a sort or has one inside."""
+    if isinstance(value, Sort):
+        return True
+    if isinstance(value, tuple | frozenset | Bag):
+        return any(map(holds_identity, value))
+    if isinstance(value, Map):
+        return any(holds_identity(key) or holds_identity(item) for key, item in value.pairs())
+    fields = getattr(type(value), "__attrs_attrs__", ())
+    return any(holds_identity(getattr(value, field.name)) for field in fields)

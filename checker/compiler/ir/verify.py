@@ -7,19 +7,30 @@ ours, so it raises InternalError, which shows the function with the offending no
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
+from typing import Any
 
-from checker.compiler.ir.demands import Wrong, exactly, has, holds_identity, must_be, need
-from checker.compiler.ir.nodes import BOOL, Call, Constant, Expr, Literal, Local
+from checker.compiler.ir import nodes
+from checker.compiler.ir.nodes import BOOL, INT, Call, Constant, Expr, For, Literal, Local, Qualifier, Where
 from checker.compiler.ir.printer import printed_definition
 from checker.compiler.ir.program import Choice, Function, Marking, Predicate, Program, Transition, Variable
-from checker.compiler.ir.rules import RULES
 from checker.compiler.ir.scopes import item_of, parts
-from checker.compiler.ir.typing import same
+from checker.compiler.ir.typing import fits, holds_identity, is_ordered, same
 from checker.compiler.ir.walk import binders, everything
 from checker.lang.errors import InternalError
-from checker.lang.types import FiniteType, NoneType, SetType, UnionType
+from checker.lang.types import (
+    BagType,
+    FiniteType,
+    IntType,
+    MapType,
+    NoneType,
+    RecordType,
+    SeqType,
+    SetType,
+    TupleType,
+    UnionType,
+)
 
 Scope = dict[str, FiniteType]
 
@@ -231,3 +242,438 @@ def _acyclic(program: Program) -> None:
 
     for name in calls:
         visit(name, ())
+
+
+# -- assertions shared by the typing rules ---------------------------------------------------------
+
+
+class Wrong(Exception):
+    """What a node gets wrong."""
+
+
+Rule = Callable[[Any], None]
+
+
+def need(found: bool, what: str) -> None:
+    """Raise `Wrong` unless something was found to hold."""
+    if not found:
+        raise Wrong(what)
+
+
+def must_be(expression: Expr, kind: FiniteType, what: str) -> None:
+    """Check the type of an operand."""
+    need(same(expression.type, kind), f"{what} is of type {expression.type}, and should be of {kind}")
+
+
+def has(node: Expr, kind: FiniteType) -> None:
+    """Check the type that a node says it has."""
+    need(same(node.type, kind), f"the node's type is {node.type}, and should be {kind}")
+
+
+def exactly(node: Expr, kind: FiniteType) -> None:
+    """Check that a name, or a part of a value, has the type that it was given, bounds included."""
+    need(node.type == kind, f"the node's type is {node.type}, and should be {kind}")
+
+
+def of(kind: FiniteType, cls: type[Any], what: str) -> Any:
+    """A type, checked to be of one class of types."""
+    need(isinstance(kind, cls), f"{what} is of type {kind}, which is no {cls.__name__}")
+    return kind
+
+
+def each(expressions: tuple[Expr, ...], kinds: tuple[FiniteType, ...], what: str) -> None:
+    """Check operands one by one."""
+    need(len(expressions) == len(kinds), f"{len(expressions)} {what}s, and there should be {len(kinds)}")
+    for place, (expression, kind) in enumerate(zip(expressions, kinds, strict=True), start=1):
+        must_be(expression, kind, f"{what} {place}")
+
+
+def ordered(kind: FiniteType) -> None:
+    """Check that values of a type can be compared by `<`."""
+    need(is_ordered(kind), f"{kind} has no order")
+
+
+def like(left: FiniteType, right: FiniteType, what: str) -> None:
+    """Sequences may differ in their bounds, which say nothing inside an expression."""
+    one, other = of(left, SeqType, what), of(right, SeqType, "the node")
+    need(same(one.item, other.item), f"{what} is a {left}, and the node a {right}")
+
+
+def collection(expression: Expr) -> FiniteType:
+    """What an operand holds, which must be a collection."""
+    item = item_of(expression.type)
+    need(item is not None, f"{expression.type} is no collection")
+    assert item is not None
+    return item
+
+
+# -- atoms and control ----------------------------------------------------------------------------
+
+
+def _literal(node: nodes.Literal) -> None:
+    fault = node.type.fault(node.value)
+    outside = fault is not None and fault.bound is None
+    need(not outside, f"{node.value!r} is no value of {node.type}")
+
+
+def _let(node: nodes.Let) -> None:
+    has(node, node.body.type)
+
+
+def _if(node: nodes.If) -> None:
+    must_be(node.test, BOOL, "the condition")
+    must_be(node.then, node.type, "the value where it holds")
+    must_be(node.other, node.type, "the value where it does not")
+
+
+def _free(node: Expr) -> None:
+    """What the verifier itself looks at, for it needs the program or the names around."""
+
+
+# -- truth values and integers --------------------------------------------------------------------
+
+
+def _not(node: nodes.Not) -> None:
+    has(node, BOOL)
+    must_be(node.operand, BOOL, "the operand")
+
+
+def _connective(node: nodes.And | nodes.Or) -> None:
+    has(node, BOOL)
+    need(bool(node.operands), "it has no operands")
+    for operand in node.operands:
+        must_be(operand, BOOL, "an operand")
+
+
+def _equal(node: nodes.Equal) -> None:
+    has(node, BOOL)
+    must_be(node.right, node.left.type, "the right side")
+
+
+def _less(node: nodes.Less) -> None:
+    _equal(nodes.Equal(node.left, node.right, type=node.type))
+    ordered(node.left.type)
+
+
+def _arithmetic(node: nodes.Arithmetic) -> None:
+    need(node.type == INT, f"a computed integer has the type {INT}, and not {node.type}")
+    must_be(node.left, INT, "the left side")
+    must_be(node.right, INT, "the right side")
+
+
+def _extreme(node: nodes.Extreme) -> None:
+    ordered(node.type)
+    need(bool(node.operands), "it has no operands")
+    for operand in node.operands:
+        must_be(operand, node.type, "an operand")
+
+
+# -- records, unions, tuples ----------------------------------------------------------------------
+
+
+def _make_record(node: nodes.MakeRecord) -> None:
+    kind = of(node.type, RecordType, "the node")
+    each(node.values, tuple(inner for _, inner in kind.fields), "field")
+
+
+def _field(node: nodes.Field) -> None:
+    fields = dict(of(node.record.type, RecordType, "the record").fields)
+    need(node.name in fields, f"{node.record.type} has no field {node.name}")
+    exactly(node, fields[node.name])
+
+
+def _update(node: nodes.Update) -> None:
+    has(node, node.record.type)
+    fields = dict(of(node.type, RecordType, "the record").fields)
+    names = [name for name, _ in node.changes]
+    need(len(set(names)) == len(names), "it changes a field twice")
+    for name, value in node.changes:
+        need(name in fields, f"{node.type} has no field {name}")
+        must_be(value, fields[name], f"the new {name}")
+
+
+def _is(node: nodes.Is) -> None:
+    has(node, BOOL)
+    options = of(node.value.type, UnionType, "the value").options
+    need(node.option in options, f"{node.option} is no option of {node.value.type}")
+
+
+def _as(node: nodes.As) -> None:
+    options = of(node.value.type, UnionType, "the value").options
+    need(node.type in options, f"{node.type} is no option of {node.value.type}")
+
+
+def _coerce(node: nodes.Coerce) -> None:
+    need(fits(node.value.type, node.type), f"values of {node.value.type} are not all of {node.type}")
+
+
+def _make_tuple(node: nodes.MakeTuple) -> None:
+    each(node.items, of(node.type, TupleType, "the node").items, "item")
+
+
+def _item(node: nodes.Item) -> None:
+    items = of(node.tuple.type, TupleType, "the tuple").items
+    need(0 <= node.place < len(items), f"{node.tuple.type} has no item {node.place}")
+    exactly(node, items[node.place])
+
+
+# -- sequences ------------------------------------------------------------------------------------
+
+
+def _make_seq(node: nodes.MakeSeq) -> None:
+    item = of(node.type, SeqType, "the node").item
+    each(node.items, (item,) * len(node.items), "item")
+
+
+def _concat(node: nodes.Concat) -> None:
+    for part in node.parts:
+        like(part.type, node.type, "a part")
+
+
+def _index(node: nodes.Index) -> None:
+    exactly(node, of(node.sequence.type, SeqType, "the sequence").item)
+    must_be(node.index, INT, "the index")
+
+
+def _slice(node: nodes.Slice) -> None:
+    like(node.sequence.type, node.type, "the sequence")
+    for bound in (node.low, node.high):
+        if bound is not None:
+            must_be(bound, INT, "a bound")
+
+
+def _range(node: nodes.Range) -> None:
+    need(isinstance(of(node.type, SeqType, "the node").item, IntType), "a range holds integers")
+    must_be(node.low, INT, "the lower bound")
+    must_be(node.high, INT, "the upper bound")
+    need(node.step != 0, "its step is 0")
+
+
+def _zip(node: nodes.Zip) -> None:
+    need(bool(node.sequences), "it has no sequences")
+    items = tuple(of(part.type, SeqType, "a sequence").item for part in node.sequences)
+    _tuples(node, items)
+
+
+def _enumerate(node: nodes.Enumerate) -> None:
+    _tuples(node, (INT, of(node.sequence.type, SeqType, "the sequence").item))
+
+
+def _tuples(node: Expr, items: tuple[FiniteType, ...]) -> None:
+    kind = of(of(node.type, SeqType, "the node").item, TupleType, "an item of the node")
+    need(len(kind.items) == len(items), f"its tuples have {len(kind.items)} items, and should {len(items)}")
+    for found, wanted in zip(kind.items, items, strict=True):
+        need(same(found, wanted), f"its tuples hold {found} where they should hold {wanted}")
+
+
+# -- collections, sets ----------------------------------------------------------------------------
+
+
+def _length(node: nodes.Length) -> None:
+    has(node, INT)
+    collection(node.collection)
+
+
+def _member(node: nodes.Member) -> None:
+    has(node, BOOL)
+    must_be(node.item, collection(node.collection), "the item")
+
+
+def _every(node: nodes.Every) -> None:
+    item = of(node.type, SetType, "the node").item
+    try:
+        item.count()
+    except OverflowError:
+        raise Wrong(f"{item} has no bounds") from None
+
+
+def _make_set(node: nodes.MakeSet) -> None:
+    item = of(node.type, SetType, "the node").item
+    each(node.items, (item,) * len(node.items), "item")
+
+
+def _set_operation(node: nodes.SetOperation) -> None:
+    of(node.type, SetType, "the node")
+    must_be(node.left, node.type, "the left side")
+    must_be(node.right, node.type, "the right side")
+
+
+def _subset(node: nodes.Subset) -> None:
+    has(node, BOOL)
+    of(node.left.type, SetType, "the left side")
+    must_be(node.right, node.left.type, "the right side")
+
+
+def _subsets(node: nodes.Subsets) -> None:
+    inner = of(of(node.type, SetType, "the node").item, SetType, "a member")
+    need(same(inner.item, of(node.base.type, SetType, "the base").item), "its members hold something else")
+    if node.size is not None:
+        must_be(node.size, INT, "the size")
+
+
+# -- maps and bags --------------------------------------------------------------------------------
+
+
+def _fill(node: nodes.Fill) -> None:
+    must_be(node.value, of(node.type, MapType, "the node").value, "the value")
+
+
+def _get(node: nodes.Get) -> None:
+    kind = of(node.map.type, MapType, "the map")
+    exactly(node, kind.value)
+    must_be(node.key, kind.key, "the key")
+
+
+def _put(node: nodes.Put) -> None:
+    has(node, node.map.type)
+    kind = of(node.type, MapType, "the map")
+    must_be(node.key, kind.key, "the key")
+    must_be(node.value, kind.value, "the value")
+
+
+def _keys(node: nodes.Keys) -> None:
+    key = of(node.map.type, MapType, "the map").key
+    need(same(of(node.type, SetType, "the node").item, key), f"the keys are of type {key}")
+
+
+def _count_of(node: nodes.CountOf) -> None:
+    has(node, INT)
+    must_be(node.item, of(node.bag.type, BagType, "the bag").item, "the item")
+
+
+def _bag_change(node: nodes.BagAdd | nodes.BagRemove) -> None:
+    has(node, node.bag.type)
+    must_be(node.item, of(node.type, BagType, "the bag").item, "the item")
+    must_be(node.copies, INT, "the number of copies")
+
+
+def _bag_operation(node: nodes.BagOperation) -> None:
+    of(node.type, BagType, "the node")
+    must_be(node.left, node.type, "the left side")
+    must_be(node.right, node.type, "the right side")
+
+
+def _bag_included(node: nodes.BagIncluded) -> None:
+    has(node, BOOL)
+    of(node.left.type, BagType, "the left side")
+    must_be(node.right, node.left.type, "the right side")
+
+
+def _total(node: nodes.Total) -> None:
+    has(node, INT)
+    of(node.bag.type, BagType, "the bag")
+
+
+def _support(node: nodes.Support) -> None:
+    item = of(node.bag.type, BagType, "the bag").item
+    need(same(of(node.type, SetType, "the node").item, item), f"the members are of type {item}")
+
+
+# -- what ranges over collections -----------------------------------------------------------------
+
+
+def _qualifiers(qualifiers: tuple[Qualifier, ...]) -> None:
+    for qualifier in qualifiers:
+        if isinstance(qualifier, For):
+            collection(qualifier.domain)
+        elif isinstance(qualifier, Where):
+            must_be(qualifier.test, BOOL, "a condition")
+
+
+def _quantifier(node: nodes.Quantifier) -> None:
+    has(node, BOOL)
+    _qualifiers(node.qualifiers)
+    must_be(node.body, BOOL, "the body")
+
+
+def _comprehension(node: nodes.Comprehension) -> None:
+    _qualifiers(node.qualifiers)
+    need(isinstance(node.type, SetType | SeqType | BagType), f"{node.type} is no set, sequence or bag")
+    item = item_of(node.type)
+    assert item is not None
+    must_be(node.element, item, "the element")
+
+
+def _map_comprehension(node: nodes.MapComprehension) -> None:
+    _qualifiers(node.qualifiers)
+    kind = of(node.type, MapType, "the node")
+    must_be(node.key, kind.key, "the key")
+    must_be(node.value, kind.value, "the value")
+
+
+def _aggregate(node: nodes.Aggregate) -> None:
+    _qualifiers(node.qualifiers)
+    need(node.default is None or node.which in ("min", "max"), f"a {node.which} has no default")
+    need((node.body is None) == (node.which == "count"), f"a {node.which} with a wrong body")
+    if node.which in ("sum", "count"):
+        has(node, INT)
+    ordered(node.type)
+    for expression, what in ((node.body, "the body"), (node.default, "the default")):
+        if expression is not None:
+            must_be(expression, node.type, what)
+
+
+def _fold(node: nodes.Fold) -> None:
+    need(len(node.accumulators) == len(node.initial), "accumulators and initial values do not pair up")
+    each(node.initial, of(node.type, TupleType, "the node").items, "initial value")
+    collection(node.domain)
+    must_be(node.body, node.type, "the body")
+    if node.until is not None:
+        must_be(node.until, BOOL, "the condition")
+
+
+RULES: dict[type[Any], Rule] = {
+    nodes.Literal: _literal,
+    nodes.Constant: _free,
+    nodes.Local: _free,
+    nodes.Let: _let,
+    nodes.If: _if,
+    nodes.Stuck: _free,
+    nodes.Call: _free,
+    nodes.Not: _not,
+    nodes.And: _connective,
+    nodes.Or: _connective,
+    nodes.Equal: _equal,
+    nodes.Less: _less,
+    nodes.Arithmetic: _arithmetic,
+    nodes.Extreme: _extreme,
+    nodes.MakeRecord: _make_record,
+    nodes.Field: _field,
+    nodes.Update: _update,
+    nodes.Is: _is,
+    nodes.As: _as,
+    nodes.Coerce: _coerce,
+    nodes.MakeTuple: _make_tuple,
+    nodes.Item: _item,
+    nodes.MakeSeq: _make_seq,
+    nodes.Concat: _concat,
+    nodes.Index: _index,
+    nodes.Slice: _slice,
+    nodes.Range: _range,
+    nodes.Zip: _zip,
+    nodes.Enumerate: _enumerate,
+    nodes.Length: _length,
+    nodes.Member: _member,
+    nodes.Every: _every,
+    nodes.MakeSet: _make_set,
+    nodes.SetOperation: _set_operation,
+    nodes.Subset: _subset,
+    nodes.Subsets: _subsets,
+    nodes.Fill: _fill,
+    nodes.Get: _get,
+    nodes.Put: _put,
+    nodes.Keys: _keys,
+    nodes.CountOf: _count_of,
+    nodes.BagAdd: _bag_change,
+    nodes.BagRemove: _bag_change,
+    nodes.BagOperation: _bag_operation,
+    nodes.BagIncluded: _bag_included,
+    nodes.Total: _total,
+    nodes.Support: _support,
+    nodes.Quantifier: _quantifier,
+    nodes.Comprehension: _comprehension,
+    nodes.MapComprehension: _map_comprehension,
+    nodes.Aggregate: _aggregate,
+    nodes.Fold: _fold,
+}
+"""One row for each class of expression; a test fails while one is missing."""

@@ -13,7 +13,7 @@ from hypothesis import HealthCheck, assume, given, settings
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.interpreter.system import InterpretedSystem
-from checker.compiler.ir.passes.bodies import bodies
+from checker.compiler.ir.passes.bodies import outside_functions
 from checker.compiler.ir.passes.pipeline import PASSES
 from checker.compiler.ir.verify import verify
 from checker.compiler.ir.walk import NODES, everything
@@ -71,7 +71,8 @@ def test_generated_programs_have_every_class_of_node(tmp_path: Path) -> None:
             program = compile_model(declare(load(model_source(Chance.seeded(seed)), tmp_path)))
         except SpecError:
             continue
-        found |= {type(node) for body in bodies(program) for node in everything(body)}
+        bodies = [*outside_functions(program), *(function.body for function in program.functions)]
+        found |= {type(node) for body in bodies for node in everything(body)}
     assert {cls.__name__ for cls in NODES if cls not in found} == set()
 
 

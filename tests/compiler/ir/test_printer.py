@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from checker.compiler.ir.printer import printed
-from checker.compiler.ir.printing import ROWS
+from checker.compiler.ir.printer import ROWS, printed
 from checker.compiler.ir.walk import NODES
 from tests.compiler.ir.samples import PROGRAM
 from tests.conftest import Golden

@@ -42,8 +42,7 @@ from checker.compiler.ir.nodes import (
     With,
 )
 from checker.compiler.ir.program import Choice, Function, Predicate, Transition, Variable
-from checker.compiler.ir.rules import RULES
-from checker.compiler.ir.verify import verify
+from checker.compiler.ir.verify import RULES, verify
 from checker.compiler.ir.walk import NODES
 from checker.lang.errors import InternalError
 from checker.lang.types import IntType, NoneType, SeqType, SetType, TupleType, UnionType

@@ -84,12 +84,6 @@ def outside_functions(program: Program) -> Iterator[Expr]:
     yield from program.conditions()
 
 
-def bodies(program: Program) -> Iterator[Expr]:
-    """Every expression of a program that stands by itself."""
-    yield from outside_functions(program)
-    yield from (function.body for function in program.functions)
-
-
 def is_literal(node: Expr, value: Any) -> bool:
     """Whether an expression is this very value, True not being 1."""
     return isinstance(node, Literal) and type(node.value) is type(value) and bool(node.value == value)

@@ -6,23 +6,21 @@ to be stuck: Python would have evaluated it.
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Callable
 from typing import Any
 
 from attrs import evolve
 
 from checker.compiler.ir import nodes
-from checker.compiler.ir.demands import holds_identity
 from checker.compiler.ir.nodes import Expr, For, Literal, Qualifier, Where, With
 from checker.compiler.ir.passes.bodies import Knowing, is_literal, negated, truth, with_bodies
 from checker.compiler.ir.passes.facts import Facts
-from checker.compiler.ir.passes.known import RULES as KNOWN
-from checker.compiler.ir.passes.known import NotKnown
 from checker.compiler.ir.program import RUNNING, Program
 from checker.compiler.ir.scopes import free
-from checker.compiler.ir.typing import fits, option_for, same
+from checker.compiler.ir.typing import fits, holds_identity, option_for, options, same
 from checker.compiler.ir.walk import rebuilt, transformed
-from checker.lang.types import BagType, RecordType, SeqType, SetType, TupleType, UnionType
+from checker.lang.types import BagType, FiniteType, RecordType, SeqType, SetType, TupleType, UnionType
 from checker.lang.values import Bag
 
 
@@ -51,7 +49,7 @@ class _Folder:
 
 def computed(node: Expr) -> Expr:
     """The literal that an operation on literals comes to, or the operation as it is."""
-    rule = KNOWN.get(type(node))
+    rule = EVALUATORS.get(type(node))
     if rule is None:
         return node
     try:
@@ -294,3 +292,85 @@ RULES: dict[type[Any], Rule] = {
     nodes.Aggregate: _aggregate,
 }
 """What each class of node may become, its operands being folded; others only by `known`."""
+
+
+# -- operations on literals ------------------------------------------------------------------------
+
+
+class NotKnown(Exception):
+    """No value is known for an expression."""
+
+
+def value_of(node: Expr) -> Any:
+    """The value of a literal; NotKnown for anything else."""
+    if isinstance(node, Literal):
+        return node.value
+    raise NotKnown
+
+
+def values_of(found: tuple[Expr, ...]) -> list[Any]:
+    """The values of some literals."""
+    return [value_of(node) for node in found]
+
+
+_ARITHMETIC: dict[str, Callable[[Any, Any], Any]] = {
+    "+": operator.add,
+    "-": operator.sub,
+    "*": operator.mul,
+    "//": operator.floordiv,
+    "%": operator.mod,
+}
+
+
+def _evaluate_arithmetic(node: nodes.Arithmetic) -> Any:
+    left, right = value_of(node.left), value_of(node.right)
+    if node.operator not in _ARITHMETIC or (right == 0 and node.operator in ("//", "%")):
+        raise NotKnown
+    return _ARITHMETIC[node.operator](left, right)
+
+
+def _evaluate_less(node: nodes.Less) -> Any:
+    left, right = value_of(node.left), value_of(node.right)
+    return left < right if node.strict else left <= right
+
+
+def _evaluate_extreme(node: nodes.Extreme) -> Any:
+    return (min if node.which == "min" else max)(values_of(node.operands))
+
+
+def _evaluate_is(node: nodes.Is) -> Any:
+    """Decided by which option the value has without regard to bounds."""
+    return option_of(value_of(node.value), node.value.type) == node.option
+
+
+def _evaluate_as(node: nodes.As) -> Any:
+    value = value_of(node.value)
+    if option_of(value, node.value.type) != node.type:
+        raise NotKnown
+    return value
+
+
+def option_of(value: Any, kind: FiniteType) -> FiniteType:
+    """The option of a union that a value belongs to, within its bounds or not."""
+    for option in options(kind):
+        fault = option.fault(value)
+        if fault is None or fault.bound is not None:
+            return option
+    raise NotKnown
+
+
+EVALUATORS: dict[type[Any], Callable[[Any], Any]] = {
+    nodes.Not: lambda n: not value_of(n.operand),
+    nodes.Equal: lambda n: value_of(n.left) == value_of(n.right),
+    nodes.Less: _evaluate_less,
+    nodes.Arithmetic: _evaluate_arithmetic,
+    nodes.Extreme: _evaluate_extreme,
+    nodes.Is: _evaluate_is,
+    nodes.As: _evaluate_as,
+    nodes.Coerce: lambda n: value_of(n.value),
+    nodes.Length: lambda n: len(value_of(n.collection)),
+    nodes.Member: lambda n: value_of(n.item) in value_of(n.collection),
+}
+
+
+"""Handlers that compute the value of an operation on literals, or raise `NotConstant`, also if it would be stuck."""

@@ -2,23 +2,30 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
+
 from attrs import evolve
 
-from checker.compiler.ir.nodes import Call
+from checker.compiler.ir.nodes import Call, Expr
 from checker.compiler.ir.passes.bodies import outside_functions
-from checker.compiler.ir.program import Program
+from checker.compiler.ir.program import Function, Program
 from checker.compiler.ir.walk import everything
 
 
 def drop_unused(program: Program) -> Program:
-    """The program without functions that no action or predicate leads to."""
+    """Remove the functions that no action or predicate calls, directly or indirectly."""
+    used = reachable_functions(outside_functions(program), program.functions)
+    return program if len(used) == len(program.functions) else evolve(program, functions=used)
+
+
+def reachable_functions(roots: Iterable[Expr], functions: Sequence[Function]) -> tuple[Function, ...]:
+    """Return the functions that the root expressions call, directly or indirectly, in their original order."""
+    definitions = {function.name: function for function in functions}
     used: set[str] = set()
-    waiting = list(outside_functions(program))
-    while waiting:
-        for node in everything(waiting.pop()):
+    worklist = list(roots)
+    while worklist:
+        for node in everything(worklist.pop()):
             if isinstance(node, Call) and node.function not in used:
                 used.add(node.function)
-                waiting.append(program.function(node.function).body)
-    if len(used) == len(program.functions):
-        return program
-    return evolve(program, functions=tuple(f for f in program.functions if f.name in used))
+                worklist.append(definitions[node.function].body)
+    return tuple(function for function in functions if function.name in used)
