@@ -1,8 +1,4 @@
-"""How values of each type are reached in C: the layout, seen from expressions.
-
-It turns the layout's names and operations into `Value`s with what is known about them.  Knows
-representations, and no nodes but the names of fields.
-"""
+"""Builds `Value`s for the fields, items and map slots of C structs, with the integer range that each can hold."""
 
 from __future__ import annotations
 
@@ -30,7 +26,7 @@ from checker.native.layout.shapes import storage_bits
 
 
 class Access:
-    """The types of one program, for the code that is made of its expressions."""
+    """The expression emitter's view of a program's type layouts."""
 
     boolean = BOOL
     canonical = staticmethod(order)
@@ -44,61 +40,63 @@ class Access:
         self.can_escape = layouts.can_escape
         self.size = layouts.universe
 
-    def bits(self, kind: IntType) -> int:
-        """How many bits an integer of this type has where it is stored."""
-        return storage_bits(kind)
+    def bits(self, type_: IntType) -> int:
+        """Return the width of the C integer that stores this type."""
+        return storage_bits(type_)
 
-    def base_name(self, kind: FiniteType) -> str:
-        """A name for a variable that has none in the spec."""
-        wanted = BASE_NAMES.get(type(kind))
-        return wanted or snake(self.name(kind))
+    def base_name(self, type_: FiniteType) -> str:
+        """Suggest a name for a temporary of this type."""
+        name = BASE_NAMES.get(type(type_))
+        return name or snake(self.name(type_))
 
-    def most(self, kind: SetType) -> int:
-        """More members than this no set of the type has in C."""
-        return self.layouts.capacity(kind) if self.representation(kind) == "array" else self.size(kind.item)
+    def most(self, type_: SetType) -> int:
+        """Return the maximum number of members that the C representation of a set type can hold."""
+        return (
+            self.layouts.capacity(type_) if self.representation(type_) == "array" else self.size(type_.item)
+        )
 
-    def is_own_rank(self, kind: FiniteType) -> bool:
-        """Whether values of the type are held as their rank."""
-        return isinstance(kind, SortType | EnumType | BoolType)
+    def is_own_rank(self, type_: FiniteType) -> bool:
+        """True if C represents each value of the type by its rank."""
+        return isinstance(type_, SortType | EnumType | BoolType)
 
-    def stored(self, text: str, kind: FiniteType) -> Value:
-        """What a field or an item holds."""
-        if not isinstance(kind, IntType):
-            return Value(text, kind, wide=False)
-        bits = self.bits(kind)
-        return Value(text, kind, low=-(2 ** (bits - 1)), high=2 ** (bits - 1) - 1, wide=bits == 64)
+    def stored(self, text: str, type_: FiniteType) -> Value:
+        """Wrap a struct field or array item as a `Value`. An integer gets the range of its storage type."""
+        if not isinstance(type_, IntType):
+            return Value(text, type_, wide=False)
+        bits = self.bits(type_)
+        return Value(text, type_, low=-(2 ** (bits - 1)), high=2 ** (bits - 1) - 1, wide=bits == 64)
 
-    def interval(self, kind: FiniteType) -> tuple[int, int]:
-        """In which interval the integers of a collection of such items lie."""
-        value = self.stored("", kind)
+    def interval(self, type_: FiniteType) -> tuple[int, int]:
+        """Return the smallest and largest integer that the storage for this type can hold."""
+        value = self.stored("", type_)
         return value.low, value.high
 
-    # -- members of structs --
+    # -- struct members --
 
     def field(self, record: Value, name: str) -> Value:
-        """A field of a record."""
+        """Return a field of a record."""
         assert isinstance(record.type, RecordType)
-        kind = dict(record.type.fields)[name]
-        return self.stored(record.member(self.layouts.field(record.type, name)), kind)
+        type_ = dict(record.type.fields)[name]
+        return self.stored(record.member(self.layouts.field(record.type, name)), type_)
 
-    def item(self, value: Value, place: int) -> Value:
-        """An item of a tuple of fixed length."""
+    def item(self, value: Value, index: int) -> Value:
+        """Return an item of a fixed-length tuple."""
         assert isinstance(value.type, TupleType)
-        return self.stored(value.member(f"item_{place}"), value.type.items[place])
+        return self.stored(value.member(f"item_{index}"), value.type.items[index])
 
-    def item_of(self, sequence: Value, place: str) -> Value:
-        """An item of a sequence at a place that is surely there."""
+    def item_of(self, sequence: Value, index: str) -> Value:
+        """Return an item of a sequence without a bounds check. The index must be valid."""
         assert isinstance(sequence.type, SeqType)
-        return self.stored(f"{sequence.member('item')}[{place}]", sequence.type.item)
+        return self.stored(f"{sequence.member('item')}[{index}]", sequence.type.item)
 
     def length(self, sequence: Value) -> Value:
-        """How many items a sequence has."""
+        """Return the length of a sequence."""
         return Value(sequence.member("length"), INT, low=0, high=v.INT32_HIGH - 1, wide=False)
 
-    def at_slot(self, values: Value, slot: str) -> Value:
-        """The value of a map at a slot."""
-        assert isinstance(values.type, MapType)
-        return self.stored(f"{values.member('at')}[{slot}]", values.type.value)
+    def at_slot(self, mapping: Value, slot: str) -> Value:
+        """Return the value that a map stores at a slot index."""
+        assert isinstance(mapping.type, MapType)
+        return self.stored(f"{mapping.member('at')}[{slot}]", mapping.type.value)
 
 
 BASE_NAMES: dict[type, str] = {
@@ -111,4 +109,4 @@ BASE_NAMES: dict[type, str] = {
     TupleType: "pair",
     UnionType: "value",
 }
-"""Names for variables that have none in the spec, by the kind of their type; else the type's name."""
+"""Names for temporaries, by class of type. Other temporaries are named after their C type."""

@@ -1,7 +1,7 @@
-"""Actions, initial states and properties in C: the functions of a model that the search calls.
+"""Emits the C functions that the search calls: actions, initial states and properties.
 
-An action is one function: a loop for each choice, its guards as soon as they can be asked, and the
-body, which hands each successor to the search.
+Each action becomes one function with a nested loop per parameter. A guard is tested as soon as the parameters
+it needs are bound, and the innermost body passes each successor to the search.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ from checker.native.layout.bounds import sites
 def transition(
     unit: Unit, action: Transition, call: str, before: Callable[[Body, Value], None] | None = None
 ) -> str:
-    """Emit an action or a source of initial states; the name of its function.
+    """Emit the C function for an action or an initial-state generator, and return its name.
 
-    `before` writes what is to be done with a successor before it is handed over.
+    `before` emits code that runs on each successor before it is passed to the runtime function `call`.
     """
     body = Body(unit, ROWS)
     parameters = []
     if action.state is not None:
         parameters.append(body.declare_parameter(action.state, unit.program.state))
-    leave = "continue;" if action.choices else "return;"
-    sink = SuccessorSink(unit.program.state, leave, call, before)
+    exit_statement = "continue;" if action.choices else "return;"
+    sink = SuccessorSink(unit.program.state, exit_statement, call, before)
     _choose(body, action, 0, lambda: body.deliver(action.body, sink))
     name = unit.c_name("action", action.name)
     body.finish(name, "void", parameters, described(_signature(action), action.doc, action.at), worker=True)
@@ -41,51 +41,54 @@ def transition(
 
 
 def _signature(action: Transition) -> str:
-    """The action as the spec declares it."""
+    """Format an action's signature as the spec declares it."""
     parameters = [f"{action.state}: State"] if action.state is not None else []
     parameters += [f"{choice.name}: {choice.type}" for choice in action.choices]
-    kind = "action" if action.state is not None else "initial"
-    return f"{kind} {action.name}({', '.join(parameters)})"
+    keyword = "action" if action.state is not None else "initial"
+    return f"{keyword} {action.name}({', '.join(parameters)})"
 
 
-def _choose(body: Body, action: Transition, fixed: int, inside: Callable[[], None]) -> None:
-    """The loops over the choices from one on, each with the guards that it decides."""
-    leave = "continue;" if fixed else "return;"
+def _choose(body: Body, action: Transition, bound_count: int, emit_body: Callable[[], None]) -> None:
+    """Emit the loops over the parameters from index `bound_count` on, testing each guard as early as possible."""
+    leave = "continue;" if bound_count else "return;"
     for after, guard in action.guards:
-        if after == fixed:
+        if after == bound_count:
             test = negated(body.value(guard))
             body.write(f"if ({test.text}) {leave}")
             body.assume(guard, True)
-    if fixed == len(action.choices):
-        inside()
+    if bound_count == len(action.choices):
+        emit_body()
         return
-    choice = action.choices[fixed]
-    with kept_over(body, action, fixed):
-        _each(body, choice, lambda: _choose(body, action, fixed + 1, inside))
+    choice = action.choices[bound_count]
+    with kept_over(body, action, bound_count):
+        _each(body, choice, lambda: _choose(body, action, bound_count + 1, emit_body))
 
 
-def _each(body: Body, choice: Choice, inside: Callable[[], None]) -> None:
+def _each(body: Body, choice: Choice, emit_body: Callable[[], None]) -> None:
     if choice.domain is not None and not _holds_only_valid(choice):
-        inside = _checked(body, choice, inside)
+        emit_body = _checked(body, choice, emit_body)
     if choice.domain is None:
-        loops.all_of(body, choice.name, choice.type, inside)
+        loops.all_of(body, choice.name, choice.type, emit_body)
     elif choice.subsets:
         assert isinstance(choice.type, SetType)
-        subsets.each_subset(body, choice.name, choice.domain, choice.type, inside)
+        subsets.each_subset(body, choice.name, choice.domain, choice.type, emit_body)
     else:
-        ranges.each(body, choice.name, choice.domain, inside)
+        ranges.each(body, choice.name, choice.domain, emit_body)
 
 
 def _holds_only_valid(choice: Choice) -> bool:
-    """Whether a domain is a field of the state, all of whose items have the type of the choice."""
+    """True if the domain is a state field whose items already have the parameter's type."""
     domain = choice.domain
     if not isinstance(domain, Field) or not isinstance(domain.record, Local) or choice.subsets:
         return False
     return subsets.item_type(domain.type) == choice.type
 
 
-def _checked(body: Body, choice: Choice, inside: Callable[[], None]) -> Callable[[], None]:
-    """What a domain gives must belong to the type of the parameter; the host says so if it does not."""
+def _checked(body: Body, choice: Choice, emit_body: Callable[[], None]) -> Callable[[], None]:
+    """Wrap a loop body so that it first converts the domain's item to the parameter's type.
+
+    An out-of-bounds item escapes, so that CPython reports the error.
+    """
     bounded = bool(sites(body.types.layouts, choice.type))
 
     def check_first() -> None:
@@ -93,27 +96,27 @@ def _checked(body: Body, choice: Choice, inside: Callable[[], None]) -> Callable
         body.known[choice.name] = value
         if bounded:
             body.write(f"if ({body.outside(value)}) {body.escape()}")
-        inside()
+        emit_body()
 
     return check_first
 
 
 def _held_as(body: Body, value: Value, choice: Choice) -> Value:
-    """What a domain gives, held as C holds the type of the parameter."""
+    """Convert an item of a domain to the C type of the parameter."""
     if body.types.name(value.type) == body.types.name(choice.type):
         return value.typed(choice.type)
     value = body.materialised(value)
-    given = body.argument(value)
-    kinds = (value.type, choice.type)
+    argument = body.argument(value)
+    types = (value.type, choice.type)
     if body.types.is_scalar(choice.type):
-        return body.named(Value(body.operation("coerce", kinds, given), choice.type), choice.name)
-    place = body.variable(choice.type, choice.name)
-    body.write(body.operation("coerce", kinds, place.address, given) + ";")
-    return place
+        return body.named(Value(body.operation("coerce", types, argument), choice.type), choice.name)
+    dest = body.variable(choice.type, choice.name)
+    body.write(body.operation("coerce", types, dest.address, argument) + ";")
+    return dest
 
 
 def predicate(unit: Unit, property_: Predicate) -> str:
-    """Emit a property, boundary or final predicate; the name of its function."""
+    """Emit the C function for a property, boundary or final-state predicate, and return its name."""
     body = Body(unit, ROWS)
     parameters = [body.declare_parameter(state, unit.program.state) for state in property_.states]
     body.deliver(property_.body, Return(property_.body.type, scalar=True))
@@ -127,11 +130,11 @@ def predicate(unit: Unit, property_: Predicate) -> str:
     return name
 
 
-# -- what the search calls ------------------------------------------------------------------------
+# -- the runtime's interface -----------------------------------------------------------------------
 
 
 def interface(unit: Unit) -> str:
-    """The functions of model.h, which call those of the model by number."""
+    """Emit the functions that model.h declares, which dispatch by number to the model's actions and properties."""
     program = unit.program
     initial = [transition(unit, source, "found_initial") for source in program.initial]
     actions = [
@@ -175,8 +178,8 @@ def _successors(functions: list[str]) -> str:
     )
 
 
-def _numbered(unit: Unit, kind: PropertyKind, shape: tuple[str, str]) -> str:
-    parameters, arguments = shape
+def _numbered(unit: Unit, kind: PropertyKind, signature: tuple[str, str]) -> str:
+    parameters, arguments = signature
     names = [predicate(unit, p) for p in unit.program.asked(kind)]
     cases = "".join(f"    case {n}: return {name}({arguments});\n" for n, name in enumerate(names))
     unused = "" if names else "".join(f"    (void){name.strip()};\n" for name in arguments.split(","))
@@ -187,13 +190,15 @@ def _numbered(unit: Unit, kind: PropertyKind, shape: tuple[str, str]) -> str:
 
 
 def _either(unit: Unit, program: Program) -> list[str]:
-    """The boundary, inside which all its predicates hold, and final states, of which one does."""
-    made = []
-    for name, predicates, joined in (
+    """Emit `model_inside`, the conjunction of the boundary predicates, and `model_final`, the disjunction of
+    the final ones.
+    """
+    functions = []
+    for name, predicates, operator in (
         ("model_inside", program.boundary, " && "),
         ("model_final", program.final, " || "),
     ):
         if predicates:
-            test = joined.join(f"{predicate(unit, p)}(s)" for p in predicates)
-            made.append(f"static bool {name}(const State *s)\n{{\n    return {test};\n}}\n")
-    return made
+            test = operator.join(f"{predicate(unit, p)}(s)" for p in predicates)
+            functions.append(f"static bool {name}(const State *s)\n{{\n    return {test};\n}}\n")
+    return functions

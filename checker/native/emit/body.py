@@ -1,8 +1,9 @@
-"""One C function in the making: its names, what is known at this point, and the way to its nodes.
+"""The state of one C function during emission: its statements, variable bindings and known facts.
 
-The rule kept: what may escape says so (`worker`), so that the unit knows which functions take the
-worker, and whether anything escapes at all.  Which node becomes what is in the tables of the
-modules beside this one, gathered in `table.py`; `Body` only looks them up.
+Invariant: any code that can escape sets `Body.escapes`. The unit uses this to decide which functions take the
+worker, and whether the model can escape at all.
+
+`Body` dispatches on the class of each IR node through the tables that `handlers.py` collects.
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ from checker.native.emit.value import (
 from checker.native.emit.writer import Writer
 
 HARMLESS = (And, Constant, Equal, Every, Field, Is, Keys, Literal, Local, MakeSet, Not, Or, SetOperation)
-"""Nodes that always have a value if their operands have."""
+"""IR nodes whose evaluation cannot fail unless an operand's does."""
 
 _PATH = re.compile(r"\w+((->|\.)\w+|\[\w+\])*")
 
@@ -61,33 +62,36 @@ Fact = tuple[Expr, FiniteType]
 
 
 class Sink:
-    """What takes a value; `place` is the lvalue in which to build an aggregate, if there is one."""
+    """The destination of an expression in tail position. `dest` is the lvalue to build an aggregate in, if any.
+
+    If `exits` is true, the sink's code ends with a jump, so the statements after it need no `else`.
+    """
 
     leaves = False
     place: Value | None = None
 
     def takes(self, body: Body, node: Expr) -> bool:
-        """Whether the sink has emitted this node in a way of its own."""
+        """Emit a node in a way specific to this sink, if there is one. Returns True if the node was emitted."""
         return False
 
     def accept(self, body: Body, value: Value) -> None:
-        """Take a value that is there."""
+        """Emit the code that consumes a computed value."""
         raise NotImplementedError
 
     def built(self, body: Body) -> None:
-        """The value now lies in `place`."""
+        """Emit the code that follows once an aggregate has been built in `dest`."""
 
 
 class Into(Sink):
-    """A variable or a field: `stored` if integers may be narrower there than 64 bits."""
+    """A sink that assigns to an lvalue. `stored` marks a field or item, where integers may be narrower than 64 bits."""
 
-    def __init__(self, place: Value, *, stored: bool = False) -> None:
-        self.target = place
-        self.place = place
+    def __init__(self, dest: Value, *, stored: bool = False) -> None:
+        self.target = dest
+        self.place = dest
         self.stored = stored
 
     def accept(self, body: Body, value: Value) -> None:
-        """Assign it, return it, or hand it over."""
+        """Assign the value to the target, unless it is the target itself."""
         if value.text != self.target.text:
             source = body.materialised(value)
             text = body.narrowed(source, self.target.type) if self.stored else source.text
@@ -98,15 +102,15 @@ class Into(Sink):
 
 @frozen
 class Kept:
-    """Where the value of a call is kept, and the flag that says that it is there."""
+    """The variable that caches the result of a loop-invariant call, and the flag that is set once it is computed."""
 
     place: Value
     flag: Value
 
     def value(self, body: Body, node: Call) -> Value:
-        """The value, computed here unless it was before."""
+        """Emit code that evaluates the call on first use, and return the cached result."""
         others = body.once
-        body.once = {call: kept for call, kept in others.items() if call != node}
+        body.once = {call: cached for call, cached in others.items() if call != node}
         with body.writer.block(f"if (!{self.flag.text})"):
             body.deliver(node, Into(self.place))
             body.write(f"{self.flag.text} = true;")
@@ -116,7 +120,11 @@ class Kept:
 
 @frozen
 class Rows:
-    """The tables from node class to emission: as a value, built in place, or in tail position."""
+    """The handler tables, keyed by IR node class.
+
+    `values` emit a node as an expression, `builds` write it to an lvalue, and `tails` emit it in tail
+    position.
+    """
 
     values: dict[type[Any], Callable[[Body, Any], Value]]
     builds: dict[type[Any], Callable[[Body, Any, Value], None]]
@@ -124,12 +132,12 @@ class Rows:
 
 
 class Body:
-    """The body of one C function."""
+    """Emits the body of one C function."""
 
-    def __init__(self, unit: Unit, rows: Rows) -> None:
+    def __init__(self, unit: Unit, handlers: Rows) -> None:
         self.unit = unit
         self.types = unit.types
-        self.rows = rows
+        self.rows = handlers
         self.writer = Writer()
         self.names = Names(unit.reserved)
         self.known: dict[str, Value] = {}
@@ -143,91 +151,99 @@ class Body:
     # -- nodes --
 
     def value(self, node: Expr, hint: str = "") -> Value:
-        """The node as a C expression, after the statements that it needs."""
+        """Emit the statements that a node needs and return its value as a C expression. `hint` names any temporary."""
         if isinstance(node, Call) and node in self.once:
             return self.once[node].value(self, node)
-        known = self.fold_constant(node)
-        if known is not None:
-            return known
-        row = self.rows.values.get(type(node))
+        constant = self.fold_constant(node)
+        if constant is not None:
+            return constant
+        handler = self.rows.values.get(type(node))
         self.hint = hint
-        if row is not None:
-            return row(self, node)
-        place = self.variable(node.type, hint)
-        self.deliver(node, Into(place))
-        return place
+        if handler is not None:
+            return handler(self, node)
+        dest = self.variable(node.type, hint)
+        self.deliver(node, Into(dest))
+        return dest
 
     def deliver(self, node: Expr, sink: Sink) -> None:
-        """Emit the node in tail position."""
+        """Emit a node in tail position, sending its value to a sink."""
         if sink.takes(self, node):
             return
         if isinstance(node, Call) and node in self.once:
             sink.accept(self, self.value(node))
             return
-        kind = type(node)
+        node_class = type(node)
         if sink.place is not None and self._holds_nothing(node, sink.place):
             sink.built(self)
             return
-        known = self.fold_constant(node)
-        if known is not None:
-            sink.accept(self, known)
-        elif kind in self.rows.tails:
-            self.rows.tails[kind](self, node, sink)
-        elif sink.place is not None and kind in self.rows.builds and not self.types.is_scalar(node.type):
-            self.rows.builds[kind](self, node, sink.place)
+        constant = self.fold_constant(node)
+        if constant is not None:
+            sink.accept(self, constant)
+        elif node_class in self.rows.tails:
+            self.rows.tails[node_class](self, node, sink)
+        elif (
+            sink.place is not None and node_class in self.rows.builds and not self.types.is_scalar(node.type)
+        ):
+            self.rows.builds[node_class](self, node, sink.place)
             sink.built(self)
         else:
             sink.accept(self, self.value(node))
 
-    def _holds_nothing(self, node: Expr, place: Value) -> bool:
-        """Write None, or an empty collection, by its tag or length alone.  To copy all its room takes longer than most
-        that leads to it."""
+    def _holds_nothing(self, node: Expr, dest: Value) -> bool:
+        """If the node is None or an empty collection, set only the tag or length of `dest` and return True.
+
+        Copying the whole struct would usually cost more than the rest of the computation.
+        """
         while isinstance(node, Coerce):
             node = node.value
         if not isinstance(node, Literal):
             return False
-        held = self.types.representation(place.type)
-        if held == "union" and node.value is None:
-            self.begin_option(place, NoneType())
-        elif held in ("sequence", "array", "bag") and isinstance(node.value, Sized) and len(node.value) == 0:
-            self.write(self.operation("empty", (place.type,), place.address) + ";")
+        representation = self.types.representation(dest.type)
+        if representation == "union" and node.value is None:
+            self.begin_option(dest, NoneType())
+        elif (
+            representation in ("sequence", "array", "bag")
+            and isinstance(node.value, Sized)
+            and len(node.value) == 0
+        ):
+            self.write(self.operation("empty", (dest.type,), dest.address) + ";")
         else:
             return False
         return True
 
-    def into(self, node: Expr, place: Value, *, stored: bool = False) -> None:
-        """Write the value of the node to an lvalue."""
-        self.deliver(node, Into(place, stored=stored))
+    def into(self, node: Expr, dest: Value, *, stored: bool = False) -> None:
+        """Emit code that writes the value of a node to an lvalue."""
+        self.deliver(node, Into(dest, stored=stored))
 
-    def aside(self, node: Expr, deeper: int = 0) -> tuple[Value, list[str]]:
-        """The value, and the statements it needs, which are not yet written."""
+    def aside(self, node: Expr, extra_depth: int = 0) -> tuple[Value, list[str]]:
+        """Compile a node without adding to the function. Returns its value and the statements that it needs."""
         with self.writer.aside() as lines:
-            self.writer.depth += deeper
+            self.writer.depth += extra_depth
             value = self.value(node)
-            self.writer.depth -= deeper
+            self.writer.depth -= extra_depth
         return value, lines
 
     def needs_statements(self, node: Expr) -> bool:
-        """Whether the value of the node takes more than an expression; tried out, and undone."""
+        """True if a node cannot be compiled to a single C expression. Emits nothing."""
         with self.trial():
             _, lines = self.aside(node)
         return bool(lines)
 
     @contextmanager
     def trial(self) -> Iterator[None]:
-        """What is emitted inside leaves no trace in names and knowledge."""
-        before = self.names.copy(), dict(self.known), self.escapes
+        """Restore the names, bindings and escape flag on exit, so that code can be compiled speculatively."""
+        saved = self.names.copy(), dict(self.known), self.escapes
         try:
             yield
         finally:
-            self.names, self.known, self.escapes = before
+            self.names, self.known, self.escapes = saved
 
-    def written(self, write: Callable[[], None], deeper: int = 1) -> list[str]:
-        """The statements of a part, written aside and deeper."""
+    def written(self, write: Callable[[], None], extra_depth: int = 1) -> list[str]:
+        """Run `write` and return the statements that it emits instead of adding them to the function."""
         with self.writer.aside() as lines:
-            self.writer.depth += deeper
+            self.writer.depth += extra_depth
             write()
-            self.writer.depth -= deeper
+            self.writer.depth -= extra_depth
         return lines
 
     # -- statements and names --
@@ -242,33 +258,33 @@ class Body:
         self.unit.add_function(name, result, parameters, self.writer.lines, comment)
 
     def write(self, line: str) -> None:
-        """Add a statement."""
+        """Append a statement to the function."""
         self.writer.write(line)
 
-    def variable(self, kind: FiniteType, hint: str = "", start: str = "") -> Value:
-        """A new local variable of a type."""
-        name = self.names.fresh(hint or self.types.base_name(kind))
-        self.write(f"{self.types.name(kind)} {name}{' = ' + start if start else ''};")
-        return Value(name, kind)
+    def variable(self, type_: FiniteType, hint: str = "", initial: str = "") -> Value:
+        """Declare a new local variable, initialised to `initial` if given."""
+        name = self.names.fresh(hint or self.types.base_name(type_))
+        self.write(f"{self.types.name(type_)} {name}{' = ' + initial if initial else ''};")
+        return Value(name, type_)
 
-    def declare_parameter(self, name: str, kind: FiniteType) -> str:
+    def declare_parameter(self, name: str, type_: FiniteType) -> str:
         """Bind an IR variable to a new C parameter and return the parameter's declaration."""
         c_name = self.names.fresh(name)
-        self.known[name] = Value(c_name, kind) if self.types.is_scalar(kind) else at_pointer(c_name, kind)
-        return self.types.layouts.parameter(kind, c_name)
+        self.known[name] = Value(c_name, type_) if self.types.is_scalar(type_) else at_pointer(c_name, type_)
+        return self.types.layouts.parameter(type_, c_name)
 
-    def flag(self, hint: str, start: bool) -> Value:
-        """A new truth value that loops may change."""
+    def flag(self, hint: str, initial: bool) -> Value:
+        """Declare and initialise a new Boolean variable."""
         name = self.names.fresh(hint)
-        self.write(f"bool {name} = {'true' if start else 'false'};")
+        self.write(f"bool {name} = {'true' if initial else 'false'};")
         return Value(name, self.types.boolean)
 
     def bound(self, name: str, node: Expr) -> None:
-        """Let a name of the IR stand for the value of a node from here on."""
+        """Evaluate a node and bind an IR variable to the result."""
         self.known[name] = self.named(self.value(node, hint=name), name)
 
     def named(self, value: Value, hint: str) -> Value:
-        """The value under a name of its own, so that it is computed once."""
+        """Store a value in a local variable, unless it is already trivial, so that it is evaluated only once."""
         value = value if value.parts else evolve(value, parts=())
         if value.is_name or value.parts:
             return value
@@ -282,30 +298,30 @@ class Body:
         return Value(name, value.type, low=value.low, high=value.high)
 
     def kept(self, value: Value, hint: str) -> Value:
-        """The value, computed once: a path to a value that never changes is as good as a name."""
+        """Store a value in a local variable unless it is a plain access path, which is cheap and never changes."""
         return value if _PATH.fullmatch(value.text) else self.named(value, hint)
 
     def materialised(self, value: Value) -> Value:
-        """The value as one C object, where it was only known by its items."""
+        """Return a value as a single C object, building the struct if it is a tuple held as separate items."""
         if not value.parts or value.text:
             return value
-        place = self.variable(value.type)
-        for number, part in enumerate(value.parts):
-            Into(self.types.item(place, number), stored=True).accept(self, part)
-        return place
+        dest = self.variable(value.type)
+        for index, item in enumerate(value.parts):
+            Into(self.types.item(dest, index), stored=True).accept(self, item)
+        return dest
 
-    def store(self, value: Value, place: Value) -> None:
-        """Write a value to a field or an item."""
-        Into(place, stored=True).accept(self, value)
+    def store(self, value: Value, dest: Value) -> None:
+        """Assign a value to a struct field or array item, narrowing an integer if necessary."""
+        Into(dest, stored=True).accept(self, value)
 
     # -- constants --
 
-    def literal(self, kind: FiniteType, value: Any) -> Value:
+    def literal(self, type_: FiniteType, value: Any) -> Value:
         """Return a Python value as a C constant. An integer that does not fit in 64 bits emits an escape."""
-        if isinstance(kind, IntType) and not INT64_LOW <= value <= INT64_HIGH:
+        if isinstance(type_, IntType) and not INT64_LOW <= value <= INT64_HIGH:
             self.write(self.escape())
             value = 0
-        return self.unit.literal(kind, value)
+        return self.unit.literal(type_, value)
 
     def fold_constant(self, node: Expr) -> Value | None:
         """Evaluate a node at compile time if it depends only on the model's constants.
@@ -324,48 +340,48 @@ class Body:
         except (Stuck, InternalError, KeyError):
             return None
 
-    # -- values of the layout --
+    # -- maps, arguments and bounds --
 
-    def slot(self, values: Value, key: Value) -> Value:
-        """The value of a map at a key; escapes where there is no such key."""
-        kind = values.type
-        assert isinstance(kind, MapType)
-        if key.place and (key.type == kind.key):
-            return self.types.at_slot(values, key.place)
-        if self.types.is_own_rank(kind.key):
-            return self.types.at_slot(values, key.text)
-        low, high = (kind.key.low, kind.key.high) if isinstance(kind.key, IntType) else (None, None)
+    def slot(self, mapping: Value, key: Value) -> Value:
+        """Return the value of a map at a key. The emitted code escapes if the key is missing."""
+        type_ = mapping.type
+        assert isinstance(type_, MapType)
+        if key.place and (key.type == type_.key):
+            return self.types.at_slot(mapping, key.place)
+        if self.types.is_own_rank(type_.key):
+            return self.types.at_slot(mapping, key.text)
+        low, high = (type_.key.low, type_.key.high) if isinstance(type_.key, IntType) else (None, None)
         if low is not None and high is not None and low <= key.low and key.high <= high:
-            return self.types.at_slot(values, shifted(key, low))
-        text = self.operation("slot", (kind,), self.argument(key))
-        return self.types.at_slot(values, text)
+            return self.types.at_slot(mapping, shifted(key, low))
+        text = self.operation("slot", (type_,), self.argument(key))
+        return self.types.at_slot(mapping, text)
 
     def argument(self, value: Value) -> str:
-        """What to pass to a function for a value."""
+        """Return the C argument that passes a value: a scalar by value, an aggregate by address."""
         return value.text if self.types.is_scalar(value.type) else self.materialised(value).address
 
     def outside(self, value: Value) -> str:
-        """Whether a value leaves the bounds of its type."""
-        kind = value.type
-        if not isinstance(kind, IntType):
-            return self.operation("bound", (kind,), self.argument(value))
+        """Return a C expression that is true if a value is outside the bounds of its type."""
+        type_ = value.type
+        if not isinstance(type_, IntType):
+            return self.operation("bound", (type_,), self.argument(value))
         text = value.within(SHIFT)
-        tests = [f"{text} < {kind.low}"] if kind.low is not None else []
-        tests += [f"{text} > {kind.high}"] if kind.high is not None else []
+        tests = [f"{text} < {type_.low}"] if type_.low is not None else []
+        tests += [f"{text} > {type_.high}"] if type_.high is not None else []
         return " || ".join(tests)
 
     # -- unions --
 
     def is_option(self, value: Value, option: FiniteType) -> Value:
-        """Whether a union holds this option."""
+        """Return a C test of whether a union holds the given option."""
         if self.types.representation(value.type) == "codes":
-            known = self._code_of_none(value, option)
-            if known is not None:
-                return known
+            test = self._code_of_none(value, option)
+            if test is not None:
+                return test
             return Value(self.operation("is", (value.type, option), value.text), BOOL)
-        tag, number = value.member("tag"), self.types.layouts.tag(option)
+        tag, constant = value.member("tag"), self.types.layouts.tag(option)
         return Value(
-            f"{tag} == {number}", BOOL, EQUALITY, inverse=f"{tag} != {number}", inverse_rank=EQUALITY
+            f"{tag} == {constant}", BOOL, EQUALITY, inverse=f"{tag} != {constant}", inverse_rank=EQUALITY
         )
 
     def _code_of_none(self, value: Value, option: FiniteType) -> Value | None:
@@ -376,16 +392,16 @@ class Body:
         return Value(f"{text} == {none}", BOOL, EQUALITY, inverse=f"{text} != {none}", inverse_rank=EQUALITY)
 
     def as_option(self, value: Value, option: FiniteType) -> Value:
-        """What a union holds, where it is known to be this option."""
+        """Return the payload of a union that is known to hold the given option."""
         if isinstance(option, NoneType):
             return Value("0", option)
         if self.types.representation(value.type) == "codes":
             return Value(self.operation("as", (value.type, option), value.text), option)
-        held = Value(value.member("as"), value.type)
-        return self.types.stored(held.member(self.types.layouts.member(option)), option)
+        payloads = Value(value.member("as"), value.type)
+        return self.types.stored(payloads.member(self.types.layouts.member(option)), option)
 
     def checked_option(self, value: Value, option: FiniteType) -> Value:
-        """What a union holds if it is this option; escapes where it is another."""
+        """Return the payload of a union. The emitted code escapes if the union holds another option."""
         assert isinstance(value.type, UnionType)
         if len(value.type.options) == 1:
             return self.as_option(value, option)
@@ -394,114 +410,114 @@ class Body:
             return self.as_option(value, option)
         return Value(self.operation("as", (value.type, option), value.text), option)
 
-    def begin_option(self, place: Value, option: FiniteType) -> Value | None:
-        """Say that a union holds this option; where to put it, unless there is nothing to put."""
-        self.write(f"{place.member('tag')} = {self.types.layouts.tag(option)};")
+    def begin_option(self, dest: Value, option: FiniteType) -> Value | None:
+        """Set the tag of a union and return the lvalue for its payload, or None if the option has no payload."""
+        self.write(f"{dest.member('tag')} = {self.types.layouts.tag(option)};")
         if isinstance(option, NoneType):
             return None
-        held = Value(place.member("as"), place.type)
-        return self.types.stored(held.member(self.types.layouts.member(option)), option)
+        payloads = Value(dest.member("as"), dest.type)
+        return self.types.stored(payloads.member(self.types.layouts.member(option)), option)
 
     # -- escapes --
 
     def escape(self) -> str:
-        """The statement with which the host takes over."""
+        """Return the C statement that hands the evaluation over to CPython, and mark the function as escaping."""
         self.escapes = True
         return "escape(worker);"
 
     def worker(self) -> str:
-        """The first argument of what may escape."""
+        """Return the worker argument for a call that can escape, and mark the function as escaping."""
         self.escapes = True
         return "worker"
 
     def escape_unless(self, test: str) -> None:
-        """Go on only where a condition holds."""
+        """Emit a check that escapes if a C condition is false."""
         self.write(f"if (!({test})) {self.escape()}")
 
-    def operation(self, operation: str, kinds: tuple[FiniteType, ...], *arguments: str) -> str:
-        """A call of an operation of the layout on values of these types."""
-        name = self.types.operation(operation, *kinds)
-        worker = [self.worker()] if self.types.can_escape(operation, *kinds) else []
+    def operation(self, operation: str, types: tuple[FiniteType, ...], *arguments: str) -> str:
+        """Format a C call of a layout operation on values of the given types."""
+        name = self.types.operation(operation, *types)
+        worker = [self.worker()] if self.types.can_escape(operation, *types) else []
         return f"{name}({', '.join([*worker, *arguments])})"
 
     def helper(self, name: str, *arguments: str) -> str:
-        """A call of a function of the prelude that may escape."""
+        """Format a C call of a prelude function that can escape."""
         self.unit.prelude.add(name)
         return f"{name}({', '.join([self.worker(), *arguments])})"
 
-    def narrowed(self, value: Value, kind: FiniteType) -> str:
-        """The text with which a value is stored in a field of a type."""
-        if not isinstance(kind, IntType):
+    def narrowed(self, value: Value, type_: FiniteType) -> str:
+        """Return the C expression that stores a value in a field of this type, with a range check if it may not fit."""
+        if not isinstance(type_, IntType):
             return value.text
-        bits = self.types.bits(kind)
+        bits = self.types.bits(type_)
         low, high = -(2 ** (bits - 1)), 2 ** (bits - 1) - 1
         if bits == 64 or (low <= value.low and value.high <= high):
             return value.text
         return self.helper(f"narrow_{bits}", value.text)
 
     def note_result(self, value: Value) -> None:
-        """Remember in which interval the results of this function lie."""
+        """Widen the known range of the function's result to include a returned value."""
         low, high = self.result or (INT64_HIGH, INT64_LOW)
         self.result = min(low, value.low), max(high, value.high)
 
-    # -- what is known --
+    # -- facts implied by tests --
 
     @contextmanager
     def assuming(self, test: Expr, truth: bool) -> Iterator[None]:
-        """Inside, the test is known to have come out so."""
-        before = self.facts
-        self.facts = before | set(facts(test, truth))
+        """Assume within the `with` block that `test` evaluated to `truth`."""
+        saved = self.facts
+        self.facts = saved | set(facts(test, truth))
         try:
             yield
         finally:
-            self.facts = before
+            self.facts = saved
 
     def assume(self, test: Expr, truth: bool) -> None:
-        """From here on the test is known to have come out so."""
+        """Assume for the rest of the current scope that `test` evaluated to `truth`."""
         self.facts = self.facts | set(facts(test, truth))
 
     @contextmanager
     def scope(self) -> Iterator[None]:
-        """What is assumed inside is forgotten after."""
-        before = self.facts
+        """Discard on exit all assumptions made within the `with` block."""
+        saved = self.facts
         try:
             yield
         finally:
-            self.facts = before
+            self.facts = saved
 
     def may_be_stuck(self, node: Expr) -> bool:
-        """Whether evaluating a node could fail; cautious."""
+        """True if evaluating a node might fail. The answer is conservative."""
         return any(not isinstance(inner, HARMLESS) for inner in everything(node))
 
     def is_known(self, value: Expr, option: FiniteType) -> bool:
-        """Whether a value is known to be of an option of its type."""
+        """True if earlier tests imply that a union-typed expression holds the given option."""
         return (value, option) in self.facts
 
 
 def facts(test: Expr, truth: bool) -> Iterator[Fact]:
-    """Which options values are known to have where a test came out so."""
+    """Yield the (expression, union option) pairs that are implied when `test` evaluates to `truth`."""
     if isinstance(test, Not):
         yield from facts(test.operand, not truth)
     elif isinstance(test, And if truth else Or):
         for operand in test.operands:
             yield from facts(operand, truth)
     elif isinstance(test, Is):
-        kind = test.value.type
+        type_ = test.value.type
         if truth:
             yield test.value, test.option
-        elif isinstance(kind, UnionType):
-            rest = [option for option in kind.options if option != test.option]
+        elif isinstance(type_, UnionType):
+            rest = [option for option in type_.options if option != test.option]
             if len(rest) == 1:
                 yield test.value, rest[0]
 
 
 def chosen(test: Value, then: Value, other: Value) -> str:
-    """The conditional expression of C."""
+    """Format a C conditional expression."""
     return f"{test.within(CHOICE + 1)} ? {then.within(CHOICE)} : {other.within(CHOICE)}"
 
 
 def shifted(key: Value, low: int) -> str:
-    """The place of an integer among those from `low` on."""
+    """Return a C expression for the index of an integer key in a range that starts at `low`."""
     if low == 0:
         return key.text
     return f"{key.within(SUM)} {'-' if low > 0 else '+'} {abs(low)}"

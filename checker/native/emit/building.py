@@ -1,7 +1,4 @@
-"""Collections that are built step by step: made empty, then one item after the other.
-
-Knows the operations of the layout that change a value where it lies, and no nodes.
-"""
+"""Emits the in-place operations that build a collection: clear it, then add one item at a time."""
 
 from __future__ import annotations
 
@@ -10,25 +7,23 @@ from checker.native.emit.body import Body
 from checker.native.emit.value import Value
 
 
-def append(body: Body, place: Value, item: Value) -> None:
-    """Add an item at the end of a sequence that is being built."""
+def append(body: Body, dest: Value, item: Value) -> None:
+    """Emit code that appends an item to the sequence in `dest`."""
     text = body.argument(item)
-    body.write(body.operation("append", (place.type,), place.address, text) + ";")
+    body.write(body.operation("append", (dest.type,), dest.address, text) + ";")
 
 
-def add(body: Body, place: Value, item: Value) -> None:
-    """Add a member to a set, or a copy to a bag, that is being built."""
+def add(body: Body, dest: Value, item: Value) -> None:
+    """Emit code that adds a member to the set in `dest`, or one copy to the bag in `dest`."""
     text = body.argument(item)
-    if isinstance(place.type, SetType):
-        body.write(body.operation("add", (place.type,), place.address, text) + ";")
+    if isinstance(dest.type, SetType):
+        body.write(body.operation("add", (dest.type,), dest.address, text) + ";")
     else:
-        body.write(body.operation("put", (place.type,), place.address, text, "1") + ";")
+        body.write(body.operation("put", (dest.type,), dest.address, text, "1") + ";")
 
 
-def empty(body: Body, place: Value) -> None:
-    """Make a collection empty."""
-    text = body.operation(
-        "empty", (place.type,), *([] if body.types.is_scalar(place.type) else [place.address])
-    )
-    target = f"*{place.pointer}" if place.pointer else place.text
-    body.write(f"{target} = {text};" if body.types.is_scalar(place.type) else f"{text};")
+def empty(body: Body, dest: Value) -> None:
+    """Emit code that makes `dest` an empty collection."""
+    text = body.operation("empty", (dest.type,), *([] if body.types.is_scalar(dest.type) else [dest.address]))
+    target = f"*{dest.pointer}" if dest.pointer else dest.text
+    body.write(f"{target} = {text};" if body.types.is_scalar(dest.type) else f"{text};")

@@ -1,9 +1,8 @@
-"""Operations on sequences, sets, maps and bags in C.
+"""Emits C for operations on sequences, sets, maps and bags.
 
-Most are one operation of the layout: a row says which, on which types, with which operands; where the
-result is a scalar (a number, a truth value, a set that fits one word) it is an expression, otherwise
-it is written to its place.  What is nearly always small is spelled out: membership in a display, a
-range or all items of a type is a comparison, never a collection.
+Most nodes map to a single layout operation. A scalar result (an integer, a Boolean or a one-word set) becomes
+an expression, and an aggregate is written to its destination. Membership in a display, a range or the keys of
+a map is compiled to comparisons, without building the collection.
 """
 
 from __future__ import annotations
@@ -54,84 +53,84 @@ from checker.native.emit.building import add, append, empty
 from checker.native.emit.value import Value, at_pointer
 
 RuntimeCall = tuple[str, tuple[FiniteType, ...], tuple[str, ...]]
-"""An operation of the layout, the types it is asked for, and its operands in C."""
+"""A layout operation: its name, the types to request it for, and its C arguments."""
 
 
 def _operands(body: Body, *nodes: Expr) -> tuple[str, ...]:
     return tuple(body.argument(body.value(node)) for node in nodes)
 
 
-def _concat(body: Body, node: Concat, place: Value) -> None:
-    """The first part, and the others appended to it."""
+def _concat(body: Body, node: Concat, dest: Value) -> None:
+    """Build the first operand in `dest`, then append the items of the others."""
     first, *rest = node.parts
-    body.into(first, place)
+    body.into(first, dest)
     for part in rest:
         if isinstance(part, MakeSeq):
-            _append(body, place, part)
+            _append(body, dest, part)
         else:
-            ranges.each(body, "item", part, lambda: _append_known(body, place), ordered=True)
+            ranges.each(body, "item", part, lambda: _append_known(body, dest), ordered=True)
 
 
-def _append(body: Body, place: Value, display: MakeSeq) -> None:
+def _append(body: Body, dest: Value, display: MakeSeq) -> None:
     for item in display.items:
-        append(body, place, body.value(item))
+        append(body, dest, body.value(item))
 
 
-def _append_known(body: Body, place: Value) -> None:
-    append(body, place, body.known["item"])
+def _append_known(body: Body, dest: Value) -> None:
+    append(body, dest, body.known["item"])
 
 
-def _make_seq(body: Body, node: MakeSeq, place: Value) -> None:
-    empty(body, place)
-    _append(body, place, node)
+def _make_seq(body: Body, node: MakeSeq, dest: Value) -> None:
+    empty(body, dest)
+    _append(body, dest, node)
 
 
-def _make_set(body: Body, node: MakeSet, place: Value) -> None:
-    empty(body, place)
+def _make_set(body: Body, node: MakeSet, dest: Value) -> None:
+    empty(body, dest)
     for item in node.items:
-        add(body, place, body.value(item))
+        add(body, dest, body.value(item))
 
 
-def _sequence_of(body: Body, node: Range | Zip | Enumerate, place: Value) -> None:
-    """A sequence that is usually only ranged over, as one that exists."""
-    empty(body, place)
-    ranges.each(body, "item", node, lambda: _append_known(body, place), ordered=True)
+def _sequence_of(body: Body, node: Range | Zip | Enumerate, dest: Value) -> None:
+    """Materialise a range, zip or enumerate, which is normally only iterated over."""
+    empty(body, dest)
+    ranges.each(body, "item", node, lambda: _append_known(body, dest), ordered=True)
 
 
-def _fill(body: Body, node: Fill, place: Value) -> None:
+def _fill(body: Body, node: Fill, dest: Value) -> None:
     assert isinstance(node.type, MapType)
     value = body.value(node.value)
     value = body.named(value, "value") if not value.parts else body.materialised(value)
 
-    def at(slot: str) -> None:
-        body.store(value, body.types.at_slot(place, slot))
+    def store_at(slot: str) -> None:
+        body.store(value, body.types.at_slot(dest, slot))
 
-    loops.counted(body, "slot", "0", str(body.types.size(node.type.key)), at)
-
-
-def _put(body: Body, node: Put, place: Value) -> None:
-    body.into(node.map, place)
-    records.change(body, node, node.map, place)
+    loops.counted(body, "slot", "0", str(body.types.size(node.type.key)), store_at)
 
 
-def _changed_bag(body: Body, node: BagAdd | BagRemove, place: Value) -> None:
-    body.into(node.bag, place)
-    records.change(body, node, node.bag, place)
+def _put(body: Body, node: Put, dest: Value) -> None:
+    body.into(node.map, dest)
+    records.change(body, node, node.map, dest)
+
+
+def _changed_bag(body: Body, node: BagAdd | BagRemove, dest: Value) -> None:
+    body.into(node.bag, dest)
+    records.change(body, node, node.bag, dest)
 
 
 def _index(body: Body, node: Index) -> Value:
     sequence = body.materialised(body.value(node.sequence))
-    where = body.value(node.index)
+    index = body.value(node.index)
     assert isinstance(sequence.type, SeqType)
-    pointer = body.operation("at", (sequence.type,), sequence.address, where.text)
+    pointer = body.operation("at", (sequence.type,), sequence.address, index.text)
     if body.types.is_scalar(node.type):
         return body.types.stored(f"*{pointer}", sequence.type.item).typed(node.type)
     return at_pointer(pointer, node.type)
 
 
 def _get(body: Body, node: Get) -> Value:
-    values = body.value(node.map)
-    return body.slot(values, body.value(node.key))
+    mapping = body.value(node.map)
+    return body.slot(mapping, body.value(node.key))
 
 
 def _slice(body: Body, node: Slice) -> RuntimeCall:
@@ -142,17 +141,17 @@ def _slice(body: Body, node: Slice) -> RuntimeCall:
 
 
 def _length(body: Body, node: Length) -> Value:
-    kind = node.collection.type
-    if isinstance(kind, MapType):
+    type_ = node.collection.type
+    if isinstance(type_, MapType):
         body.value(node.collection)
-        return v.number(body.types.size(kind.key), INT)
+        return v.number(body.types.size(type_.key), INT)
     if isinstance(node.collection, Every):
-        assert isinstance(kind, SetType)
-        return v.number(body.types.size(kind.item), INT)
+        assert isinstance(type_, SetType)
+        return v.number(body.types.size(type_.item), INT)
     value = body.materialised(body.value(node.collection))
-    if isinstance(kind, SetType):
-        most = body.types.most(kind)
-        return Value(body.operation("size", (kind,), body.argument(value)), INT, low=0, high=most)
+    if isinstance(type_, SetType):
+        max_size = body.types.most(type_)
+        return Value(body.operation("size", (type_,), body.argument(value)), INT, low=0, high=max_size)
     return body.types.length(value)
 
 
@@ -160,11 +159,11 @@ def _length(body: Body, node: Length) -> Value:
 
 
 def _member(body: Body, node: Member) -> Value:
-    row = _MEMBERS.get(type(node.collection))
-    if row is not None:
-        found = row(body, node)
-        if found is not None:
-            return found
+    handler = _MEMBERS.get(type(node.collection))
+    if handler is not None:
+        test = handler(body, node)
+        if test is not None:
+            return test
     collection = body.value(node.collection)
     item = body.argument(body.value(node.item))
     values = body.argument(collection)
@@ -185,14 +184,14 @@ def _in_display(body: Body, node: Member) -> Value | None:
 
 
 def _in_literal(body: Body, node: Member) -> Value | None:
-    """A few known items are compared with one by one."""
-    kind = node.collection.type
+    """Compile membership in a constant collection of up to four items to a chain of comparisons."""
+    type_ = node.collection.type
     assert isinstance(node.collection, Literal)
-    if not isinstance(kind, SetType | SeqType) or len(node.collection.value) not in (1, 2, 3, 4):
+    if not isinstance(type_, SetType | SeqType) or len(node.collection.value) not in (1, 2, 3, 4):
         return None
     values = sorted(node.collection.value, key=body.types.canonical)
-    items = tuple(Literal(value, type=kind.item, at=node.at) for value in values)
-    return _in_display(body, Member(node.item, MakeSet(items, type=kind), type=BOOL))
+    items = tuple(Literal(value, type=type_.item, at=node.at) for value in values)
+    return _in_display(body, Member(node.item, MakeSet(items, type=type_), type=BOOL))
 
 
 def _in_range(body: Body, node: Member) -> Value | None:
@@ -211,7 +210,7 @@ def _in_keys(body: Body, node: Member) -> Value | None:
 
 
 def _in_union(body: Body, node: Member) -> Value | None:
-    """A member of either of two sets, which need not be combined."""
+    """Compile membership in a union of sets to two tests, without building the union."""
     assert isinstance(node.collection, SetOperation)
     if node.collection.operator != "|" or not isinstance(node.item, Local):
         return None
@@ -229,7 +228,7 @@ _MEMBERS: dict[type[Any], Callable[[Body, Any], Value | None]] = {
     Keys: _in_keys,
     SetOperation: _in_union,
 }
-"""Collections that need not exist for the question whether something belongs to them."""
+"""Handlers that test membership without building the collection. They return None if they do not apply."""
 
 
 # -- sets and bags --------------------------------------------------------------------------------
@@ -237,13 +236,13 @@ _MEMBERS: dict[type[Any], Callable[[Body, Any], Value | None]] = {
 
 def _subset(body: Body, node: Subset) -> Value:
     left, right = body.value(node.left), body.value(node.right)
-    kind = node.left.type
+    type_ = node.left.type
     operands = [body.argument(left), body.argument(right)]
-    inside = Value(body.operation("subset", (kind,), *operands), BOOL)
+    is_subset = Value(body.operation("subset", (type_,), *operands), BOOL)
     if not node.strict:
-        return inside
-    other = body.operation("subset", (kind,), *reversed(operands))
-    return Value(f"{inside.text} && !{other}", BOOL, v.AND)
+        return is_subset
+    is_superset = body.operation("subset", (type_,), *reversed(operands))
+    return Value(f"{is_subset.text} && !{is_superset}", BOOL, v.AND)
 
 
 def _bag_operation(body: Body, node: BagOperation) -> RuntimeCall:
@@ -260,36 +259,36 @@ RUNTIME_CALLS: dict[type[Any], Callable[[Body, Any], RuntimeCall]] = {
     Total: lambda body, node: ("total", (node.bag.type,), _operands(body, node.bag)),
     Support: lambda body, node: ("support", (node.bag.type,), _operands(body, node.bag)),
 }
-"""Nodes that are one operation of the layout."""
+"""IR nodes that compile to a single layout operation."""
 
 
 def runtime_call(body: Body, node: Expr) -> Value:
-    """A node of `RUNTIME_CALLS` as a value."""
+    """Emit a node listed in `LAYOUT_CALLS` and return its value."""
     hint = body.hint
     if not body.types.is_scalar(node.type):
-        place = body.variable(node.type, hint)
-        runtime_call_into(body, node, place)
-        return place
-    operation, kinds, operands = RUNTIME_CALLS[type(node)](body, node)
+        dest = body.variable(node.type, hint)
+        runtime_call_into(body, node, dest)
+        return dest
+    operation, types, operands = RUNTIME_CALLS[type(node)](body, node)
     low = 0 if isinstance(node, CountOf | Total) else v.INT64_LOW
-    return Value(body.operation(operation, kinds, *operands), node.type, low=low)
+    return Value(body.operation(operation, types, *operands), node.type, low=low)
 
 
-def runtime_call_into(body: Body, node: Expr, place: Value) -> None:
-    """A node of `RUNTIME_CALLS`, written to its place."""
-    operation, kinds, operands = RUNTIME_CALLS[type(node)](body, node)
-    body.write(body.operation(operation, kinds, place.address, *operands) + ";")
+def runtime_call_into(body: Body, node: Expr, dest: Value) -> None:
+    """Emit a node listed in `LAYOUT_CALLS`, writing its result to `dest`."""
+    operation, types, operands = RUNTIME_CALLS[type(node)](body, node)
+    body.write(body.operation(operation, types, dest.address, *operands) + ";")
 
 
-def _keys_as_set(body: Body, node: Keys, place: Value) -> None:
-    runtime_call_into(body, Every(type=node.type), place)
+def _keys_as_set(body: Body, node: Keys, dest: Value) -> None:
+    runtime_call_into(body, Every(type=node.type), dest)
 
 
 def scalar_set(body: Body, node: Expr) -> Value:
-    """A set that is built step by step, also where it is a single word."""
-    place = body.variable(node.type, body.hint)
-    BUILDS[type(node)](body, node, place)
-    return place
+    """Build a set member by member in a new variable, even if it fits in one word."""
+    dest = body.variable(node.type, body.hint)
+    BUILDS[type(node)](body, node, dest)
+    return dest
 
 
 def _keys(body: Body, node: Keys) -> Value:

@@ -1,7 +1,7 @@
-"""Names, calls and case analysis in C.
+"""Emits C for variables, functions, calls, conditionals and folds.
 
-The rule kept: only what Python evaluates is evaluated.  In tail position the branches of `If` are
-branches of C; elsewhere they are an expression if they can be, and otherwise fill a variable.
+Invariant: the C evaluates only what Python would evaluate. An `If` in tail position becomes a C `if`
+statement. Elsewhere it becomes a conditional expression if possible, and otherwise assigns to a temporary.
 """
 
 from __future__ import annotations
@@ -43,13 +43,13 @@ def _literal(body: Body, node: Literal) -> Value:
 
 
 def _constant(body: Body, node: Constant) -> Value:
-    kind, value = body.unit.constants[node.name]
+    type_, value = body.unit.constants[node.name]
     if node.name == RUNNING:
         body.unit.data_text[RUNNING] = f"int {RUNNING} = 0;\n"
-        return Value(RUNNING, kind, low=0, wide=False)
-    if body.types.is_scalar(kind):
-        return body.literal(kind, value)
-    return body.unit.static_value(kind, value, node.name)
+        return Value(RUNNING, type_, low=0, wide=False)
+    if body.types.is_scalar(type_):
+        return body.literal(type_, value)
+    return body.unit.static_value(type_, value, node.name)
 
 
 def _let(body: Body, node: Let) -> Value:
@@ -64,7 +64,7 @@ def _let_in_tail(body: Body, node: Let, sink: Sink) -> None:
 
 
 def if_(body: Body, node: If) -> Value:
-    """A conditional expression where neither branch needs statements, otherwise a variable."""
+    """Emit an `If` as a conditional expression if neither branch needs statements, otherwise through a temporary."""
     hint = body.hint
     if not _branches_need_statements(body, node):
         test = body.value(node.test)
@@ -74,9 +74,9 @@ def if_(body: Body, node: If) -> Value:
             other = body.value(node.other)
         if not then.parts and not other.parts:
             return _choice(body, node, test, then, other)
-    place = body.variable(node.type, hint)
-    _if_in_tail(body, node, Into(place))
-    return place
+    dest = body.variable(node.type, hint)
+    _if_in_tail(body, node, Into(dest))
+    return dest
 
 
 def _branches_need_statements(body: Body, node: If) -> bool:
@@ -90,8 +90,8 @@ def _choice(body: Body, node: If, test: Value, then: Value, other: Value) -> Val
     if body.types.is_scalar(node.type):
         low, high = min(then.low, other.low), max(then.high, other.high)
         return Value(chosen(test, then, other), node.type, v.CHOICE, low, high, then.wide or other.wide)
-    pick = f"({test.within(v.CHOICE + 1)} ? {then.address} : {other.address})"
-    return v.at_pointer(pick, node.type)
+    pointer = f"({test.within(v.CHOICE + 1)} ? {then.address} : {other.address})"
+    return v.at_pointer(pointer, node.type)
 
 
 def _if_in_tail(body: Body, node: If, sink: Sink) -> None:
@@ -100,10 +100,10 @@ def _if_in_tail(body: Body, node: If, sink: Sink) -> None:
         first_is_short = not (
             isinstance(sink, SuccessorSink) and is_nothing(node.other) and not is_nothing(node.then)
         )
-        shown, short, long = (test, node.then, node.other)
+        condition, short, long = (test, node.then, node.other)
         if not first_is_short:
-            shown, short, long = (negated(test), node.other, node.then)
-        with body.assuming(node.test, short is node.then), body.writer.block(f"if ({shown.text})"):
+            condition, short, long = (negated(test), node.other, node.then)
+        with body.assuming(node.test, short is node.then), body.writer.block(f"if ({condition.text})"):
             body.deliver(short, sink)
         with body.scope():
             body.assume(node.test, long is node.then)
@@ -120,10 +120,10 @@ def _if_in_tail(body: Body, node: If, sink: Sink) -> None:
 
 
 def stuck(body: Body, node: Stuck) -> Value:
-    """Outside of tail position: a variable that is never read."""
-    place = body.variable(node.type, start="0" if body.types.is_scalar(node.type) else "")
+    """Emit an escape outside tail position, and return a dummy variable that is never read."""
+    dest = body.variable(node.type, initial="0" if body.types.is_scalar(node.type) else "")
     body.write(body.escape())
-    return place
+    return dest
 
 
 def _stuck_in_tail(body: Body, node: Stuck, sink: Sink) -> None:
@@ -136,12 +136,12 @@ def emit_function(unit: Unit, rows: Rows, name: str) -> Made:
         return unit.emitted[name]
     function, body = unit.definition(name), Body(unit, rows)
     parameters = [body.declare_parameter(variable.name, variable.type) for variable in function.parameters]
-    kind = function.body.type
-    scalar = unit.types.is_scalar(kind)
-    body.deliver(function.body, Return(kind, scalar=scalar))
+    type_ = function.body.type
+    scalar = unit.types.is_scalar(type_)
+    body.deliver(function.body, Return(type_, scalar=scalar))
     if not scalar:
-        parameters.insert(0, f"{unit.types.name(kind)} *result")
-    result = unit.types.name(kind) if scalar else "void"
+        parameters.insert(0, f"{unit.types.name(type_)} *result")
+    result = unit.types.name(type_) if scalar else "void"
     c_name = unit.c_name("function", name)
     body.finish(c_name, result, parameters, described(function.title, function.doc, function.at))
     unit.emitted[name] = Made(c_name, body.escapes, body.result or (v.INT64_LOW, v.INT64_HIGH))
@@ -149,59 +149,59 @@ def emit_function(unit: Unit, rows: Rows, name: str) -> Made:
 
 
 def call(body: Body, node: Call) -> Value:
-    """A function with a scalar result."""
-    made = emit_function(body.unit, body.rows, node.function)
+    """Emit a call. A scalar result is an expression, and an aggregate is written to a new variable."""
+    callee = emit_function(body.unit, body.rows, node.function)
     if not body.types.is_scalar(node.type):
-        place = body.variable(node.type, body.hint or node.function)
-        _call_into(body, node, place)
-        return place
-    text = f"{made.name}({', '.join(_arguments(body, node))})"
-    low, high = made.interval
+        dest = body.variable(node.type, body.hint or node.function)
+        _call_into(body, node, dest)
+        return dest
+    text = f"{callee.name}({', '.join(_arguments(body, node))})"
+    low, high = callee.interval
     return Value(text, node.type, low=low, high=high)
 
 
-def _call_into(body: Body, node: Call, place: Value) -> None:
-    made = emit_function(body.unit, body.rows, node.function)
+def _call_into(body: Body, node: Call, dest: Value) -> None:
+    callee = emit_function(body.unit, body.rows, node.function)
     arguments = _arguments(body, node)
-    arguments.insert(1 if made.escapes else 0, place.address)
-    body.write(f"{made.name}({', '.join(arguments)});")
+    arguments.insert(1 if callee.escapes else 0, dest.address)
+    body.write(f"{callee.name}({', '.join(arguments)});")
 
 
 def _arguments(body: Body, node: Call) -> list[str]:
     worker = [body.worker()] if emit_function(body.unit, body.rows, node.function).escapes else []
     values = [body.materialised(body.value(argument)) for argument in node.arguments]
-    return worker + [x.text if body.types.is_scalar(x.type) else x.address for x in values]
+    return worker + [value.text if body.types.is_scalar(value.type) else value.address for value in values]
 
 
 def fold(body: Body, node: Fold) -> Value:
-    """Variables that a loop changes; the tuple of them exists only by its items."""
-    places = []
+    """Emit a fold as a loop with one variable per accumulator. The result is a tuple held as separate items."""
+    variables = []
     for name, initial in zip(node.accumulators, node.initial, strict=True):
-        place = body.variable(initial.type, name)
-        body.into(initial, place)
-        body.known[name] = place
-        places.append(place)
+        dest = body.variable(initial.type, name)
+        body.into(initial, dest)
+        body.known[name] = dest
+        variables.append(dest)
 
-    def round_() -> None:
+    def emit_iteration() -> None:
         if node.until is not None:
             test = body.value(node.until)
             body.write(f"if ({test.text}) break;")
-        body.deliver(node.body, Accumulators(node.accumulators, tuple(places)))
+        body.deliver(node.body, Accumulators(node.accumulators, tuple(variables)))
 
     with body.scope():
-        ranges.each(body, node.name, node.domain, round_, ordered=True)
-    return Value("", node.type, parts=tuple(places))
+        ranges.each(body, node.name, node.domain, emit_iteration, ordered=True)
+    return Value("", node.type, parts=tuple(variables))
 
 
 class Accumulators(Sink):
-    """The variables of a loop: what is unchanged is left alone, the rest is assigned all at once."""
+    """A sink that updates the accumulators of a fold: unchanged ones are skipped, the rest assigned simultaneously."""
 
-    def __init__(self, names: tuple[str, ...], places: tuple[Value, ...]) -> None:
+    def __init__(self, names: tuple[str, ...], variables: tuple[Value, ...]) -> None:
         self.names = names
-        self.places = places
+        self.places = variables
 
     def takes(self, body: Body, node: Expr) -> bool:
-        """A display of the next values needs no tuple."""
+        """Assign the items of a tuple display directly to the accumulators, without building the tuple."""
         if isinstance(node, Let) and isinstance(node.value, If) and _takes_apart(node):
             body.deliver(node.value, TakenApart(node, self))
             return True
@@ -210,59 +210,61 @@ class Accumulators(Sink):
         if not isinstance(node, MakeTuple):
             return False
         changed = [
-            (place, item)
-            for name, place, item in zip(self.names, self.places, node.items, strict=True)
+            (dest, item)
+            for name, dest, item in zip(self.names, self.places, node.items, strict=True)
             if not (isinstance(item, Local) and item.name == name)
         ]
         if len(changed) == 1:
-            place, item = changed[0]
-            others = (name for name, other in zip(self.names, self.places, strict=True) if other is not place)
+            dest, item = changed[0]
+            others = (name for name, other in zip(self.names, self.places, strict=True) if other is not dest)
             if self.added_to(body, item, frozenset(others)) is not None:
                 return True
-        values = [self._next(body, place, item) for place, item in changed]
-        for (place, _), value in zip(changed, values, strict=True):
-            Into(place).accept(body, value)  # which leaves it alone if it is the place itself
+        values = [self._next(body, dest, item) for dest, item in changed]
+        for (dest, _), value in zip(changed, values, strict=True):
+            Into(dest).accept(body, value)  # emits nothing for a self-assignment
         return True
 
     def added_to_by_let(self, body: Body, node: Let, needed: frozenset[str], rest: Sink) -> bool:
-        """Whether a `let` names a variable with more in it; then its body is delivered, too."""
-        place = self.added_to(body, node.value, needed)
-        if place is None:
+        """If a `Let` binds an accumulator's in-place update, emit the update and the `Let` body, and return True."""
+        dest = self.added_to(body, node.value, needed)
+        if dest is None:
             return False
-        body.known[node.name] = place
+        body.known[node.name] = dest
         body.deliver(node.body, rest)
         return True
 
     def added_to(self, body: Body, node: Expr, needed: frozenset[str]) -> Value | None:
-        """The variable whose next value a call gives, with that in it; None unless it can be changed where it lies, and
-        its old value is not among what is needed."""
-        for name, place in zip(self.names, self.places, strict=True):
-            if name not in needed and changed_in_place(body, name, place, node):
-                return place
+        """Emit a call as an in-place update of an accumulator, and return that accumulator.
+
+        Returns None if the call is not such an update, or if the accumulator's old value is in `needed`.
+        """
+        for name, dest in zip(self.names, self.places, strict=True):
+            if name not in needed and changed_in_place(body, name, dest, node):
+                return dest
         return None
 
-    def _next(self, body: Body, place: Value, item: Any) -> Value:
-        """The next value, which nothing that is assigned meanwhile can change."""
-        value = body.value(item, hint=f"next_{place.text}")
-        if value.text == place.text or self._is_its_own(value) or len(self.places) == 1:
+    def _next(self, body: Body, dest: Value, item: Any) -> Value:
+        """Evaluate an accumulator's next value, copying it if assigning to another accumulator could change it."""
+        value = body.value(item, hint=f"next_{dest.text}")
+        if value.text == dest.text or self._is_its_own(value) or len(self.places) == 1:
             return value
-        fresh = body.variable(item.type, f"next_{place.text}")
-        Into(fresh).accept(body, value)
-        return fresh
+        copy = body.variable(item.type, f"next_{dest.text}")
+        Into(copy).accept(body, value)
+        return copy
 
     def _is_its_own(self, value: Value) -> bool:
-        """Whether the value is a number, or a variable beside those that are assigned."""
-        return value.is_name and value.text not in [place.text for place in self.places]
+        """True if a value is a literal or a variable other than the accumulators."""
+        return value.is_name and value.text not in [dest.text for dest in self.places]
 
     def accept(self, body: Body, value: Value) -> None:
-        """Take a tuple apart."""
-        parts = value.parts or tuple(body.types.item(value, number) for number in range(len(self.places)))
-        for place, part in zip(self.places, parts, strict=True):
-            Into(place).accept(body, part)
+        """Unpack a tuple into the accumulators."""
+        parts = value.parts or tuple(body.types.item(value, index) for index in range(len(self.places)))
+        for dest, part in zip(self.places, parts, strict=True):
+            Into(dest).accept(body, part)
 
 
 class TakenApart(Sink):
-    """The value of a `let` whose body only takes a tuple apart: where it is displayed, none is made."""
+    """A sink for the value of a `Let` whose body only unpacks a tuple. It avoids building tuple displays."""
 
     def __init__(self, let: Let, rest: Sink) -> None:
         self.let = let
@@ -270,7 +272,7 @@ class TakenApart(Sink):
         self.leaves = rest.leaves
 
     def takes(self, body: Body, node: Expr) -> bool:
-        """The items of a display are known one by one."""
+        """Evaluate the items of a tuple display separately."""
         if isinstance(node, Let) and isinstance(self.rest, Accumulators):
             return self.rest.added_to_by_let(body, node, free(node.body) | free(self.let.body), self)
         if not isinstance(node, MakeTuple):
@@ -280,13 +282,13 @@ class TakenApart(Sink):
         return True
 
     def accept(self, body: Body, value: Value) -> None:
-        """Go on with the body of the `let`."""
+        """Bind the `Let` variable to the value and emit the `Let` body."""
         body.known[self.let.name] = value
         body.deliver(self.let.body, self.rest)
 
 
 def _takes_apart(node: Let) -> bool:
-    """Whether the body of a `let` only binds items of its tuple and puts names together again."""
+    """True if the body of a `Let` only unpacks the bound tuple and builds a new tuple from variables and items."""
     rest = node.body
     while isinstance(rest, Let) and isinstance(rest.value, Item) and isinstance(rest.value.tuple, Local):
         rest = rest.body

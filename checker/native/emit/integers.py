@@ -1,6 +1,6 @@
-"""Integers in C: Python's meaning on 64 bits, an escape beyond.
+"""Emits integer arithmetic with Python's semantics in 64 bits. A result that overflows escapes.
 
-The interval of each operand decides whether an operation can leave 64 bits; only then it is checked.
+An operation gets an overflow check only if the ranges of its operands allow an overflow.
 """
 
 from __future__ import annotations
@@ -26,11 +26,15 @@ def _arithmetic(body: Body, node: Arithmetic) -> Value:
     if low < v.INT64_LOW or high > v.INT64_HIGH:
         text = body.helper(CHECKED[node.operator], left.text, right.text)
         return Value(text, INT, low=max(low, v.INT64_LOW), high=min(high, v.INT64_HIGH))
-    rank = SIGNS[node.operator]
+    precedence = SIGNS[node.operator]
     narrow = low >= v.INT32_LOW and high <= v.INT32_HIGH
     wide = left.wide or right.wide or not narrow
-    one = left.within(rank) if not wide or left.wide or right.wide else f"(int64_t){left.within(v.UNARY)}"
-    return Value(f"{one} {node.operator} {right.within(rank + 1)}", INT, rank, low, high, wide)
+    left_text = (
+        left.within(precedence) if not wide or left.wide or right.wide else f"(int64_t){left.within(v.UNARY)}"
+    )
+    return Value(
+        f"{left_text} {node.operator} {right.within(precedence + 1)}", INT, precedence, low, high, wide
+    )
 
 
 def _interval(operator: str, left: Value, right: Value) -> tuple[int, int]:
@@ -43,17 +47,17 @@ def _interval(operator: str, left: Value, right: Value) -> tuple[int, int]:
 
 
 def _rounded(body: Body, operator: str, left: Value, right: Value) -> Value:
-    """Where C rounds towards zero, or has no such operation."""
+    """Emit `//`, `%` or `**`. C rounds towards zero and has no power operator, so most cases call a helper."""
     if operator != "**" and left.low >= 0 and right.low > 0:
-        sign = "/" if operator == "//" else "%"
+        symbol = "/" if operator == "//" else "%"
         high = left.high // right.low if operator == "//" else min(left.high, right.high - 1)
-        text = f"{left.within(v.PRODUCT)} {sign} {right.within(v.UNARY)}"
+        text = f"{left.within(v.PRODUCT)} {symbol} {right.within(v.UNARY)}"
         return Value(text, INT, v.PRODUCT, 0, high, left.wide or right.wide)
     return Value(body.helper(ROUNDED[operator], left.text, right.text), INT)
 
 
 def extreme(body: Body, node: Extreme) -> Value:
-    """The least or greatest of some; integers, or tuples of them."""
+    """Emit `min` or `max` of several integers or tuples of integers."""
     values = [body.value(operand) for operand in node.operands]
     best = values[0]
     for value in values[1:]:
@@ -69,11 +73,11 @@ def _better(body: Body, node: Extreme, best: Value, value: Value) -> Value:
         text = f"{name}({best.text}, {value.text})"
         return Value(text, INT, low=pick(best.low, value.low), high=pick(best.high, value.high))
     best, value = body.materialised(best), body.materialised(value)
-    sign = "<" if node.which == "min" else ">"
+    operator = "<" if node.which == "min" else ">"
     order = body.operation("order", (node.type,), value.address, best.address)
     name = body.names.fresh("best")
-    kind = body.types.name(node.type)
-    body.write(f"const {kind} *{name} = {order} {sign} 0 ? {value.address} : {best.address};")
+    c_type = body.types.name(node.type)
+    body.write(f"const {c_type} *{name} = {order} {operator} 0 ? {value.address} : {best.address};")
     return v.at_pointer(name, node.type)
 
 

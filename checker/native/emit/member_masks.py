@@ -1,12 +1,13 @@
-"""Conditions on the members of small sets as masks: bit sets of the members that satisfy them.
+"""Compiles filters on small sets to precomputed bit masks of the members that satisfy them.
 
-`m for m in s.msgs if isinstance(m, OneB) and m.bal == b` need not look at the members one by one.  Which
-of all possible ones are a OneB of ballot b is known beforehand, for each b; the set is intersected with that,
-and what is left is gone through.
+`m for m in s.msgs if isinstance(m, OneB) and m.bal == b` need not test each member. For every `b`, the
+possible messages that are a OneB of ballot `b` are known at compile time. The code intersects the set with
+that mask and iterates over the result. The one subexpression that varies at run time, here `b`, is the mask's
+*selector*.
 
-The rule kept: a condition becomes a mask only if it has a value for every member that the masks before
-it let through and for every value of what it compares with, so none is asked that Python would not
-have asked without an error.  What the conditions are about is left to the interpreter of the IR.
+Invariant: a condition becomes a mask only if it evaluates without error for every member that passes the
+earlier masks and for every value of the selector, so a mask never hides an error that Python would raise. The
+IR interpreter evaluates the conditions.
 """
 
 from __future__ import annotations
@@ -33,18 +34,19 @@ PLAIN = (
     nodes.And, nodes.As, nodes.Coerce, nodes.Constant, nodes.Equal, nodes.Field, nodes.Is, nodes.Item, nodes.Less,
     nodes.Literal, nodes.Local, nodes.Member, nodes.Not, nodes.Or,
 )  # fmt: skip
-"""Conditions of other nodes are not looked into."""
+"""The IR nodes that a condition may contain if it is to become a mask."""
 
 MOST_ROWS = 64
 OTHER = "the other"
-"""The name under which a mask knows what it compares members with."""
+"""The variable that replaces the selector while a mask is computed."""
 
 
 @frozen
 class MemberMask:
-    """Which members satisfy a condition: a bit mask for each value of `other`, or one if there is none.
+    """The members that satisfy a condition: one bit mask per value of `selector`, or a single mask without one.
 
-    `low` is the first of the values where they are integers; of others no member has one.
+    For an integer selector, `low` is the value of the first mask. No member matches a value outside the
+    table.
     """
 
     condition: Expr
@@ -54,51 +56,56 @@ class MemberMask:
 
 
 def masks_for(body: Body, domain: Expr, name: str, conditions: list[Expr]) -> list[MemberMask]:
-    """The masks for as many conditions on the members of a set as can be, from the first on."""
-    kind = domain.type
-    if not isinstance(kind, SetType) or body.types.representation(kind) not in ("bits", "words"):
+    """Compute masks for the longest possible prefix of the conditions on a set's members."""
+    type_ = domain.type
+    if not isinstance(type_, SetType) or body.types.representation(type_) not in ("bits", "words"):
         return []
-    if (size(kind.item) or SMALL_UNIVERSE + 1) > SMALL_UNIVERSE:
+    if (size(type_.item) or SMALL_UNIVERSE + 1) > SMALL_UNIVERSE:
         return []
-    found: list[MemberMask] = []
+    masks: list[MemberMask] = []
     for condition in conditions:
-        made = _mask_of(body, kind, name, condition, _passed(found, kind))
-        if made is None:
+        mask = _mask_of(body, type_, name, condition, _passed(masks, type_))
+        if mask is None:
             break
-        found.append(made)
-    return found
+        masks.append(mask)
+    return masks
 
 
-def _passed(member_masks: list[MemberMask], kind: SetType) -> int:
-    """The members that masks let through which compare with nothing."""
-    mask: int = 2 ** len(universe(kind.item)) - 1
+def _passed(member_masks: list[MemberMask], type_: SetType) -> int:
+    """Return the mask of the members that pass all masks without a selector."""
+    mask: int = 2 ** len(universe(type_.item)) - 1
     for member_mask in member_masks:
         if member_mask.other is None:
             mask &= member_mask.masks[0]
     return mask
 
 
-def _mask_of(body: Body, kind: SetType, name: str, condition: Expr, passed: int) -> MemberMask | None:
+def _mask_of(body: Body, type_: SetType, name: str, condition: Expr, passed: int) -> MemberMask | None:
     names = free(condition)
     if name not in names or not all(isinstance(node, PLAIN) for node in everything(condition)):
         return None
-    others = list(dict.fromkeys(_others(condition, name)))
-    if len(others) > 1:
+    selectors = list(dict.fromkeys(_others(condition, name)))
+    if len(selectors) > 1:
         return None
-    other = others[0] if others else None
-    rows = [None] if other is None else _rows(body, condition, other, name)
-    if rows is None or not _is_harmless(body, other):
+    selector = selectors[0] if selectors else None
+    selector_values = [None] if selector is None else _rows(body, condition, selector, name)
+    if selector_values is None or not _is_harmless(body, selector):
         return None
-    asked = condition if other is None else _replaced(condition, other)
+    test = condition if selector is None else _replaced(condition, selector)
     try:
-        masks = tuple(_mask(body.unit.machine, kind, name, asked, row, passed) for row in rows)
+        masks = tuple(
+            _mask(body.unit.machine, type_, name, test, selector_value, passed)
+            for selector_value in selector_values
+        )
     except Stuck:
         return None
-    return MemberMask(condition, other, masks, rows[0] if type(rows[0]) is int else None)
+    return MemberMask(
+        condition, selector, masks, selector_values[0] if type(selector_values[0]) is int else None
+    )
 
 
 def _others(node: Expr, name: str) -> Iterator[Expr]:
-    """The parts of a condition that do not speak of the member, and are not known."""
+    """Yield the largest subexpressions of a condition that are neither constant nor dependent on the member."""
     names = free(node)
     if name in names:
         for operand in operands(node):
@@ -107,100 +114,110 @@ def _others(node: Expr, name: str) -> Iterator[Expr]:
         yield node
 
 
-def _rows(body: Body, condition: Expr, other: Expr, name: str) -> list[Any] | None:
-    """The values that the other may have; None where they are too many, or it may have more."""
-    kind = other.type
-    if isinstance(kind, IntType):
-        if not isinstance(condition, Equal) or other not in (condition.left, condition.right):
-            return None  # only of equality is known that it never holds for other numbers
-        kind = condition.left.type if other == condition.right else condition.right.type
-    elif isinstance(kind, SetType) and body.types.representation(kind) == "bits":
-        items = universe(kind.item)
+def _rows(body: Body, condition: Expr, selector: Expr, name: str) -> list[Any] | None:
+    """List the selector values that need a mask. Returns None if there are too many, or if the list could be
+    incomplete.
+    """
+    type_ = selector.type
+    if isinstance(type_, IntType):
+        if not isinstance(condition, Equal) or selector not in (condition.left, condition.right):
+            return None  # only equality is known to be false outside the member's range
+        type_ = condition.left.type if selector == condition.right else condition.right.type
+    elif isinstance(type_, SetType) and body.types.representation(type_) == "bits":
+        items = universe(type_.item)
         if 2 ** len(items) > MOST_ROWS:
             return None
         return [
-            frozenset(item for place, item in enumerate(items) if mask >> place & 1)
+            frozenset(item for index, item in enumerate(items) if mask >> index & 1)
             for mask in range(2 ** len(items))
         ]
-    elif not isinstance(kind, ATOMS) and body.types.representation(kind) != "codes":
+    elif not isinstance(type_, ATOMS) and body.types.representation(type_) != "codes":
         return None
-    return list(universe(kind)) if size(kind, MOST_ROWS) else None
+    return list(universe(type_)) if size(type_, MOST_ROWS) else None
 
 
-def _is_harmless(body: Body, other: Expr | None) -> bool:
-    """Whether the other can be computed beforehand, by an expression that never escapes."""
-    if other is None:
+def _is_harmless(body: Body, selector: Expr | None) -> bool:
+    """True if the selector can be evaluated early: it is a single C expression that cannot escape."""
+    if selector is None:
         return True
     with body.trial():
         body.escapes = False
-        _, lines = body.aside(other)
+        _, lines = body.aside(selector)
         return not lines and not body.escapes
 
 
-def _replaced(node: Expr, other: Expr) -> Expr:
-    if node == other:
-        return Local(OTHER, type=other.type)
-    return rebuilt(node, lambda operand: _replaced(operand, other))
+def _replaced(node: Expr, selector: Expr) -> Expr:
+    if node == selector:
+        return Local(OTHER, type=selector.type)
+    return rebuilt(node, lambda operand: _replaced(operand, selector))
 
 
-def _mask(machine: Machine, kind: SetType, name: str, condition: Expr, row: Any, passed: int) -> int:
-    """The members for which a condition holds, of those that come this far."""
+def _mask(
+    machine: Machine, type_: SetType, name: str, condition: Expr, selector_value: Any, passed: int
+) -> int:
+    """Return the mask of the members in `passed` that satisfy a condition for one selector value."""
     holds, mask = machine.code(condition), 0
-    for place, member in enumerate(universe(kind.item)):
-        if passed >> place & 1 and holds({name: member, OTHER: row}):
-            mask |= 1 << place
+    for rank, member in enumerate(universe(type_.item)):
+        if passed >> rank & 1 and holds({name: member, OTHER: selector_value}):
+            mask |= 1 << rank
     return mask
 
 
-# -- in C -----------------------------------------------------------------------------------------
+# -- code generation------------------------------------------------------------------------------
 
 
-def combined(member_masks: list[MemberMask], kind: SetType) -> list[MemberMask]:
-    """As few masks as do: those that compare with nothing become part of each of the others, or one."""
-    passed = _passed(member_masks, kind)
-    alone = tuple(member_mask.condition for member_mask in member_masks if member_mask.other is None)
+def combined(member_masks: list[MemberMask], type_: SetType) -> list[MemberMask]:
+    """Minimise the number of masks by merging those without a selector into each of the others, or into one."""
+    passed = _passed(member_masks, type_)
+    constant_conditions = tuple(
+        member_mask.condition for member_mask in member_masks if member_mask.other is None
+    )
 
-    def all_of(*conditions: Expr) -> Expr:
+    def conjoin(*conditions: Expr) -> Expr:
         return conditions[0] if len(conditions) == 1 else nodes.And(conditions, type=BOOL)
 
-    comparing = [
-        evolve(s, masks=tuple(mask & passed for mask in s.masks), condition=all_of(*alone, s.condition))
-        for s in member_masks
-        if s.other is not None
+    selected = [
+        evolve(
+            entry,
+            masks=tuple(mask & passed for mask in entry.masks),
+            condition=conjoin(*constant_conditions, entry.condition),
+        )
+        for entry in member_masks
+        if entry.other is not None
     ]
-    return comparing or [MemberMask(all_of(*alone), None, (passed,))]
+    return selected or [MemberMask(conjoin(*constant_conditions), None, (passed,))]
 
 
 def through(
-    body: Body, members: Value, name: str, member_masks: list[MemberMask], place: Value | None = None
+    body: Body, members: Value, name: str, member_masks: list[MemberMask], dest: Value | None = None
 ) -> Value:
-    """What of a set passes some masks; in a variable, unless there is a place for it."""
-    kind = members.type
-    assert isinstance(kind, SetType)
-    *before, last = combined(member_masks, kind)
+    """Emit the intersection of a set with some masks, into `dest` if given and otherwise into a new variable."""
+    type_ = members.type
+    assert isinstance(type_, SetType)
+    *before, last = combined(member_masks, type_)
     for member_mask in before:
         members = _intersection(body, members, name, member_mask, None)
-    return _intersection(body, members, name, last, place)
+    return _intersection(body, members, name, last, dest)
 
 
 def _intersection(
-    body: Body, members: Value, name: str, member_mask: MemberMask, place: Value | None
+    body: Body, members: Value, name: str, member_mask: MemberMask, dest: Value | None
 ) -> Value:
     mask = _in_c(body, members.type, name, member_mask)
     if not body.types.is_scalar(members.type):
-        place = place or body.variable(members.type, f"{name}_candidates")
-        given = place.address, members.address, mask.address
-        body.write(body.operation("intersection", (members.type,), *given) + ";")
-        return place
+        dest = dest or body.variable(members.type, f"{name}_candidates")
+        arguments = dest.address, members.address, mask.address
+        body.write(body.operation("intersection", (members.type,), *arguments) + ";")
+        return dest
     passing = Value(f"{members.within(v.AND + 1)} & {mask.within(v.AND + 1)}", members.type, v.AND)
-    if place is None:
+    if dest is None:
         return body.named(passing, f"{name}_candidates")
-    Into(place).accept(body, passing)
-    return place
+    Into(dest).accept(body, passing)
+    return dest
 
 
 def meets(body: Body, members: Value, name: str, member_masks: list[MemberMask]) -> Value:
-    """Whether anything in a set passes some masks."""
+    """Return a C test of whether any member of a set passes all the masks."""
     assert isinstance(members.type, SetType)
     *before, last = combined(member_masks, members.type)
     for member_mask in before:
@@ -210,59 +227,61 @@ def meets(body: Body, members: Value, name: str, member_masks: list[MemberMask])
     return Value(body.operation("meets", (members.type,), *arguments), BOOL)
 
 
-def _in_c(body: Body, kind: FiniteType, name: str, member_mask: MemberMask) -> Value:
-    """The mask as a constant, or as the row of a table for the value of the other."""
-    assert isinstance(kind, SetType)
+def _in_c(body: Body, type_: FiniteType, name: str, member_mask: MemberMask) -> Value:
+    """Return a mask as a C constant, or as a table lookup by the selector's value."""
+    assert isinstance(type_, SetType)
     table = body.unit.table_of_sets(
-        kind, member_mask.masks, _title(member_mask, name), _wanted(member_mask, kind, name)
+        type_, member_mask.masks, _title(member_mask, name), _wanted(member_mask, type_, name)
     )
     if member_mask.other is None:
-        return Value(table, kind)
+        return Value(table, type_)
     index = body.value(member_mask.other)
     if member_mask.low is None:
-        return Value(_row(table, member_mask, index.text), kind)
+        return Value(_row(table, member_mask, index.text), type_)
     high = member_mask.low + len(member_mask.masks) - 1
-    place = index.text if member_mask.low == 0 else f"{index.within(v.SUM)} - ({member_mask.low})"
+    row = index.text if member_mask.low == 0 else f"{index.within(v.SUM)} - ({member_mask.low})"
     if member_mask.low <= index.low and index.high <= high:
-        return Value(_row(table, member_mask, place), kind)
-    inside = f"{member_mask.low} <= {index.within(v.SHIFT)} && {index.within(v.SHIFT)} <= {high}"
-    none = body.unit.table_of_sets(kind, (0,), "No member", "NO_MEMBER")
-    if body.types.is_scalar(kind):
-        return Value(f"({inside} ? {_row(table, member_mask, place)} : 0)", kind)
+        return Value(_row(table, member_mask, row), type_)
+    in_range = f"{member_mask.low} <= {index.within(v.SHIFT)} && {index.within(v.SHIFT)} <= {high}"
+    empty_mask = body.unit.table_of_sets(type_, (0,), "No member", "NO_MEMBER")
+    if body.types.is_scalar(type_):
+        return Value(f"({in_range} ? {_row(table, member_mask, row)} : 0)", type_)
     pointer = body.names.fresh(f"{name}_mask")
     body.write(
-        f"const {body.types.name(kind)} *{pointer} = {inside} ? &{_row(table, member_mask, place)} : &{none};"
+        f"const {body.types.name(type_)} *{pointer} = {in_range} ? &{_row(table, member_mask, row)} : &{empty_mask};"
     )
-    return Value(f"(*{pointer})", kind, pointer=pointer)
+    return Value(f"(*{pointer})", type_, pointer=pointer)
 
 
-def _row(table: str, member_mask: MemberMask, place: str) -> str:
-    """The row at a place; the only one is no array."""
-    return f"{table}[{place}]" if len(member_mask.masks) > 1 else table
+def _row(table: str, member_mask: MemberMask, index: str) -> str:
+    """Return the C expression for one mask of a table. A table with a single mask is not an array."""
+    return f"{table}[{index}]" if len(member_mask.masks) > 1 else table
 
 
 def _title(member_mask: MemberMask, name: str) -> str:
-    """What a table says about itself."""
-    shown = " ".join(printed_expression(member_mask.condition).split())
-    each = (
+    """Build the C comment that describes a mask table."""
+    condition = " ".join(printed_expression(member_mask.condition).split())
+    suffix = (
         ""
         if member_mask.other is None
         else f", for each {' '.join(printed_expression(member_mask.other).split())}"
     )
-    return f"The members {name} with {shown}{each}"
+    return f"The members {name} with {condition}{suffix}"
 
 
-def _wanted(member_mask: MemberMask, kind: SetType, name: str) -> str:
-    """A name for the table, from the fields that the condition reads."""
-    inside = list(everything(member_mask.condition))
-    fields = [n.name for n in inside if isinstance(n, nodes.Field) and name in free(n)]
-    options = [n.option for n in inside if isinstance(n, nodes.Is)]
-    options += [n.type for n in inside if isinstance(n, nodes.As) and name in free(n)]
-    what = [str(kind.item) if isinstance(kind.item, RecordType) else str(options[0]) if options else name]
-    return "_".join([*what, *(["by"] if fields else []), *fields])
+def _wanted(member_mask: MemberMask, type_: SetType, name: str) -> str:
+    """Suggest a name for a mask table, based on the fields that its condition reads."""
+    subexpressions = list(everything(member_mask.condition))
+    fields = [n.name for n in subexpressions if isinstance(n, nodes.Field) and name in free(n)]
+    options = [n.option for n in subexpressions if isinstance(n, nodes.Is)]
+    options += [n.type for n in subexpressions if isinstance(n, nodes.As) and name in free(n)]
+    subject = [
+        str(type_.item) if isinstance(type_.item, RecordType) else str(options[0]) if options else name
+    ]
+    return "_".join([*subject, *(["by"] if fields else []), *fields])
 
 
 def split(qualifiers: tuple[Qualifier, ...]) -> tuple[list[Expr], tuple[Qualifier, ...]]:
-    """The conditions that come first, and what comes after them."""
+    """Split qualifiers into the tests of the leading `Where` clauses and the remaining qualifiers."""
     count = next((n for n, q in enumerate(qualifiers) if not isinstance(q, Where)), len(qualifiers))
     return [q.test for q in qualifiers[:count] if isinstance(q, Where)], qualifiers[count:]

@@ -1,7 +1,7 @@
-"""Names in generated C: the spec's own, unless C, its library or the runtime have them already.
+"""Allocates the names of local variables in generated C.
 
-The rule kept: a name of the spec stays as it is where it can; where it cannot it gets an underscore,
-and a second variable of one name a number.
+A name from the spec is kept where possible. It gets an underscore if it is reserved, and a numeric suffix if
+another variable already has it.
 """
 
 from __future__ import annotations
@@ -35,32 +35,32 @@ LIBRARY = frozenset(
     syscall system tan tanh tempnam tgamma time times timegm tmpfile tmpnam tolower toupper trunc truncate
     tzset umask ungetc unlink unsetenv usleep utime vfork vprintf wait write y0 y1 yn j0 j1 jn""".split()  # noqa: SIM905 -- a list of words reads better
 )
-"""What the headers of the runtime declare, and what compilers take for built in."""
+"""Functions that the runtime's headers declare or that compilers treat as built-ins."""
 
 OWN = frozenset({"worker", "result", "w"})
-"""What generated functions call their own parameters."""
+"""Parameter names that the generated functions use themselves."""
 
 
 class Names:
-    """The names in use in one scope of C, inside a larger one."""
+    """The identifiers in use in one C function, including those of the enclosing scope."""
 
     def __init__(self, outer: Iterable[str] = ()) -> None:
         self._taken = set(outer)
 
     def copy(self) -> Names:
-        """The same names, in a scope of its own."""
+        """Return an independent copy of this set of names."""
         return Names(self._taken)
 
-    def fresh(self, wanted: str) -> str:
-        """A name that is not in use, as close to the wanted one as can be."""
-        name = re.sub(r"\W", "_", wanted) or "value"
+    def fresh(self, preferred: str) -> str:
+        """Reserve and return an unused identifier that is as close to `preferred` as possible."""
+        name = re.sub(r"\W", "_", preferred) or "value"
         if name[0].isdigit():
             name = f"_{name}"
         if name.isupper():
-            name = f"{name}_"  # names in capitals alone are those of constants
+            name = f"{name}_"  # all-capital names are reserved for constants
         if name in self._taken and not re.search(r"_\d+$", name):
-            plain = f"{name}_"
-            name = name if name not in KEYWORDS | LIBRARY | OWN else plain
+            suffixed = f"{name}_"
+            name = name if name not in KEYWORDS | LIBRARY | OWN else suffixed
         number = 2
         base = name
         while name in self._taken:

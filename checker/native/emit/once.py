@@ -1,8 +1,8 @@
-"""Caches a call whose result is the same for many witnesses of an action; the first use computes the result.
+"""Caches calls that are invariant in the loops over an action's parameters. The first use computes the result.
 
-A step of a node is the same whichever of its messages are lost.  The rule kept: what Python never evaluates is not
-evaluated here either, since that may escape; so a flag says whether the value is there.  Calls with scalar results are
-left alone, as compilers inline them.
+For example, a node's step is the same whichever of its messages are lost. The call is evaluated lazily,
+behind a flag, because a call that Python would never evaluate might escape. Calls with scalar results are not
+cached, since the C compiler inlines them.
 """
 
 from __future__ import annotations
@@ -17,30 +17,30 @@ from checker.native.emit.body import Body, Kept
 
 
 @contextmanager
-def kept_over(body: Body, action: Transition, fixed: int) -> Iterator[None]:
-    """What is emitted inside ranges over the choices of an action from one on; calls that need none of them are kept."""
-    known = {choice.name for choice in action.choices[:fixed]}
-    known |= set() if action.state is None else {action.state}
-    inside = [choice.domain for choice in action.choices[fixed + 1 :] if choice.domain is not None]
-    inside += [guard for after, guard in action.guards if after > fixed]
-    before = body.once
-    body.once = dict(before)
-    for call in dict.fromkeys(_worth_keeping(body, [*inside, action.body], known)):
-        if call not in before:
-            place = body.variable(call.type, call.function)
-            body.once[call] = Kept(place, body.flag(f"{place.text}_known", False))
+def kept_over(body: Body, action: Transition, bound_count: int) -> Iterator[None]:
+    """Within the `with` block, cache the calls that do not depend on the parameters from index `bound_count` on."""
+    invariant = {choice.name for choice in action.choices[:bound_count]}
+    invariant |= set() if action.state is None else {action.state}
+    inner_nodes = [choice.domain for choice in action.choices[bound_count + 1 :] if choice.domain is not None]
+    inner_nodes += [guard for after, guard in action.guards if after > bound_count]
+    saved = body.once
+    body.once = dict(saved)
+    for call in dict.fromkeys(_worth_keeping(body, [*inner_nodes, action.body], invariant)):
+        if call not in saved:
+            variable = body.variable(call.type, call.function)
+            body.once[call] = Kept(variable, body.flag(f"{variable.text}_known", False))
     try:
         yield
     finally:
-        body.once = before
+        body.once = saved
 
 
-def _worth_keeping(body: Body, nodes: Iterable[Expr], known: set[str]) -> Iterator[Call]:
-    """The outermost calls that use no other names than these and give more than a scalar."""
+def _worth_keeping(body: Body, nodes: Iterable[Expr], invariant: set[str]) -> Iterator[Call]:
+    """Yield the outermost calls that return an aggregate and use at least one variable, all from `invariant`."""
     for node in nodes:
-        if isinstance(node, Call) and not body.types.is_scalar(node.type) and set() < free(node) <= known:
+        if isinstance(node, Call) and not body.types.is_scalar(node.type) and set() < free(node) <= invariant:
             yield node
             continue
         for part, bound in parts(node):
-            hidden = {name for name, _ in bound}
-            yield from _worth_keeping(body, [part], known - hidden)
+            shadowed = {name for name, _ in bound}
+            yield from _worth_keeping(body, [part], invariant - shadowed)

@@ -88,4 +88,4 @@ static inline int32_t narrow_32(Worker *worker, int64_t value)
 }
 """,
 }
-"""What the emitted code calls besides the operations of the layout, by name."""
+"""The C source of each helper function, by name."""

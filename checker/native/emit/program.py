@@ -1,4 +1,4 @@
-"""The whole generated translation unit: what the runtime must know, types, functions, interface."""
+"""Assembles the translation unit of a model: defines, types, functions, and the runtime's includes."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ QUIET = """\
 
 
 def emit(program: Program, layouts: Layouts, sorts: Sequence[SortType] = ()) -> str:
-    """The C of a model, with representatives of orbits if members of some sorts may be exchanged."""
+    """Generate the C source of a model, with symmetry reduction over `sorts` if any are given."""
     unit = Unit(program, layouts)
     layouts.name(program.state)
-    called = interface(unit)
+    entry_points = interface(unit)
     packed = packed_state(layouts, program.state)
     symmetry = symmetry_part(layouts, program.state, sorts)
     parts = [
@@ -35,7 +35,7 @@ def emit(program: Program, layouts: Layouts, sorts: Sequence[SortType] = ()) -> 
         unit.text(),
         packed.text,
         symmetry.text if symmetry else "",
-        called,
+        entry_points,
         '#include "search.c"\n',
         '#include "graph.c"\n' if program.marks is not None else "",
     ]
@@ -43,10 +43,10 @@ def emit(program: Program, layouts: Layouts, sorts: Sequence[SortType] = ()) -> 
 
 
 def _head(program: Program) -> str:
-    """What the file is."""
-    given = ", ".join(f"{name}={value!r}" for name, _, value in program.constants if name != RUNNING)
+    """Format the comment at the top of the generated file."""
+    constants = ", ".join(f"{name}={value!r}" for name, _, value in program.constants if name != RUNNING)
     return (
-        f"/* {program.name}({given}): generated from the spec.\n"
+        f"/* {program.name}({constants}): generated from the spec.\n"
         " *\n"
         " * Types and the operations on them come first, then the functions of the spec under their own\n"
         " * names, then its actions and properties, and last what the search calls. */\n"
@@ -65,7 +65,7 @@ def _refinements(program: Program) -> dict[str, str]:
 
 
 def _defines(unit: Unit, packed: PackedState, symmetry: Part | None) -> str:
-    """What the runtime must know of the model before anything else."""
+    """Format the `#define`s that configure the runtime for this model. They must precede its includes."""
     program = unit.program
     values = {
         "STATE_WORDS": packed.words,

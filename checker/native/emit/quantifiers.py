@@ -1,7 +1,7 @@
-"""Quantifiers, comprehensions and aggregates in C: nested loops that stop as soon as they may.
+"""Emits quantifiers, comprehensions and aggregates as nested loops that exit as early as possible.
 
-As the result of a function a quantifier returns from inside its loops; elsewhere it sets a variable and
-leaves them.
+A quantifier that is a function's result returns from inside its loops. Elsewhere it sets a flag and breaks
+out.
 """
 
 from __future__ import annotations
@@ -34,27 +34,27 @@ from checker.native.emit.value import Value, negated
 
 
 def decisive(node: Quantifier) -> tuple[Qualifier, ...]:
-    """The choices that decide a quantifier: the first that makes the body of `any` true, of `all` false."""
+    """Return qualifiers that match exactly the witnesses of an `any`, or the counterexamples of an `all`."""
     body = node.body if node.kind == "any" else opposite(node.body)
     return (*node.qualifiers, *map(Where, conjuncts(body)))
 
 
 def _quantifier(body: Body, node: Quantifier) -> Value:
-    every, qualifiers = node.kind == "all", decisive(node)
-    at_once = ranges.met(body, qualifiers)
-    if at_once is not None:
-        return negated(at_once) if every else at_once
-    found = body.flag(body.hint or ("all_hold" if every else "any_holds"), every)
-    outside = body.loops
+    is_all, qualifiers = node.kind == "all", decisive(node)
+    mask_test = ranges.met(body, qualifiers)
+    if mask_test is not None:
+        return negated(mask_test) if is_all else mask_test
+    result = body.flag(body.hint or ("all_hold" if is_all else "any_holds"), is_all)
+    outer_depth = body.loops
     label = body.names.fresh("decided")
     jumps = False
 
     def decide() -> None:
         nonlocal jumps
-        body.write(f"{found.text} = {'false' if every else 'true'};")
-        if body.loops == outside + 1:
+        body.write(f"{result.text} = {'false' if is_all else 'true'};")
+        if body.loops == outer_depth + 1:
             body.write("break;")
-        elif body.loops > outside + 1:
+        elif body.loops > outer_depth + 1:
             jumps = True
             body.write(f"goto {label};")
 
@@ -65,7 +65,7 @@ def _quantifier(body: Body, node: Quantifier) -> Value:
     ranges.qualified(body, qualifiers, decide, repeats=True, if_met=decide_if)
     if jumps:
         body.write(f"{label}:;")
-    return found
+    return result
 
 
 def _quantifier_in_tail(body: Body, node: Quantifier, sink: Sink) -> None:
@@ -76,7 +76,7 @@ def _quantifier_in_tail(body: Body, node: Quantifier, sink: Sink) -> None:
 
 
 def _negation_in_tail(body: Body, node: Not, sink: Sink) -> None:
-    """The negation of a quantifier returns from inside its loops too."""
+    """Emit a `Not` in tail position. A negated quantifier also returns from inside its loops."""
     if isinstance(sink, Return) and isinstance(node.operand, Quantifier):
         _returned(body, node.operand, holds=False)
     else:
@@ -86,9 +86,9 @@ def _negation_in_tail(body: Body, node: Not, sink: Sink) -> None:
 def _returned(body: Body, node: Quantifier, *, holds: bool) -> None:
     early, late = ("true", "false") if (node.kind == "all") != holds else ("false", "true")
     qualifiers = decisive(node)
-    at_once = ranges.met(body, qualifiers)
-    if at_once is not None:
-        body.write(f"return {(at_once if early == 'true' else negated(at_once)).text};")
+    mask_test = ranges.met(body, qualifiers)
+    if mask_test is not None:
+        body.write(f"return {(mask_test if early == 'true' else negated(mask_test)).text};")
         return
     ranges.qualified(
         body,
@@ -100,59 +100,59 @@ def _returned(body: Body, node: Quantifier, *, holds: bool) -> None:
     body.write(f"return {late};")
 
 
-def _passed_on(body: Body, node: Comprehension, place: Value) -> bool:
-    """The members of a set that pass masks, and nothing else of them, need no loop."""
-    found = ranges.masks_alone(body, node.qualifiers)
-    if found is None:
+def _passed_on(body: Body, node: Comprehension, dest: Value) -> bool:
+    """Emit a set comprehension that only filters by masks as an intersection. Returns False for any other."""
+    match = ranges.masks_alone(body, node.qualifiers)
+    if match is None:
         return False
-    ranged, passed = found
-    if not isinstance(node.element, Local) or node.element.name != ranged.name:
+    generator, masks = match
+    if not isinstance(node.element, Local) or node.element.name != generator.name:
         return False
-    if body.types.name(node.type) != body.types.name(ranged.domain.type):
+    if body.types.name(node.type) != body.types.name(generator.domain.type):
         return False
-    member_masks.through(body, body.value(ranged.domain), ranged.name, passed, place)
+    member_masks.through(body, body.value(generator.domain), generator.name, masks, dest)
     return True
 
 
-def _comprehension_into(body: Body, node: Comprehension, place: Value) -> None:
-    if isinstance(node.type, SetType) and _passed_on(body, node, place):
+def _comprehension_into(body: Body, node: Comprehension, dest: Value) -> None:
+    if isinstance(node.type, SetType) and _passed_on(body, node, dest):
         return
-    building.empty(body, place)
+    building.empty(body, dest)
     sequence = isinstance(node.type, SeqType)
 
     def add() -> None:
         element = body.value(node.element)
         if sequence:
-            building.append(body, place, element)
+            building.append(body, dest, element)
         else:
-            building.add(body, place, element)
+            building.add(body, dest, element)
 
     ranges.qualified(body, node.qualifiers, add, repeats=isinstance(node.type, SetType))
 
 
 def _comprehension(body: Body, node: Comprehension) -> Value:
-    place = body.variable(node.type, body.hint)
-    _comprehension_into(body, node, place)
-    return place
+    dest = body.variable(node.type, body.hint)
+    _comprehension_into(body, node, dest)
+    return dest
 
 
-def map_comprehension_into(body: Body, node: MapComprehension, place: Value) -> None:
-    """Each key must come; that needs no looking after where the only loop goes through all keys."""
-    kind = node.type
-    assert isinstance(kind, MapType)
-    keys = body.types.size(kind.key)
+def map_comprehension_into(body: Body, node: MapComprehension, dest: Value) -> None:
+    """Build a map in `dest`, escaping if a key is never assigned. A single loop over all keys needs no check."""
+    type_ = node.type
+    assert isinstance(type_, MapType)
+    keys = body.types.size(type_.key)
     seen = "" if _takes_every_key(node) else body.names.fresh("seen")
     if seen:
         body.write(f"bool {seen}[{max(keys, 1)}] = {{ false }};")
 
     def put() -> None:
-        slot = body.slot(place, body.value(node.key))
+        slot = body.slot(dest, body.value(node.key))
         if seen:
-            where = body.names.fresh("slot")
-            number = slot.text[len(place.member("at")) + 1 : -1]
-            body.write(f"int {where} = {number};")
-            body.write(f"{seen}[{where}] = true;")
-            slot = body.types.at_slot(place, where)
+            index = body.names.fresh("slot")
+            slot_text = slot.text[len(dest.member("at")) + 1 : -1]
+            body.write(f"int {index} = {slot_text};")
+            body.write(f"{seen}[{index}] = true;")
+            slot = body.types.at_slot(dest, index)
         body.into(node.value, slot, stored=True)
 
     ranges.qualified(body, node.qualifiers, put)
@@ -165,14 +165,14 @@ def map_comprehension_into(body: Body, node: MapComprehension, place: Value) -> 
 def _takes_every_key(node: MapComprehension) -> bool:
     if len(node.qualifiers) != 1 or not isinstance(node.qualifiers[0], For):
         return False
-    ranged = node.qualifiers[0]
-    if not isinstance(node.key, Local) or node.key.name != ranged.name:
+    generator = node.qualifiers[0]
+    if not isinstance(node.key, Local) or node.key.name != generator.name:
         return False
     assert isinstance(node.type, MapType)
-    kind = ranged.domain.type
-    if isinstance(ranged.domain, Every | Keys):
-        return isinstance(kind, SetType) and kind.item == node.type.key
-    return isinstance(kind, MapType) and kind.key == node.type.key
+    type_ = generator.domain.type
+    if isinstance(generator.domain, Every | Keys):
+        return isinstance(type_, SetType) and type_.item == node.type.key
+    return isinstance(type_, MapType) and type_.key == node.type.key
 
 
 # -- aggregates -----------------------------------------------------------------------------------
@@ -205,7 +205,7 @@ def _sum(body: Body, node: Aggregate) -> Value:
 
 
 def _extreme(body: Body, node: Aggregate) -> Value:
-    """The least or greatest so far; `any` says whether there is one."""
+    """Emit `min` or `max` as a loop that tracks the best value so far. A flag records whether there is one."""
     assert node.body is not None
     term = node.body
     default = body.value(node.default, "default_value") if node.default is not None else None
@@ -213,12 +213,12 @@ def _extreme(body: Body, node: Aggregate) -> Value:
     best = body.variable(node.type, body.hint or node.which, "0" if scalar else "")
     found = body.flag("found", False)
 
-    def look() -> None:
+    def consider() -> None:
         value = body.materialised(body.named(body.value(term), "candidate"))
         body.write(f"if (!{found.text} || {_better(body, node, value, best)}) {best.text} = {value.text};")
         body.write(f"{found.text} = true;")
 
-    ranges.qualified(body, node.qualifiers, look, repeats=True)
+    ranges.qualified(body, node.qualifiers, consider, repeats=True)
     if default is None:
         body.escape_unless(found.text)
     else:
@@ -228,10 +228,10 @@ def _extreme(body: Body, node: Aggregate) -> Value:
 
 
 def _better(body: Body, node: Aggregate, value: Value, best: Value) -> str:
-    sign = "<" if node.which == "min" else ">"
+    operator = "<" if node.which == "min" else ">"
     if isinstance(node.type, IntType):
-        return f"{value.within(v.SHIFT)} {sign} {best.text}"
-    return f"{body.operation('order', (node.type,), value.address, best.address)} {sign} 0"
+        return f"{value.within(v.SHIFT)} {operator} {best.text}"
+    return f"{body.operation('order', (node.type,), value.address, best.address)} {operator} 0"
 
 
 AGGREGATES: dict[str, Callable[[Body, Aggregate], Value]] = {

@@ -1,8 +1,8 @@
-"""Emits the C loop over a domain: a stored collection, or a collection that is enumerated without being built.
+"""Emits C loops over domains: stored collections, and collections that are enumerated without being built.
 
-The rule kept: all items of a type, ranges, keys of maps, pairs of place and item are never built, only
-counted through.  Every member of a set and every different member of a bag comes once, every place of
-a sequence once.
+Invariant: the values of a type, ranges, map keys, and the pairs of `enumerate` and `zip` are never built as
+collections. A loop visits each member of a set, each distinct member of a bag and each index of a sequence
+once.
 """
 
 from __future__ import annotations
@@ -35,41 +35,42 @@ from checker.native.emit.value import Value, at_pointer
 
 
 def each(
-    body: Body, name: str, domain: Expr, inside: Inside, *, ordered: bool = False, repeats: bool = False
+    body: Body, name: str, domain: Expr, emit_body: Inside, *, ordered: bool = False, repeats: bool = False
 ) -> None:
-    """The loop in which `name` takes each item of the domain.
+    """Emit a loop that binds `name` to each item of a domain.
 
-    With `repeats`, a member of a set may come more than once; the domain then need not be built.
+    If `repeats` is true, a set member may be visited more than once, so a set comprehension need not be built
+    first.
     """
-    row = DOMAINS.get(type(domain))
-    if row is not None:
-        row(body, name, domain, inside)
+    handler = DOMAINS.get(type(domain))
+    if handler is not None:
+        handler(body, name, domain, emit_body)
     elif isinstance(domain, Comprehension) and (repeats or isinstance(domain.type, SeqType)):
-        _through_comprehension(body, name, domain, inside, repeats=repeats)
+        _through_comprehension(body, name, domain, emit_body, repeats=repeats)
     else:
-        over_value(body, name, body.kept(body.value(domain), f"{name}_domain"), inside)
+        over_value(body, name, body.kept(body.value(domain), f"{name}_domain"), emit_body)
 
 
 def qualified(
     body: Body,
     qualifiers: tuple[Qualifier, ...],
-    inside: Inside,
+    emit_body: Inside,
     *,
     repeats: bool = False,
     if_met: Callable[[Value], None] | None = None,
 ) -> None:
-    """The loops and conditions of a comprehension around its inside.
+    """Emit the loops and conditions of a comprehension around the code that `emit_body` emits.
 
-    With `if_met`, that there is a choice is all that matters: where the last loop is not needed to
-    know it, this gets the test instead.
+    Pass `if_met` if only the existence of a match matters. When masks can replace the innermost loop,
+    `if_met` is called with the C test for a match instead.
     """
     if not qualifiers:
-        inside()
+        emit_body()
         return
     first, rest = _first(qualifiers)
 
-    def go_on(left: tuple[Qualifier, ...]) -> None:
-        qualified(body, left, inside, repeats=repeats, if_met=if_met)
+    def emit_rest(remaining: tuple[Qualifier, ...]) -> None:
+        qualified(body, remaining, emit_body, repeats=repeats, if_met=if_met)
 
     with body.scope():
         if isinstance(first, For):
@@ -77,67 +78,72 @@ def qualified(
             if test is not None and if_met is not None:
                 if_met(test)
             else:
-                _ranged(body, first, rest, go_on, repeats=repeats)
+                _ranged(body, first, rest, emit_rest, repeats=repeats)
         elif isinstance(first, Where):
-            _where(body, first, lambda: go_on(rest))
+            _where(body, first, lambda: emit_rest(rest))
         else:
             body.bound(first.name, first.value)
-            go_on(rest)
+            emit_rest(rest)
 
 
 def is_built(domain: Expr, *, repeats: bool) -> bool:
-    """Whether a domain is a collection that lies somewhere once it is gone through."""
+    """True if iterating over a domain requires it to exist as a collection in memory."""
     return type(domain) not in DOMAINS and not (repeats and isinstance(domain, Comprehension))
 
 
 def _ranged(
     body: Body,
-    ranged: For,
+    generator: For,
     rest: tuple[Qualifier, ...],
-    go_on: Callable[[tuple[Qualifier, ...]], None],
+    emit_rest: Callable[[tuple[Qualifier, ...]], None],
     *,
     repeats: bool,
 ) -> None:
-    """The loop of a `For`; if conditions right after it can be masks, over what passes these."""
+    """Emit the loop of a `For`. Conditions that directly follow it are applied as masks where possible."""
     conditions, others = member_masks.split(rest)
-    built = conditions and is_built(ranged.domain, repeats=repeats)
-    found = member_masks.masks_for(body, ranged.domain, ranged.name, conditions) if built else []
-    if not found:
-        each(body, ranged.name, ranged.domain, lambda: go_on(rest), repeats=repeats)
+    built = conditions and is_built(generator.domain, repeats=repeats)
+    masks = member_masks.masks_for(body, generator.domain, generator.name, conditions) if built else []
+    if not masks:
+        each(body, generator.name, generator.domain, lambda: emit_rest(rest), repeats=repeats)
         return
-    left = (*map(Where, conditions[len(found) :]), *others)
-    passing = member_masks.through(body, body.value(ranged.domain), ranged.name, found)
+    remaining = (*map(Where, conditions[len(masks) :]), *others)
+    passing = member_masks.through(body, body.value(generator.domain), generator.name, masks)
 
-    def inside() -> None:
-        for member_mask in found:
+    def emit_filtered() -> None:
+        for member_mask in masks:
             body.assume(member_mask.condition, True)
-        go_on(left)
+        emit_rest(remaining)
 
-    over_value(body, ranged.name, passing, inside)
+    over_value(body, generator.name, passing, emit_filtered)
 
 
 def masks_alone(
     body: Body, qualifiers: tuple[Qualifier, ...]
 ) -> tuple[For, list[member_masks.MemberMask]] | None:
-    """The only loop of some qualifiers and its masks, where nothing else is asked."""
-    ranged, (conditions, others) = qualifiers[0], member_masks.split(qualifiers[1:])
-    if others or not conditions or not isinstance(ranged, For) or not is_built(ranged.domain, repeats=True):
+    """If the qualifiers are one `For` whose conditions can all be masks, return the `For` and the masks."""
+    generator, (conditions, others) = qualifiers[0], member_masks.split(qualifiers[1:])
+    if (
+        others
+        or not conditions
+        or not isinstance(generator, For)
+        or not is_built(generator.domain, repeats=True)
+    ):
         return None
-    found = member_masks.masks_for(body, ranged.domain, ranged.name, conditions)
-    return (ranged, found) if len(found) == len(conditions) else None
+    masks = member_masks.masks_for(body, generator.domain, generator.name, conditions)
+    return (generator, masks) if len(masks) == len(conditions) else None
 
 
 def met(body: Body, qualifiers: tuple[Qualifier, ...]) -> Value | None:
-    """Whether there is a choice, where one loop is left and masks are all that is asked."""
-    alone = masks_alone(body, qualifiers) if qualifiers else None
-    if alone is None:
+    """Return a loop-free C test of whether the qualifiers have a match, or None if masks cannot decide that."""
+    match = masks_alone(body, qualifiers) if qualifiers else None
+    if match is None:
         return None
-    ranged, found = alone
-    return member_masks.meets(body, body.value(ranged.domain), ranged.name, found)
+    generator, masks = match
+    return member_masks.meets(body, body.value(generator.domain), generator.name, masks)
 
 
 def _first(qualifiers: tuple[Qualifier, ...]) -> tuple[Qualifier, tuple[Qualifier, ...]]:
-    """The first qualifier; of conditions one after the other, all of them as one."""
+    """Split off the first qualifier, merging consecutive leading conditions into one."""
     count = next((n for n, q in enumerate(qualifiers) if not isinstance(q, Where)), len(qualifiers))
     if count < 2:
         return qualifiers[0], qualifiers[1:]
@@ -145,63 +151,63 @@ def _first(qualifiers: tuple[Qualifier, ...]) -> tuple[Qualifier, tuple[Qualifie
     return Where(And(tests, type=BOOL)), qualifiers[count:]
 
 
-def _where(body: Body, where: Where, inside: Inside) -> None:
+def _where(body: Body, where: Where, emit_body: Inside) -> None:
     test = body.value(where.test)
     body.assume(where.test, True)
     with body.writer.block(f"if ({test.text})"):
-        inside()
+        emit_body()
 
 
 # -- domains that are never built -----------------------------------------------------------------
 
 
-def _every(body: Body, name: str, domain: Every, inside: Inside) -> None:
+def _every(body: Body, name: str, domain: Every, emit_body: Inside) -> None:
     assert isinstance(domain.type, SetType)
-    all_of(body, name, domain.type.item, inside)
+    all_of(body, name, domain.type.item, emit_body)
 
 
-def _keys(body: Body, name: str, domain: Keys, inside: Inside) -> None:
+def _keys(body: Body, name: str, domain: Keys, emit_body: Inside) -> None:
     assert isinstance(domain.map.type, MapType)
-    all_of(body, name, domain.map.type.key, inside)
+    all_of(body, name, domain.map.type.key, emit_body)
 
 
-def _range(body: Body, name: str, domain: Range, inside: Inside) -> None:
+def _range(body: Body, name: str, domain: Range, emit_body: Inside) -> None:
     low = body.named(body.value(domain.low), f"{name}_from")
     high = body.named(body.value(domain.high), f"{name}_to")
     counter = body.names.fresh(name)
     if domain.step > 0:
         head = f"{counter} < {high.within(v.SHIFT)}"
-        least, most = low.low, max(low.low, high.high - 1)
+        minimum, maximum = low.low, max(low.low, high.high - 1)
     else:
         head = f"{counter} > {high.within(v.SHIFT)}"
-        least, most = min(low.high, high.low + 1), low.high
+        minimum, maximum = min(low.high, high.low + 1), low.high
     step = {1: f"{counter}++", -1: f"{counter}--"}.get(domain.step, f"{counter} += {domain.step}")
     if abs(domain.step) > 1:
         body.escape_unless(
             f"{high.within(v.SHIFT)} < INT64_MAX / 2 && {high.within(v.SHIFT)} > INT64_MIN / 2"
         )
-    body.known[name] = Value(counter, INT, low=least, high=most)
-    loop(body, f"int64_t {counter} = {low.text}; {head}; {step}", inside)
+    body.known[name] = Value(counter, INT, low=minimum, high=maximum)
+    loop(body, f"int64_t {counter} = {low.text}; {head}; {step}", emit_body)
 
 
-def _enumerate(body: Body, name: str, domain: Enumerate, inside: Inside) -> None:
+def _enumerate(body: Body, name: str, domain: Enumerate, emit_body: Inside) -> None:
     sequence = body.named(body.value(domain.sequence), f"{name}_items")
 
     def with_pair(counter: str) -> None:
-        place = Value(counter, INT, low=0, high=v.INT32_HIGH, wide=False)
+        index = Value(counter, INT, low=0, high=v.INT32_HIGH, wide=False)
         if domain.start:
-            place = Value(
+            index = Value(
                 f"{counter} + {domain.start}", INT, v.SUM, domain.start, domain.start + v.INT32_HIGH, False
             )
-            place = body.named(place, f"{name}_place")
-        found = body.types.item_of(sequence, counter)
-        body.known[name] = Value("", _item_type(domain), parts=(place, body.named(found, f"{name}_item")))
-        inside()
+            index = body.named(index, f"{name}_place")
+        item = body.types.item_of(sequence, counter)
+        body.known[name] = Value("", _item_type(domain), parts=(index, body.named(item, f"{name}_item")))
+        emit_body()
 
     counted(body, f"{name}_place", "0", body.types.length(sequence).text, with_pair)
 
 
-def _zip(body: Body, name: str, domain: Zip, inside: Inside) -> None:
+def _zip(body: Body, name: str, domain: Zip, emit_body: Inside) -> None:
     sequences = [
         body.named(body.value(part), f"{name}_{number}") for number, part in enumerate(domain.sequences)
     ]
@@ -218,7 +224,7 @@ def _zip(body: Body, name: str, domain: Zip, inside: Inside) -> None:
             for number, sequence in enumerate(sequences)
         ]
         body.known[name] = Value("", _item_type(domain), parts=tuple(parts))
-        inside()
+        emit_body()
 
     loop(body, f"int {counter} = 0; {test.format(counter)}; {counter}++", with_items)
 
@@ -228,62 +234,62 @@ def _item_type(domain: Expr) -> FiniteType:
     return domain.type.item
 
 
-def _display(body: Body, name: str, domain: MakeSeq, inside: Inside) -> None:
-    """A display of at most one item needs no loop."""
+def _display(body: Body, name: str, domain: MakeSeq, emit_body: Inside) -> None:
+    """Emit a loop over a sequence display. With at most one item, the sequence is not built."""
     if len(domain.items) == 1:
-        loop(body, "int once = 0; once < 1; once++", lambda: _bound(body, name, domain.items[0], inside))
+        loop(body, "int once = 0; once < 1; once++", lambda: _bound(body, name, domain.items[0], emit_body))
     elif domain.items:
-        over_value(body, name, body.kept(body.value(domain), f"{name}_domain"), inside)
+        over_value(body, name, body.kept(body.value(domain), f"{name}_domain"), emit_body)
 
 
-def _bound(body: Body, name: str, item: Expr, inside: Inside) -> None:
+def _bound(body: Body, name: str, item: Expr, emit_body: Inside) -> None:
     body.bound(name, item)
-    inside()
+    emit_body()
 
 
 def _through_comprehension(
-    body: Body, name: str, domain: Comprehension, inside: Inside, *, repeats: bool
+    body: Body, name: str, domain: Comprehension, emit_body: Inside, *, repeats: bool
 ) -> None:
     def with_element() -> None:
         body.bound(name, domain.element)
-        inside()
+        emit_body()
 
     qualified(body, domain.qualifiers, with_element, repeats=repeats)
 
 
-# -- domains that are there -----------------------------------------------------------------------
+# -- stored domains -------------------------------------------------------------------------------
 
 
-def over_value(body: Body, name: str, domain: Value, inside: Inside) -> None:
-    """The loop over a collection that exists."""
+def over_value(body: Body, name: str, domain: Value, emit_body: Inside) -> None:
+    """Emit a loop over a collection that is stored in memory."""
     if isinstance(domain.type, MapType):
-        all_of(body, name, domain.type.key, inside)
+        all_of(body, name, domain.type.key, emit_body)
     elif isinstance(domain.type, SeqType):
-        _places(body, name, domain, inside)
+        _places(body, name, domain, emit_body)
     else:
         assert isinstance(domain.type, SetType | BagType)
-        _members(body, name, domain, domain.type, inside)
+        _members(body, name, domain, domain.type, emit_body)
 
 
-def _places(body: Body, name: str, domain: Value, inside: Inside) -> None:
-    def with_place(place: str) -> None:
-        body.known[name] = body.named(body.types.item_of(domain, place), name)
-        inside()
+def _places(body: Body, name: str, domain: Value, emit_body: Inside) -> None:
+    def with_index(index: str) -> None:
+        body.known[name] = body.named(body.types.item_of(domain, index), name)
+        emit_body()
 
-    counted(body, f"{name}_place", "0", body.types.length(domain).text, with_place)
+    counted(body, f"{name}_place", "0", body.types.length(domain).text, with_index)
 
 
-def _members(body: Body, name: str, domain: Value, kind: SetType | BagType, inside: Inside) -> None:
+def _members(body: Body, name: str, domain: Value, type_: SetType | BagType, emit_body: Inside) -> None:
     item = body.names.fresh(name)
     cursor = body.names.fresh("cursor")
-    scalar = body.types.is_scalar(kind.item)
-    body.write(f"{body.types.name(kind.item)} {item};" if scalar
-               else f"const {body.types.name(kind.item)} *{item};")  # fmt: skip
-    low, high = body.types.interval(kind.item)
-    body.known[name] = Value(item, kind.item, low=low, high=high) if scalar else at_pointer(item, kind.item)
+    scalar = body.types.is_scalar(type_.item)
+    body.write(f"{body.types.name(type_.item)} {item};" if scalar
+               else f"const {body.types.name(type_.item)} *{item};")  # fmt: skip
+    low, high = body.types.interval(type_.item)
+    body.known[name] = Value(item, type_.item, low=low, high=high) if scalar else at_pointer(item, type_.item)
     values = body.argument(domain)
-    test = body.operation("next", (kind,), values, f"&{cursor}", f"&{item}")
-    loop(body, f"int {cursor} = 0; {test};", inside)
+    test = body.operation("next", (type_,), values, f"&{cursor}", f"&{item}")
+    loop(body, f"int {cursor} = 0; {test};", emit_body)
 
 
 DOMAINS: dict[type[Any], Callable[[Body, str, Any, Inside], None]] = {
@@ -294,4 +300,4 @@ DOMAINS: dict[type[Any], Callable[[Body, str, Any, Inside], None]] = {
     Zip: _zip,
     MakeSeq: _display,
 }
-"""Domains that are counted through instead of being built."""
+"""Handlers for the domains that are enumerated without being built."""

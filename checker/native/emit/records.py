@@ -1,7 +1,7 @@
-"""Records, unions and changes of type in C.
+"""Emits C for records, tuples, unions and type conversions.
 
-An update copies the record once and then writes what changed; what a change leaves of the old value
-of a field (a map but for one key, a set and one member more) is not written again.
+An update copies the record once and then writes only what changed. Where a field's new value keeps most of
+the old one (a map with one key replaced, a set with one more member), the field is modified in place.
 """
 
 from __future__ import annotations
@@ -44,35 +44,35 @@ LONGEST_INITIALISER = 80
 
 
 def _record_at_once(body: Body, node: MakeRecord) -> Value:
-    """A small record as a compound literal; otherwise a variable that is filled field by field."""
+    """Emit a small record as a compound literal, and a larger one as a variable that is filled field by field."""
     hint = body.hint
-    before = body.names.copy(), body.escapes
+    saved = body.names.copy(), body.escapes
     with body.writer.aside() as lines:
         text = _initialiser(body, node)
     if text is not None and not lines and len(text) <= LONGEST_INITIALISER:
         return Value(f"({body.types.name(node.type)}){text}", node.type)
-    body.names, body.escapes = before
-    place = body.variable(node.type, hint)
-    _make_record(body, node, place)
-    return place
+    body.names, body.escapes = saved
+    dest = body.variable(node.type, hint)
+    _make_record(body, node, dest)
+    return dest
 
 
 def _initialiser(body: Body, node: Expr) -> str | None:
-    """The node as an initialiser, unless it needs more than an expression."""
-    kind = node.type
-    if isinstance(node, MakeRecord) and isinstance(kind, RecordType):
+    """Return a node as a braced C initialiser, or None if it cannot be written as one."""
+    type_ = node.type
+    if isinstance(node, MakeRecord) and isinstance(type_, RecordType):
         fields = [
-            (f".{body.types.layouts.field(kind, name)}", _initialiser_of(body, value, inner))
-            for (name, inner), value in zip(kind.fields, node.values, strict=True)
+            (f".{body.types.layouts.field(type_, name)}", _initialiser_of(body, value, inner))
+            for (name, inner), value in zip(type_.fields, node.values, strict=True)
         ]
         return None if any(text is None for _, text in fields) else _braces(fields)
-    opened = as_option(node)
-    if opened is not None and not body.types.is_scalar(kind):
-        option, inside = opened
+    variant = as_option(node)
+    if variant is not None and not body.types.is_scalar(type_):
+        option, payload = variant
         tag = (".tag", body.types.layouts.tag(option))
         if isinstance(option, NoneType):
             return _braces([tag])
-        text = _initialiser_of(body, inside, option)
+        text = _initialiser_of(body, payload, option)
         return text and _braces([tag, (f".as.{body.types.layouts.member(option)}", text)])
     return None
 
@@ -81,58 +81,58 @@ def _braces(fields: list[tuple[str, str | None]]) -> str:
     return "{ " + ", ".join(f"{name} = {text}" for name, text in fields) + " }"
 
 
-def _initialiser_of(body: Body, node: Expr, kind: FiniteType) -> str | None:
-    if body.types.is_scalar(kind):
-        return body.narrowed(body.value(node), kind)
-    made = _initialiser(body, node)
-    if made is not None or not isinstance(node, Local | Field | Get | As):
-        return made
+def _initialiser_of(body: Body, node: Expr, type_: FiniteType) -> str | None:
+    if body.types.is_scalar(type_):
+        return body.narrowed(body.value(node), type_)
+    text = _initialiser(body, node)
+    if text is not None or not isinstance(node, Local | Field | Get | As):
+        return text
     value = body.materialised(body.value(node))
     return f"*{value.pointer}" if value.pointer else value.text
 
 
-def _make_record(body: Body, node: MakeRecord, place: Value) -> None:
+def _make_record(body: Body, node: MakeRecord, dest: Value) -> None:
     assert isinstance(node.type, RecordType)
     for (name, _), value in zip(node.type.fields, node.values, strict=True):
-        body.into(value, body.types.field(place, name), stored=True)
+        body.into(value, body.types.field(dest, name), stored=True)
 
 
 def _field(body: Body, node: Field) -> Value:
     return body.types.field(body.materialised(body.value(node.record)), node.name)
 
 
-def _update(body: Body, node: Update, place: Value) -> None:
-    body.into(node.record, place)
-    change(body, node, node.record, place)
+def _update(body: Body, node: Update, dest: Value) -> None:
+    body.into(node.record, dest)
+    change(body, node, node.record, dest)
 
 
-def change(body: Body, node: Expr, base: Expr, place: Value, *, stored: bool = False) -> None:
-    """Write the value of a node to a place that holds the value of `base` already."""
+def change(body: Body, node: Expr, base: Expr, dest: Value, *, stored: bool = False) -> None:
+    """Write the value of a node to `dest`, which already holds the value of `base`, modifying only what differs."""
     if node == base:
         return
-    row = CHANGES.get(type(node))
+    handler = CHANGES.get(type(node))
     branches_for_scalars = isinstance(node, If) and body.types.is_scalar(node.type)
-    if row is None or branches_for_scalars or not row(body, node, base, place):
-        body.into(node, place, stored=stored)
+    if handler is None or branches_for_scalars or not handler(body, node, base, dest):
+        body.into(node, dest, stored=stored)
 
 
-def _change_fields(body: Body, node: Update, base: Expr, place: Value) -> bool:
+def _change_fields(body: Body, node: Update, base: Expr, dest: Value) -> bool:
     if node.record != base:
         return False
     assert isinstance(node.type, RecordType)
-    kinds = dict(node.type.fields)
+    types = dict(node.type.fields)
     for name, value in node.changes:
-        old = Field(base, name, type=kinds[name])
-        change(body, value, old, body.types.field(place, name), stored=True)
+        old = Field(base, name, type=types[name])
+        change(body, value, old, body.types.field(dest, name), stored=True)
     return True
 
 
-def _change_branches(body: Body, node: If, base: Expr, place: Value) -> bool:
+def _change_branches(body: Body, node: If, base: Expr, dest: Value) -> bool:
     test = body.value(node.test)
     with body.assuming(node.test, True):
-        then = body.written(lambda: change(body, node.then, base, place, stored=True))
+        then = body.written(lambda: change(body, node.then, base, dest, stored=True))
     with body.assuming(node.test, False):
-        other = body.written(lambda: change(body, node.other, base, place, stored=True))
+        other = body.written(lambda: change(body, node.other, base, dest, stored=True))
     if then:
         body.writer.branches(test.text, then, other)
     elif other:
@@ -140,50 +140,50 @@ def _change_branches(body: Body, node: If, base: Expr, place: Value) -> bool:
     return True
 
 
-def _change_after_let(body: Body, node: Let, base: Expr, place: Value) -> bool:
+def _change_after_let(body: Body, node: Let, base: Expr, dest: Value) -> bool:
     body.bound(node.name, node.value)
-    change(body, node.body, base, place, stored=True)
+    change(body, node.body, base, dest, stored=True)
     return True
 
 
-def _change_at_key(body: Body, node: Put, base: Expr, place: Value) -> bool:
+def _change_at_key(body: Body, node: Put, base: Expr, dest: Value) -> bool:
     if node.map != base:
         return False
-    slot = body.slot(place, body.value(node.key))
+    slot = body.slot(dest, body.value(node.key))
     old = Get(base, node.key, type=node.value.type)
     change(body, node.value, old, slot, stored=True)
     return True
 
 
-def _change_members(body: Body, node: SetOperation, base: Expr, place: Value) -> bool:
-    """One member more or less of the same set."""
+def _change_members(body: Body, node: SetOperation, base: Expr, dest: Value) -> bool:
+    """Add or remove the members of a set display in place. Returns False for other set operations."""
     operation = {"|": "add", "-": "remove"}.get(node.operator)
     if node.left != base or not isinstance(node.right, MakeSet) or operation is None:
         return False
     for item in node.right.items:
         text = body.argument(body.value(item))
-        body.write(body.operation(operation, (node.type,), place.address, text) + ";")
+        body.write(body.operation(operation, (node.type,), dest.address, text) + ";")
     return True
 
 
-def _change_copies(body: Body, node: BagAdd | BagRemove, base: Expr, place: Value) -> bool:
+def _change_copies(body: Body, node: BagAdd | BagRemove, base: Expr, dest: Value) -> bool:
     if node.bag != base:
         return False
     item = body.argument(body.value(node.item))
     copies = body.value(node.copies).text
     name = "put" if isinstance(node, BagAdd) else "take"
-    body.write(body.operation(name, (node.type,), place.address, item, copies) + ";")
+    body.write(body.operation(name, (node.type,), dest.address, item, copies) + ";")
     return True
 
 
-def _change_by_appending(body: Body, node: Concat, base: Expr, place: Value) -> bool:
+def _change_by_appending(body: Body, node: Concat, base: Expr, dest: Value) -> bool:
     if node.parts[0] != base or not all(isinstance(part, MakeSeq) for part in node.parts[1:]):
         return False
     for part in node.parts[1:]:
         assert isinstance(part, MakeSeq)
         for item in part.items:
             text = body.argument(body.value(item))
-            body.write(body.operation("append", (node.type,), place.address, text) + ";")
+            body.write(body.operation("append", (node.type,), dest.address, text) + ";")
     return True
 
 
@@ -197,7 +197,7 @@ CHANGES: dict[type[Any], Callable[[Body, Any, Expr, Value], bool]] = {
     BagRemove: _change_copies,
     Concat: _change_by_appending,
 }
-"""Nodes that keep most of one operand: they can change it where it lies, if that is the base."""
+"""Handlers for nodes that keep most of one operand. They update it in place if it is the base, or return False."""
 
 
 def _is(body: Body, node: Is) -> Value:
@@ -205,7 +205,7 @@ def _is(body: Body, node: Is) -> Value:
 
 
 def as_(body: Body, node: As) -> Value:
-    """The option of a union; without a check where a test before has decided it."""
+    """Emit the payload of a union option, omitting the tag check if an earlier test implies it."""
     value = body.value(node.value)
     if body.is_known(node.value, node.type):
         return body.as_option(value, node.type)
@@ -223,80 +223,89 @@ def _coerce(body: Body, node: Coerce) -> Value:
 
 def _coerced_at_once(body: Body, node: Coerce) -> Value:
     hint = body.hint
-    before = body.names.copy(), body.escapes
+    saved = body.names.copy(), body.escapes
     with body.writer.aside() as lines:
         text = _initialiser(body, node)
     if text is not None and not lines and len(text) <= LONGEST_INITIALISER:
         return Value(f"({body.types.name(node.type)}){text}", node.type)
-    body.names, body.escapes = before
-    place = body.variable(node.type, hint)
-    coerce_into(body, node, place)
-    return place
+    body.names, body.escapes = saved
+    dest = body.variable(node.type, hint)
+    coerce_into(body, node, dest)
+    return dest
 
 
-def coerce_into(body: Body, node: Coerce, place: Value) -> None:
-    """An option is built where it belongs in the union; everything else is converted as a whole."""
+def coerce_into(body: Body, node: Coerce, dest: Value) -> None:
+    """Convert a value into `dest`. A union option is built directly in its payload; other values use `coerce`."""
     union = node.type
     if same(node.value.type, union):
-        body.into(node.value, place.typed(node.value.type))
+        body.into(node.value, dest.typed(node.value.type))
     elif isinstance(union, UnionType) and node.value.type in union.options:
-        inner = body.begin_option(place, node.value.type)
+        inner = body.begin_option(dest, node.value.type)
         if inner is not None:
             body.into(node.value, inner, stored=True)
-    elif (made_so := made_wider(body, node)) is not None:
-        body.into(made_so, place)
+    elif (widened := made_wider(body, node)) is not None:
+        body.into(widened, dest)
     else:
         value = body.argument(body.value(node.value))
-        body.write(body.operation("coerce", (node.value.type, union), place.address, value) + ";")
+        body.write(body.operation("coerce", (node.value.type, union), dest.address, value) + ";")
 
 
 def made_wider(body: Body, node: Coerce) -> Expr | None:
-    """A set in an array is built for the wider type at once; a set of bits is cheap to convert."""
+    """Rewrite the conversion of an array set so that the set is built with the wider type from the start.
+
+    Returns None if that is not possible, and for bit sets, which are cheap to convert.
+    """
     return _widen_set(node) if body.types.representation(node.value.type) == "array" else None
 
 
 def _widen_set(node: Coerce) -> Expr | None:
-    """The set with the conversion moved to its members or its parts; None where it has to stay."""
-    kind, inside = node.type, node.value
-    if not isinstance(kind, SetType):
+    """Push the conversion of a set down to its members or operands, or return None if it must stay outside.
+
+    A conversion moves inwards only where it applies to each member separately. Two conversions are fused only
+    for records, whose value is the same in every union.
+    """
+    type_, operand = node.type, node.value
+    if not isinstance(type_, SetType):
         return None
-    if isinstance(inside, Coerce):
-        given = inside.value.type
-        plain = isinstance(given, SetType) and _is_plain(given.item, kind.item)
-        return _converted(inside.value, kind) if plain else None
-    if isinstance(inside, SetOperation) and inside.operator == "|":
+    if isinstance(operand, Coerce):
+        source_type = operand.value.type
+        can_fuse = isinstance(source_type, SetType) and _is_plain(source_type.item, type_.item)
+        return _converted(operand.value, type_) if can_fuse else None
+    if isinstance(operand, SetOperation) and operand.operator == "|":
         return evolve(
-            inside, left=_converted(inside.left, kind), right=_converted(inside.right, kind), type=kind
+            operand, left=_converted(operand.left, type_), right=_converted(operand.right, type_), type=type_
         )
-    if isinstance(inside, MakeSet):
-        return evolve(inside, items=tuple(_converted(item, kind.item) for item in inside.items), type=kind)
-    if isinstance(inside, Comprehension):
-        return evolve(inside, element=_converted(inside.element, kind.item), type=kind)
+    if isinstance(operand, MakeSet):
+        return evolve(
+            operand, items=tuple(_converted(item, type_.item) for item in operand.items), type=type_
+        )
+    if isinstance(operand, Comprehension):
+        return evolve(operand, element=_converted(operand.element, type_.item), type=type_)
     return None
 
 
-def _converted(node: Expr, kind: FiniteType) -> Expr:
-    """The node as a value of another type, with one conversion if that is enough."""
-    if isinstance(node, Coerce) and _is_plain(node.value.type, kind):
+def _converted(node: Expr, type_: FiniteType) -> Expr:
+    """Wrap a node in a conversion to a type, fusing it with an existing conversion where possible."""
+    if isinstance(node, Coerce) and _is_plain(node.value.type, type_):
         node = node.value
-    return node if same(node.type, kind) else Coerce(node, type=kind)
+    return node if same(node.type, type_) else Coerce(node, type=type_)
 
 
-def _is_plain(kind: FiniteType, target: FiniteType) -> bool:
-    """Whether values of a type are records that the target lists among its options."""
+def _is_plain(type_: FiniteType, target: FiniteType) -> bool:
+    """True if a type equals a non-union target, or consists only of records that are options of a union target."""
     if not isinstance(target, UnionType):
-        return kind == target
-    options = kind.options if isinstance(kind, UnionType) else (kind,)
+        return type_ == target
+    options = type_.options if isinstance(type_, UnionType) else (type_,)
     return all(isinstance(option, RecordType) and option in target.options for option in options)
 
 
-def _make_tuple(body: Body, node: MakeTuple, place: Value) -> None:
-    for number, item in enumerate(node.items):
-        body.into(item, body.types.item(place, number), stored=True)
+def _make_tuple(body: Body, node: MakeTuple, dest: Value) -> None:
+    for index, item in enumerate(node.items):
+        body.into(item, body.types.item(dest, index), stored=True)
 
 
 def tuple_of_parts(body: Body, node: MakeTuple) -> Value:
-    """A tuple that may never be needed as one object."""
+    """Evaluate the items of a tuple separately. The struct is built later, and only if it is needed."""
     return Value("", node.type, parts=tuple(body.named(body.value(item), "item") for item in node.items))
 
 

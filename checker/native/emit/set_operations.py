@@ -1,7 +1,8 @@
-"""Union, intersection and difference of sets in C.
+"""Emits C for the union, intersection, difference and symmetric difference of sets.
 
-The rule kept: each operand is evaluated once.  A union of what is only built to be added to another set is
-built in one place, member after member; other operands are values, and one operation takes both.
+Invariant: each operand is evaluated once. If an operand of a union would be built only to be merged, its
+members are added directly to the result. Otherwise both operands are evaluated and passed to one layout
+operation.
 """
 
 from __future__ import annotations
@@ -18,78 +19,78 @@ _BITS = {"|": "({} | {})", "&": "({} & {})", "-": "({} & ~{})", "^": "({} ^ {})"
 
 
 def set_operation(body: Body, node: SetOperation) -> Value:
-    """An expression for sets of one word, otherwise a new variable."""
+    """Emit a set operation as an expression for one-word sets, and otherwise into a new variable."""
     if body.types.representation(node.type) != "bits":
-        place = body.variable(node.type, body.hint)
-        set_operation_into(body, node, place)
-        return place
+        dest = body.variable(node.type, body.hint)
+        set_operation_into(body, node, dest)
+        return dest
     hint, left = body.hint, body.value(node.left)
     if isinstance(node.right, MakeSet) and node.operator in "|-":
-        place = body.variable(node.type, hint, left.text)
-        records.change(body, node, node.left, place)
-        return place
+        dest = body.variable(node.type, hint, left.text)
+        records.change(body, node, node.left, dest)
+        return dest
     right = body.value(node.right)
     text = _BITS[node.operator].format(left.within(v.UNARY), right.within(v.UNARY))
     return Value(text, node.type)
 
 
-def set_operation_into(body: Body, node: SetOperation, place: Value) -> None:
-    """The result at a place, which neither operand reads."""
-    if node.operator == "|" and _united(body, node, place):
+def set_operation_into(body: Body, node: SetOperation, dest: Value) -> None:
+    """Write the result of a set operation to `dest`, which neither operand may read."""
+    if node.operator == "|" and _united(body, node, dest):
         return
     if isinstance(node.right, MakeSet) and node.operator == "-" and len(node.right.items) <= 2:
-        body.into(node.left, place)
-        records.change(body, node, node.left, place)
+        body.into(node.left, dest)
+        records.change(body, node, node.left, dest)
         return
     left, right = (body.argument(body.value(side)) for side in (node.left, node.right))
-    body.write(body.operation(_NAMES[node.operator], (node.type,), place.address, left, right) + ";")
+    body.write(body.operation(_NAMES[node.operator], (node.type,), dest.address, left, right) + ";")
 
 
-def _united(body: Body, node: SetOperation, place: Value) -> bool:
-    """One side built at the place and the other added to it, if one of them can be added."""
+def _united(body: Body, node: SetOperation, dest: Value) -> bool:
+    """Build one operand of a union in `dest` and add the other's members. Returns False if neither can be added."""
     base, added = _opened(body, node.left), _opened(body, node.right)
     if not _can_be_added(body, added):
         base, added = added, base
         if not _can_be_added(body, added):
             return False
-    body.into(base, place)
-    _add_all(body, added, place)
+    body.into(base, dest)
+    _add_all(body, added, dest)
     return True
 
 
 def _opened(body: Body, node: Expr) -> Expr:
-    """The set without the conversion around it, where its members can be converted one by one."""
+    """Strip the conversion around a set, if it is trivial or can be applied to each member instead."""
     if not isinstance(node, Coerce):
         return node
     if same(node.value.type, node.type):
         return _opened(body, node.value)
-    made_so = records.made_wider(body, node)
-    return node if made_so is None else _opened(body, made_so)
+    widened = records.made_wider(body, node)
+    return node if widened is None else _opened(body, widened)
 
 
 def _can_be_added(body: Body, node: Expr) -> bool:
-    """Whether a set is spelled out, so that its members can go elsewhere instead of into it."""
+    """True if a set expression produces its members one at a time, so that they can be added to another set."""
     if isinstance(node, SetOperation):
         sides = (node.left, node.right)
         return node.operator == "|" and all(_can_be_added(body, _opened(body, side)) for side in sides)
     if isinstance(node, Comprehension):
         in_array = body.types.representation(node.type) == "array"
-        at_once = not in_array and ranges.masks_alone(body, node.qualifiers) is not None
-        return not at_once and body.fold_constant(node) is None
+        uses_masks = not in_array and ranges.masks_alone(body, node.qualifiers) is not None
+        return not uses_masks and body.fold_constant(node) is None
     return isinstance(node, MakeSet)
 
 
-def _add_all(body: Body, node: Expr, place: Value) -> None:
-    """Add the members of a set that is spelled out to what lies at a place."""
+def _add_all(body: Body, node: Expr, dest: Value) -> None:
+    """Add the members of a set display, a comprehension or a union of those to the set in `dest`."""
     if isinstance(node, SetOperation):
         for side in (node.left, node.right):
-            _add_all(body, _opened(body, side), place)
+            _add_all(body, _opened(body, side), dest)
     elif isinstance(node, MakeSet):
         for item in node.items:
-            building.add(body, place, body.value(item))
+            building.add(body, dest, body.value(item))
     else:
         assert isinstance(node, Comprehension)
         element = node.element
         ranges.qualified(
-            body, node.qualifiers, lambda: building.add(body, place, body.value(element)), repeats=True
+            body, node.qualifiers, lambda: building.add(body, dest, body.value(element)), repeats=True
         )

@@ -1,9 +1,7 @@
-"""Where a value goes: into a variable or a field, out of the function, to the search as a successor.
+"""Sinks that end a path through a function: returning a result, and passing a successor to the search.
 
-An expression in tail position is emitted into a sink, so that its branches become branches of C and
-aggregates are built where they are wanted.  A sink that `leaves` ends with a jump: what follows
-in the text then belongs to the other branch.  Knows nothing of particular nodes but the two with
-which an action says whether it is enabled.
+An expression in tail position is emitted into a sink, so that its branches become C branches and its
+aggregates are built directly in their destination.
 """
 
 from __future__ import annotations
@@ -17,15 +15,15 @@ from checker.native.emit.value import Value, at_pointer
 
 
 class Return(Sink):
-    """The result of a function: a scalar, or an aggregate that is built behind `*result`."""
+    """A sink for a function's result. A scalar is returned, and an aggregate is built in `*result`."""
 
     leaves = True
 
-    def __init__(self, kind: FiniteType, *, scalar: bool) -> None:
-        self.place = None if scalar else at_pointer("result", kind)
+    def __init__(self, type_: FiniteType, *, scalar: bool) -> None:
+        self.place = None if scalar else at_pointer("result", type_)
 
     def accept(self, body: Body, value: Value) -> None:
-        """Assign it, return it, or hand it over."""
+        """Emit code that returns the value."""
         if self.place is None:
             body.note_result(value)
             body.write(f"return {value.text};")
@@ -34,28 +32,33 @@ class Return(Sink):
             body.write("return;")
 
     def built(self, body: Body) -> None:
-        """The caller has it."""
+        """Emit the `return` that follows once the aggregate is in `*result`."""
         body.write("return;")
 
 
 class SuccessorSink(Sink):
-    """The search: a state is a successor, None is nothing.  `leave` is the jump to the next witness.
+    """A sink for an action's result: a state is passed to the search, and None means the action is disabled.
 
-    `before` writes what is to be done with a successor before it is handed over.
+    `exit_statement` jumps to the next choice of parameters. `before` emits code that runs on each successor
+    before it is passed to the runtime function `call`.
     """
 
     leaves = True
 
     def __init__(
-        self, state: RecordType, leave: str, call: str, before: Callable[[Body, Value], None] | None = None
+        self,
+        state: RecordType,
+        exit_statement: str,
+        call: str,
+        before: Callable[[Body, Value], None] | None = None,
     ) -> None:
         self.state = state
-        self.leave = leave
+        self.leave = exit_statement
         self.call = call
         self.before = before
 
     def takes(self, body: Body, node: Expr) -> bool:
-        """A state is handed over where it is made, and nothing is not handed over."""
+        """Emit a node that is statically known to be a state or None, without building the optional value."""
         if is_nothing(node):
             body.write(self.leave)
             return True
@@ -68,7 +71,7 @@ class SuccessorSink(Sink):
         return False
 
     def accept(self, body: Body, value: Value) -> None:
-        """Assign it, return it, or hand it over."""
+        """Emit code that passes an optional state to the search unless it is None."""
         if isinstance(value.type, NoneType):
             body.write(self.leave)
             return
@@ -87,7 +90,7 @@ class SuccessorSink(Sink):
 
 
 def is_nothing(node: Expr) -> bool:
-    """Whether an action's body says here that it is not enabled."""
+    """True if a node is the literal None, with which an action signals that it is disabled."""
     if isinstance(node, Coerce):
         return is_nothing(node.value)
     return isinstance(node, Literal) and node.value is None

@@ -1,6 +1,6 @@
-"""All subsets of a set: a mask counts through them.
+"""Emits loops over all subsets of a set by counting through a bit mask.
 
-A set of more than 63 members has too many subsets to look at; the host is left to find that out.
+A set with more than 63 members has too many subsets to enumerate, so the code escapes to CPython.
 """
 
 from __future__ import annotations
@@ -15,84 +15,84 @@ from checker.native.emit.value import Value, at_pointer
 
 
 def each_subset(
-    body: Body, name: str, base: Expr, kind: SetType, inside: Callable[[], None], size: Expr | None = None
+    body: Body, name: str, base: Expr, type_: SetType, emit_body: Callable[[], None], size: Expr | None = None
 ) -> None:
-    """The loop in which `name` takes each subset of a collection's members, as a set of a type."""
-    wanted = body.named(body.value(size), "wanted") if size is not None else None
-    if wanted is not None:
-        body.escape_unless(f"{wanted.text} >= 0")
+    """Emit a loop that binds `name` to each subset of a collection, or to each subset of the given size."""
+    required_size = body.named(body.value(size), "wanted") if size is not None else None
+    if required_size is not None:
+        body.escape_unless(f"{required_size.text} >= 0")
     members, count = _members(body, name, base)
     mask = body.names.fresh(f"{name}_mask")
 
     def with_mask() -> None:
-        if wanted is not None:
-            body.write(f"if (__builtin_popcountll({mask}) != {wanted.text}) continue;")
-        place = body.variable(kind, name)
-        building.empty(body, place)
-        loops.counted(body, "place", "0", count, lambda number: _take(body, place, members, mask, number))
-        body.known[name] = place
-        inside()
+        if required_size is not None:
+            body.write(f"if (__builtin_popcountll({mask}) != {required_size.text}) continue;")
+        dest = body.variable(type_, name)
+        building.empty(body, dest)
+        loops.counted(body, "place", "0", count, lambda index: _take(body, dest, members, mask, index))
+        body.known[name] = dest
+        emit_body()
 
     loops.loop(body, f"uint64_t {mask} = 0; {mask} < UINT64_C(1) << {count}; {mask}++", with_mask)
 
 
-def _take(body: Body, place: Value, members: tuple[str, FiniteType], mask: str, number: str) -> None:
-    array, kind = members
-    scalar = body.types.is_scalar(kind)
-    item = Value(f"{array}[{number}]", kind) if scalar else at_pointer(f"{array}[{number}]", kind)
-    with body.writer.block(f"if ({mask} >> {number} & 1)"):
-        building.add(body, place, item)
+def _take(body: Body, dest: Value, members: tuple[str, FiniteType], mask: str, index: str) -> None:
+    array, type_ = members
+    scalar = body.types.is_scalar(type_)
+    item = Value(f"{array}[{index}]", type_) if scalar else at_pointer(f"{array}[{index}]", type_)
+    with body.writer.block(f"if ({mask} >> {index} & 1)"):
+        building.add(body, dest, item)
 
 
 def _members(body: Body, name: str, base: Expr) -> tuple[tuple[str, FiniteType], str]:
-    """The members as an array of values or pointers, and how many there are."""
-    kind = item_type(base.type)
+    """Copy a collection's members, or pointers to them, to a C array. Returns (array name, item type) and the count."""
+    type_ = item_type(base.type)
     domain = _as_set(body, name, body.named(body.value(base), f"{name}_base"))
     count = body.names.fresh(f"{name}_members")
     array = body.names.fresh(f"{name}_member")
-    pointer = "" if body.types.is_scalar(kind) else "const "
-    star = "" if body.types.is_scalar(kind) else "*"
-    body.write(f"{pointer}{body.types.name(kind)} {star}{array}[63];")
+    pointer = "" if body.types.is_scalar(type_) else "const "
+    star = "" if body.types.is_scalar(type_) else "*"
+    body.write(f"{pointer}{body.types.name(type_)} {star}{array}[63];")
     body.write(f"int {count} = 0;")
 
     def collect() -> None:
         value = body.known["member"]
         body.write(f"if ({count} == 63) {body.escape()}")
-        text = value.text if body.types.is_scalar(kind) else value.address
+        text = value.text if body.types.is_scalar(type_) else value.address
         body.write(f"{array}[{count}++] = {text};")
 
     ranges.over_value(body, "member", domain, collect)
-    return (array, kind), count
+    return (array, type_), count
 
 
 def _as_set(body: Body, name: str, items: Value) -> Value:
-    """The set of the items of a sequence, where one may come twice; other collections as they are."""
+    """Convert a sequence to a set to remove duplicates. Other collections are returned unchanged."""
     if not isinstance(items.type, SeqType):
         return items
-    place = body.variable(SetType(items.type.item), f"{name}_set")
-    building.empty(body, place)
-    ranges.over_value(body, "item", items, lambda: building.add(body, place, body.known["item"]))
-    return place
+    dest = body.variable(SetType(items.type.item), f"{name}_set")
+    building.empty(body, dest)
+    ranges.over_value(body, "item", items, lambda: building.add(body, dest, body.known["item"]))
+    return dest
 
 
-def item_type(kind: FiniteType) -> FiniteType:
-    """The type of what a collection holds; of a map, its keys."""
-    if isinstance(kind, MapType):
-        return kind.key
-    assert isinstance(kind, SetType | SeqType | BagType)
-    return kind.item
+def item_type(type_: FiniteType) -> FiniteType:
+    """Return the item type of a collection, or the key type of a map."""
+    if isinstance(type_, MapType):
+        return type_.key
+    assert isinstance(type_, SetType | SeqType | BagType)
+    return type_.item
 
 
-def subsets_into(body: Body, node: Subsets, place: Value) -> None:
-    """The set of all subsets, where it must exist as such."""
+def subsets_into(body: Body, node: Subsets, dest: Value) -> None:
+    """Build the set of all subsets in `dest`, for uses other than iteration."""
     assert isinstance(node.type, SetType)
     assert isinstance(node.type.item, SetType)
-    building.empty(body, place)
+    building.empty(body, dest)
     each_subset(
         body,
         "chosen",
         node.base,
         node.type.item,
-        lambda: building.add(body, place, body.known["chosen"]),
+        lambda: building.add(body, dest, body.known["chosen"]),
         node.size,
     )

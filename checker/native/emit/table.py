@@ -1,4 +1,4 @@
-"""The table from node class to C, gathered from the modules that know each family of nodes."""
+"""Collects the handlers for all IR node classes from the modules that emit each family of nodes."""
 
 from __future__ import annotations
 
@@ -8,7 +8,19 @@ from checker.native.emit.body import Rows
 FAMILIES = (control, truth, integers, records, collections, quantifiers)
 
 ROWS = Rows(
-    values={kind: row for family in FAMILIES for kind, row in getattr(family, "VALUES", {}).items()},
-    builds={kind: row for family in FAMILIES for kind, row in getattr(family, "BUILDS", {}).items()},
-    tails={kind: row for family in FAMILIES for kind, row in getattr(family, "TAILS", {}).items()},
+    values={
+        node_class: handler
+        for family in FAMILIES
+        for node_class, handler in getattr(family, "VALUES", {}).items()
+    },
+    builds={
+        node_class: handler
+        for family in FAMILIES
+        for node_class, handler in getattr(family, "BUILDS", {}).items()
+    },
+    tails={
+        node_class: handler
+        for family in FAMILIES
+        for node_class, handler in getattr(family, "TAILS", {}).items()
+    },
 )

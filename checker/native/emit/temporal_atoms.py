@@ -1,8 +1,9 @@
-"""Letters in C: which atoms are true of a state, and which marks a step bears.
+"""Emits the labels that temporal properties need: the atoms that hold in a state, and the marks of a step.
 
-For each action there is a function that notes the marks of a step, called before the successor is handed
-over; only the graph of a search asks for them.  A condition is a function of its own.  What escapes while
-marks are computed is an escape of the action.
+An *atom* is a state predicate, and a *mark* identifies a class of steps that a formula refers to. Each action
+gets a function that records the marks of a step before the successor is passed to the search. It runs only
+while the state graph is built. Each `where` condition is a separate function. An escape while computing marks
+counts as an escape of the action.
 """
 
 from __future__ import annotations
@@ -22,7 +23,7 @@ Before = Callable[[Body, Value], None]
 
 
 def atoms(unit: Unit, names: Sequence[str]) -> list[str]:
-    """The function that asks an atom by its number; nothing in a program without letters."""
+    """Format `model_atom`, which evaluates an atom by number. Returns no code if there are no temporal properties."""
     if unit.program.marks is None:
         return []
     cases = "".join(f"    case {number}: return {name}(s);\n" for number, name in enumerate(names))
@@ -34,7 +35,7 @@ def atoms(unit: Unit, names: Sequence[str]) -> list[str]:
 
 
 def before(unit: Unit, number: int) -> Before | None:
-    """What an action does with a successor before it is handed over: its marks are noted."""
+    """Return a hook that emits the call that records a step's marks, or None if there are no temporal properties."""
     if unit.program.marks is None:
         return None
     action = unit.program.actions[number]
@@ -45,9 +46,9 @@ def before(unit: Unit, number: int) -> Before | None:
 
     def call(body: Body, state: Value) -> None:
         assert action.state is not None
-        given = [body.known[action.state].address]
-        given += [body.argument(body.known[choice.name]) for choice in choices]
-        body.write(f"if (worker->letter_marks) {name}({', '.join(['worker', *given, state.address])});")
+        arguments = [body.known[action.state].address]
+        arguments += [body.argument(body.known[choice.name]) for choice in choices]
+        body.write(f"if (worker->letter_marks) {name}({', '.join(['worker', *arguments, state.address])});")
 
     return call
 
@@ -57,8 +58,8 @@ def _names(marking: Marking) -> frozenset[str]:
 
 
 def _marks(unit: Unit, action: Transition, markings: Sequence[Marking], choices: Sequence[Variable]) -> str:
-    """Emit the function that notes the marks of a step; its name."""
-    conditions = [_condition(unit, place, marking, choices) for place, marking in enumerate(markings)]
+    """Emit the function that records the marks of an action's steps, and return its name."""
+    conditions = [_condition(unit, index, marking, choices) for index, marking in enumerate(markings)]
     assert action.state is not None
     body, parameters = _begun(unit, action.state, choices)
     after = body.names.fresh("after")
@@ -72,9 +73,9 @@ def _marks(unit: Unit, action: Transition, markings: Sequence[Marking], choices:
             test = body.value(marking.fixed)
             tests = [] if _is_true(marking) else [test.within(AND)]
             if condition:
-                given = ["worker"] if condition[1] else []
-                given += [parameter.split()[-1].lstrip("*") for parameter in parameters]
-                call = f"{condition[0]}({', '.join(given)})"
+                arguments = ["worker"] if condition[1] else []
+                arguments += [parameter.split()[-1].lstrip("*") for parameter in parameters]
+                call = f"{condition[0]}({', '.join(arguments)})"
                 tests.append(call if marking.after is None else f"(!{inside} || {call})")
             head = f"if ({' && '.join(tests)}) " if tests else ""
             body.write(f"{head}letter_mark(worker, {marking.mark});")
@@ -89,9 +90,9 @@ def _is_true(marking: Marking) -> bool:
 
 
 def _condition(
-    unit: Unit, place: int, marking: Marking, choices: Sequence[Variable]
+    unit: Unit, index: int, marking: Marking, choices: Sequence[Variable]
 ) -> tuple[str, bool] | None:
-    """Emit what a choice of steps asks: the name of the function, and whether it may escape."""
+    """Emit the `where` condition of a mark, if it has one. Returns the function's name and whether it can escape."""
     if marking.where is None:
         return None
     body, parameters = _begun(unit, marking.state, choices)
@@ -100,14 +101,14 @@ def _condition(
     if marking.after is not None:
         body.known[marking.after] = at_pointer(after, unit.program.state)
     body.deliver(marking.where, Return(BOOL, scalar=True))
-    name = unit.c_name(f"where {marking.action} {place}", f"where_{marking.mark}_{marking.name}")
+    name = unit.c_name(f"where {marking.action} {index}", f"where_{marking.mark}_{marking.name}")
     comment = described(f"mark {marking.mark} of {marking.name}", "", marking.at)
     body.finish(name, "bool", parameters, comment)
     return name, body.escapes
 
 
 def _begun(unit: Unit, state: str, choices: Sequence[Variable]) -> tuple[Body, list[str]]:
-    """A function of the state before a step and of some choices."""
+    """Start a C function whose parameters are the state before a step and some of the action's parameters."""
     body = Body(unit, ROWS)
     parameters = [body.declare_parameter(state, unit.program.state)]
     parameters += [body.declare_parameter(choice.name, choice.type) for choice in choices]

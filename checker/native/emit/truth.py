@@ -1,6 +1,6 @@
-"""Truth values in C: connectives that ask no further than they must, equality and order.
+"""Emits C for Boolean expressions: short-circuit connectives, equality and ordering.
 
-A connective stays an expression (`a && b`) where none of its operands needs statements.
+A connective stays a C expression (`a && b`) if none of its operands needs statements.
 """
 
 from __future__ import annotations
@@ -29,47 +29,55 @@ def _or(body: Body, node: Or) -> Value:
 
 
 def _connective(body: Body, node: And | Or, *, truth: bool) -> Value:
-    """Operands are asked as long as they come out as `truth`; those without statements side by side."""
-    runs: list[tuple[list[str], Value]] = []
+    """Emit `and` or `or`: evaluation continues while operands equal `truth`.
+
+    An operand that needs no statements is joined to the previous one in a single C expression.
+    """
+    groups: list[tuple[list[str], Value]] = []
     with body.scope():
         for operand in node.operands:
-            value, lines = body.aside(operand, deeper=1 if runs else 0)
-            if lines or not runs:
-                runs.append((lines, value))
+            value, lines = body.aside(operand, extra_depth=1 if groups else 0)
+            if lines or not groups:
+                groups.append((lines, value))
             else:
-                runs[-1] = (runs[-1][0], _joined(body, runs[-1][1], value, truth))
+                groups[-1] = (groups[-1][0], _joined(body, groups[-1][1], value, truth))
             body.assume(operand, truth)
-    body.writer.paste(runs[0][0])
-    if len(runs) == 1:
-        return runs[0][1]
-    return _in_turn(body, runs, truth)
+    body.writer.paste(groups[0][0])
+    if len(groups) == 1:
+        return groups[0][1]
+    return _in_turn(body, groups, truth)
 
 
-def _in_turn(body: Body, runs: list[tuple[list[str], Value]], truth: bool) -> Value:
-    """Later operands need statements, which are only run if the earlier ones ask for more."""
-    found = body.names.fresh("holds")
-    body.write(f"bool {found} = {runs[0][1].text};")
-    asked = Value(found, body.types.boolean)
-    for lines, value in runs[1:]:
-        test = asked if truth else negated(asked)
+def _in_turn(body: Body, groups: list[tuple[list[str], Value]], truth: bool) -> Value:
+    """Emit a short-circuit chain of `if` blocks, for connectives whose later operands need statements."""
+    name = body.names.fresh("holds")
+    body.write(f"bool {name} = {groups[0][1].text};")
+    result = Value(name, body.types.boolean)
+    for lines, value in groups[1:]:
+        test = result if truth else negated(result)
         with body.writer.block(f"if ({test.text})"):
             body.writer.paste(lines)
-            body.write(f"{found} = {value.text};")
-    return asked
+            body.write(f"{name} = {value.text};")
+    return result
 
 
 def _joined(body: Body, left: Value, right: Value, truth: bool) -> Value:
-    """Two operands side by side, and the opposite by De Morgan; C wants parentheses around && in ||."""
-    text, rank = _side_by_side(left, right, truth)
-    inverse, inverse_rank = _side_by_side(negated(left), negated(right), not truth)
-    return Value(text, body.types.boolean, rank, inverse=inverse, inverse_rank=inverse_rank)
+    """Join two operands with `&&` (if `truth`) or `||`, and derive the negation by De Morgan's laws.
+
+    An `&&` inside an `||` is parenthesised to avoid compiler warnings.
+    """
+    text, precedence = _side_by_side(left, right, truth)
+    inverse, inverse_precedence = _side_by_side(negated(left), negated(right), not truth)
+    return Value(text, body.types.boolean, precedence, inverse=inverse, inverse_rank=inverse_precedence)
 
 
 def _side_by_side(left: Value, right: Value, truth: bool) -> tuple[str, int]:
     if truth:
         return f"{left.within(v.AND)} && {right.within(v.AND)}", v.AND
-    inside = [f"({x.text})" if x.rank == v.AND else x.within(v.OR) for x in (left, right)]
-    return " || ".join(inside), v.OR
+    operands = [
+        f"({operand.text})" if operand.rank == v.AND else operand.within(v.OR) for operand in (left, right)
+    ]
+    return " || ".join(operands), v.OR
 
 
 def _and_in_tail(body: Body, node: And, sink: Sink) -> None:
@@ -81,38 +89,40 @@ def _or_in_tail(body: Body, node: Or, sink: Sink) -> None:
 
 
 def _in_tail(body: Body, node: And | Or, sink: Sink, *, truth: bool) -> None:
-    """As the result of a function: an early return where operands need statements."""
+    """Emit a connective in tail position. As a function's result it uses early returns if an operand needs
+    statements.
+    """
     if not isinstance(sink, Return) or not any(body.needs_statements(operand) for operand in node.operands):
         sink.accept(body, body.value(node))
         return
     with body.scope():
         for operand in node.operands[:-1]:
             test = body.value(operand)
-            asked = negated(test) if truth else test
-            body.write(f"if ({asked.text}) return {'false' if truth else 'true'};")
+            decided = negated(test) if truth else test
+            body.write(f"if ({decided.text}) return {'false' if truth else 'true'};")
             body.assume(operand, truth)
         body.deliver(node.operands[-1], sink)
 
 
 def equal(body: Body, node: Equal) -> Value:
-    """Equality; with one option of a union: whether it is that option, and equal to it."""
-    for one, other in ((node.right, node.left), (node.left, node.right)):
-        opened = as_option(one)
-        if opened is not None and not body.types.is_scalar(one.type):
-            return _equals_option(body, other, *opened)
+    """Emit `==`. If one side is a known union option, test the other side's tag and compare only the payloads."""
+    for side, other in ((node.right, node.left), (node.left, node.right)):
+        variant = as_option(side)
+        if variant is not None and not body.types.is_scalar(side.type):
+            return _equals_option(body, other, *variant)
     return equality(body, body.value(node.left), body.value(node.right))
 
 
-def option_of(kind: UnionType, value: Any) -> FiniteType:
-    """The option that a value belongs to, also one that leaves its bounds."""
-    faults = [(option, option.fault(value)) for option in kind.options]
+def option_of(type_: UnionType, value: Any) -> FiniteType:
+    """Return the union option that a value belongs to, even if the value is out of bounds."""
+    faults = [(option, option.fault(value)) for option in type_.options]
     exact = [option for option, fault in faults if fault is None]
-    near = [option for option, fault in faults if fault is not None and (fault.bound or fault.path)]
-    return (exact or near)[0]
+    out_of_bounds = [option for option, fault in faults if fault is not None and (fault.bound or fault.path)]
+    return (exact or out_of_bounds)[0]
 
 
 def as_option(node: Expr) -> tuple[FiniteType, Expr] | None:
-    """A node of a union type that is surely one option of it: the option, and the value as such."""
+    """If a union-typed node statically holds one option, return that option and a node for its payload."""
     if not isinstance(node.type, UnionType):
         return None
     if isinstance(node, Literal):
@@ -123,9 +133,9 @@ def as_option(node: Expr) -> tuple[FiniteType, Expr] | None:
     return None
 
 
-def _equals_option(body: Body, union: Expr, option: FiniteType, wanted: Expr) -> Value:
+def _equals_option(body: Body, union: Expr, option: FiniteType, payload: Expr) -> Value:
     value = body.value(union)
-    expected = body.value(wanted)
+    expected = body.value(payload)
     test = body.is_option(value, option)
     if isinstance(option, NoneType):
         return test
@@ -133,39 +143,39 @@ def _equals_option(body: Body, union: Expr, option: FiniteType, wanted: Expr) ->
 
 
 def equality(body: Body, left: Value, right: Value) -> Value:
-    """Whether two values of one type are equal."""
-    kind = left.type
-    if isinstance(kind, NoneType):
+    """Return a C test of whether two values of the same type are equal."""
+    type_ = left.type
+    if isinstance(type_, NoneType):
         return Value("true", body.types.boolean, inverse="false")
-    if body.types.is_scalar(kind):
-        one, other = left.within(v.SHIFT), right.within(v.SHIFT)
+    if body.types.is_scalar(type_):
+        left_text, right_text = left.within(v.SHIFT), right.within(v.SHIFT)
         return Value(
-            f"{one} == {other}",
+            f"{left_text} == {right_text}",
             body.types.boolean,
             v.EQUALITY,
-            inverse=f"{one} != {other}",
+            inverse=f"{left_text} != {right_text}",
             inverse_rank=v.EQUALITY,
         )
     left, right = body.materialised(left), body.materialised(right)
-    text = body.operation("equal", (kind,), left.address, right.address)
+    text = body.operation("equal", (type_,), left.address, right.address)
     return Value(text, body.types.boolean)
 
 
 def _less(body: Body, node: Less) -> Value:
     left, right = body.value(node.left), body.value(node.right)
-    sign, opposite = ("<", ">=") if node.strict else ("<=", ">")
+    operator, opposite = ("<", ">=") if node.strict else ("<=", ">")
     if not body.types.is_scalar(node.left.type):
         left, right = body.materialised(left), body.materialised(right)
         left = Value(
             body.operation("order", (node.left.type,), left.address, right.address), body.types.boolean
         )
         right = Value("0", body.types.boolean)
-    one, other = left.within(v.SHIFT), right.within(v.SHIFT)
+    left_text, right_text = left.within(v.SHIFT), right.within(v.SHIFT)
     return Value(
-        f"{one} {sign} {other}",
+        f"{left_text} {operator} {right_text}",
         body.types.boolean,
         v.RELATION,
-        inverse=f"{one} {opposite} {other}",
+        inverse=f"{left_text} {opposite} {right_text}",
         inverse_rank=v.RELATION,
     )
 

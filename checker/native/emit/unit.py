@@ -1,7 +1,7 @@
-"""The translation unit of one model: what it consists of, in which order, and what refers to what.
+"""Collects the static data and functions of one model's translation unit, in dependency order.
 
-Functions are emitted when something calls them, before their caller; so whether one may escape is known
-to all its callers.  Constants of the spec that are no scalars become static data.
+A function is emitted on its first call, before its caller, so every caller knows whether it can escape.
+Aggregate constants of the spec become static data.
 """
 
 from __future__ import annotations
@@ -41,25 +41,25 @@ CALLED = frozenset(
     {"found", "found_initial", "escape", "begin_action", "asking", "Worker", "State"}
     | {"letter_marks", "letter_begin", "letter_mark", "letter_inside"}
 )
-"""What generated functions use of the runtime."""
+"""Identifiers of the runtime that generated functions refer to."""
 
 LONGEST_LINE = 100
 
 
 WORTHWHILE = (Aggregate, Call, Comprehension, Every, MapComprehension, Quantifier, Subsets)
-"""What takes C longer to compute than to know."""
+"""IR nodes that are expensive enough to be worth evaluating at compile time."""
 
 
 def is_closed(node: Expr) -> bool:
-    """Whether every name in an expression is bound inside it."""
-    inside = list(everything(node))
-    bound = {name for inner in inside for name in binders(inner)}
-    return all(inner.name in bound for inner in inside if isinstance(inner, Local))
+    """True if an expression has no free variables."""
+    nodes = list(everything(node))
+    bound = {name for inner in nodes for name in binders(inner)}
+    return all(inner.name in bound for inner in nodes if isinstance(inner, Local))
 
 
 @frozen
 class Made:
-    """A function that has been emitted."""
+    """A C function that has been emitted: its name, whether it can escape, and the range of its result."""
 
     name: str
     escapes: bool
@@ -67,7 +67,7 @@ class Made:
 
 
 class Unit:
-    """The C of one program, as it grows."""
+    """The translation unit of one program while it is being emitted."""
 
     def __init__(self, program: Program, layouts: Layouts) -> None:
         self.program = program
@@ -75,7 +75,7 @@ class Unit:
         self.types = Access(layouts)
         self.prelude: set[str] = set()
         self.escapes = False
-        self.constants = {name: (kind, value) for name, kind, value in program.constants}
+        self.constants = {name: (type_, value) for name, type_, value in program.constants}
         self.machine = Machine(without_running(program))
         self._functions = {function.name: function for function in program.functions}
         self.emitted: dict[str, Made] = {}
@@ -86,13 +86,13 @@ class Unit:
         names_of_functions = [self.c_name("function", function.name) for function in program.functions]
         self.reserved = names.KEYWORDS | names.OWN | CALLED | set(PRELUDE) | set(names_of_functions)
 
-    def c_name(self, room: str, name: str) -> str:
-        """The C name of a part of the program at file level."""
-        wanted = f"{name}_" if name in names.LIBRARY else name
-        return self.layouts.names.name((room, name), wanted)
+    def c_name(self, namespace: str, name: str) -> str:
+        """Return the unique file-scope C identifier for a name within a namespace such as "action" or "data"."""
+        preferred = f"{name}_" if name in names.LIBRARY else name
+        return self.layouts.names.name((namespace, name), preferred)
 
     def text(self) -> str:
-        """Types, operations and functions that were needed so far, each after what it needs."""
+        """Return the C of all types, operations, data and functions used so far, in dependency order."""
         used = set(re.findall(r"\w+", "\n".join(self.function_text)))
         return "\n".join(
             [
@@ -103,49 +103,49 @@ class Unit:
             ]
         )
 
-    # -- known values --
+    # -- constants --
 
-    def literal(self, kind: FiniteType, value: Any) -> Value:
-        """A value that is known, as a constant of C."""
-        if isinstance(kind, IntType):
-            return number(value, kind)
-        if isinstance(kind, BoolType):
+    def literal(self, type_: FiniteType, value: Any) -> Value:
+        """Return a Python value as a C constant. An integer must fit in 64 bits."""
+        if isinstance(type_, IntType):
+            return number(value, type_)
+        if isinstance(type_, BoolType):
             text, inverse = ("true", "false") if value else ("false", "true")
-            return Value(text, kind, inverse=inverse)
-        if isinstance(kind, NoneType):
-            return Value("0", kind)
-        if isinstance(kind, EnumType):
-            return Value(self.layouts.constant(kind, value), kind)
-        if self.types.is_scalar(kind):
-            text = self.layouts.literal(kind, value)
-            return Value(f"{text} /* {value} */" if isinstance(kind, UnionType) else text, kind)
-        return self.static_value(kind, value, "")
+            return Value(text, type_, inverse=inverse)
+        if isinstance(type_, NoneType):
+            return Value("0", type_)
+        if isinstance(type_, EnumType):
+            return Value(self.layouts.constant(type_, value), type_)
+        if self.types.is_scalar(type_):
+            text = self.layouts.literal(type_, value)
+            return Value(f"{text} /* {value} */" if isinstance(type_, UnionType) else text, type_)
+        return self.static_value(type_, value, "")
 
-    def static_value(self, kind: FiniteType, value: Any, hint: str) -> Value:
+    def static_value(self, type_: FiniteType, value: Any, hint: str) -> Value:
         """Return a value as a `static const` object, named after `hint` if given. Equal values share one object."""
-        known = self._data.get((kind, value))
-        if known is None:
-            shown = self.types.name(kind)
+        cached = self._data.get((type_, value))
+        if cached is None:
+            c_type = self.types.name(type_)
             name = self.c_name("data", hint.upper() if hint else f"KNOWN_{len(self._data) + 1}")
-            text = self.layouts.literal(kind, value)
-            self.data_text[name] = f"static const {shown} {name} = {text};\n"
-            known = self._data[kind, value] = Value(name, kind)
-        return known
+            text = self.layouts.literal(type_, value)
+            self.data_text[name] = f"static const {c_type} {name} = {text};\n"
+            cached = self._data[type_, value] = Value(name, type_)
+        return cached
 
-    def table_of_sets(self, kind: SetType, masks: tuple[int, ...], title: str, wanted: str) -> str:
-        """The name of static data: a bit set, or an array of them where there are several masks."""
-        known = self._tables.get((kind, masks))
-        if known is None:
-            shown, values = self.types.name(kind), [set_of(self.layouts, kind, mask) for mask in masks]
-            name = self.c_name("data", self.layouts.names.unused(snake(wanted).upper()))
-            head = f"static const {shown} {name}"
-            several = [f"{head}[{len(masks)}] = {{", *[f"    {row}," for row in values], "};"]
-            lines = several if len(masks) > 1 else [f"{head} =", f"    {values[0]};"]
+    def table_of_sets(self, type_: SetType, masks: tuple[int, ...], title: str, preferred: str) -> str:
+        """Define a static bit set, or an array of bit sets if there are several masks, and return its name."""
+        cached = self._tables.get((type_, masks))
+        if cached is None:
+            c_type, values = self.types.name(type_), [set_of(self.layouts, type_, mask) for mask in masks]
+            name = self.c_name("data", self.layouts.names.unused(snake(preferred).upper()))
+            head = f"static const {c_type} {name}"
+            array_lines = [f"{head}[{len(masks)}] = {{", *[f"    {row}," for row in values], "};"]
+            lines = array_lines if len(masks) > 1 else [f"{head} =", f"    {values[0]};"]
             self.data_text[name] = "\n".join(
                 [described(title, "", None), *[part for line in lines for part in folded(line)], ""]
             )
-            known = self._tables[kind, masks] = name
-        return known
+            cached = self._tables[type_, masks] = name
+        return cached
 
     def should_fold(self, node: Expr) -> bool:
         """True if a node has no free variables and is expensive enough to evaluate at compile time."""
@@ -154,44 +154,46 @@ class Unit:
     # -- functions --
 
     def definition(self, name: str) -> Function:
-        """A function of the program."""
+        """Return the IR function with the given name."""
         return self._functions[name]
 
     def add_function(
         self, name: str, result: str, parameters: list[str], lines: list[str], comment: str
     ) -> None:
-        """Add a function to the text; the worker comes first where it may escape, or if asked for."""
+        """Append a C function to the unit, after tidying its body and marking unused parameters."""
         lines = finished(lines)
         unused = [
-            p for p in (shown.split()[-1].lstrip("*") for shown in parameters) if not mentions(lines, p)
+            variable
+            for variable in (parameter.split()[-1].lstrip("*") for parameter in parameters)
+            if not mentions(lines, variable)
         ]
-        lines = [f"    (void){p};" for p in unused] + lines
+        lines = [f"    (void){variable};" for variable in unused] + lines
         head = wrapped(f"static {result} {name}", parameters)
         self.function_text.append("\n".join([comment, head, "{", *lines, "}", ""]))
 
 
 def wrapped(start: str, parameters: list[str]) -> str:
-    """The head of a function, on several lines where one would be too long."""
+    """Format a C function signature, wrapping the parameters if it is too long for one line."""
     line = f"{start}({', '.join(parameters) or 'void'})"
     if len(line) <= LONGEST_LINE:
         return line
-    out, at = f"{start}(", len(start) + 1
+    signature, column = f"{start}(", len(start) + 1
     indent = " " * 8
-    for place, parameter in enumerate(parameters):
-        text = parameter + (", " if place < len(parameters) - 1 else ")")
-        if at + len(text) > LONGEST_LINE:
-            out = out.rstrip() + "\n" + indent
-            at = len(indent)
-        out += text
-        at += len(text)
-    return out
+    for index, parameter in enumerate(parameters):
+        text = parameter + (", " if index < len(parameters) - 1 else ")")
+        if column + len(text) > LONGEST_LINE:
+            signature = signature.rstrip() + "\n" + indent
+            column = len(indent)
+        signature += text
+        column += len(text)
+    return signature
 
 
 def described(title: str, doc: str, at: Location | None) -> str:
-    """The comment above a function: what it is in the spec, where, and the first line of its docstring."""
+    """Format the C comment above a function: its title, its source location and the first line of its docstring."""
     first = doc.strip().splitlines()[0].strip() if doc.strip() else ""
-    where = f"{at.file.replace(chr(92), '/').rsplit('/', 1)[-1]}:{at.line}" if at else ""
-    head = f"{title} ({where})" if where else title
+    location = f"{at.file.replace(chr(92), '/').rsplit('/', 1)[-1]}:{at.line}" if at else ""
+    head = f"{title} ({location})" if location else title
     lines = [f"{head}: {first}" if first else head]
     if len(lines[0]) > LONGEST_LINE - 6:
         lines = [
@@ -199,5 +201,5 @@ def described(title: str, doc: str, at: Location | None) -> str:
             for text in ([f"{head}:", first] if first else [head])
             for part in wrap(text, LONGEST_LINE - 6, break_long_words=False)
         ]
-    shown = "\n * ".join(line.replace("*/", "* /").replace("/*", "/ *") for line in lines)
-    return f"/* {shown} */"
+    comment = "\n * ".join(line.replace("*/", "* /").replace("/*", "/ *") for line in lines)
+    return f"/* {comment} */"

@@ -1,7 +1,6 @@
-"""Lines of C in the making: indentation, blocks, and parts that are written aside first.
+"""Accumulates and tidies the lines of a C function: indentation, blocks, line wrapping and unused variables.
 
-The rule kept: what is written comes out in order, one statement a line, four spaces to a block.
-Knows nothing of the IR; a line is text.
+Statements are kept in order, one per line, with four spaces per level. This module works on text only.
 """
 
 from __future__ import annotations
@@ -16,23 +15,25 @@ LONGEST_LINE = 100
 
 
 class Writer:
-    """The lines of one C function."""
+    """Accumulates the lines of one C function."""
 
     def __init__(self) -> None:
         self.lines: list[str] = []
         self.depth = 1
 
     def write(self, line: str) -> None:
-        """Add a statement at the present depth."""
+        """Append a statement at the current indentation."""
         self.lines.append(INDENT * self.depth + line)
 
     def paste(self, lines: list[str]) -> None:
-        """Add lines that were written aside at the present depth."""
+        """Append lines that were captured earlier and are already indented."""
         self.lines.extend(lines)
 
     @contextmanager
     def block(self, head: str) -> Iterator[None]:
-        """A statement with a block: the braces are left out where it is one line."""
+        """Wrap the statements written in the `with` block in a C block. A short single statement gets no
+        braces, except in a loop.
+        """
         with self.aside() as inner:
             self.depth += 1
             try:
@@ -53,15 +54,15 @@ class Writer:
 
     @contextmanager
     def aside(self) -> Iterator[list[str]]:
-        """Statements written here go to the list that this gives, not to the function."""
-        before, self.lines = self.lines, []
+        """Redirect the statements written in the `with` block to the yielded list."""
+        saved, self.lines = self.lines, []
         try:
             yield self.lines
         finally:
-            self.lines = before
+            self.lines = saved
 
     def branches(self, test: str, then: list[str], other: list[str]) -> None:
-        """`if` with both parts, written aside one level deeper."""
+        """Append an `if`/`else` statement from branches that were captured one level deeper."""
         outer = INDENT * self.depth
         self.lines += [f"{outer}if ({test}) {{", *then]
         chained = other and other[0].startswith(f"{outer}{INDENT}if (") and _is_one_statement(other, outer)
@@ -73,7 +74,7 @@ class Writer:
 
 
 def _is_one_statement(lines: list[str], outer: str) -> bool:
-    """Whether the lines are one `if` in braces, with its `else` if it has one."""
+    """True if the lines are a single braced `if` statement, with or without `else`."""
     starts = [line for line in lines if line.startswith(outer + INDENT) and line[len(outer) + 4] != " "]
     return (
         lines[0].endswith("{")
@@ -83,60 +84,60 @@ def _is_one_statement(lines: list[str], outer: str) -> bool:
 
 
 def _declares(line: str) -> bool:
-    """Whether a line is a declaration or a label, neither of which may stand alone after an `if`."""
+    """True if a line is a declaration, which C does not allow as the unbraced body of an `if`."""
     return re.match(r"\s*(const |static |[A-Za-z_]\w* \**[a-z_A-Z]\w*( = |;|\[))", line) is not None and (
         not line.strip().startswith(("return", "goto"))
     )
 
 
 def without_last_jump(lines: list[str], jump: str) -> None:
-    """Drop a jump that ends a block to where the block leads anyway."""
+    """Remove the last line of a block if it is the given jump, which would be redundant there."""
     if lines and lines[-1].strip() == jump:
         lines.pop()
 
 
 def mentions(lines: list[str], name: str) -> bool:
-    """Whether a variable occurs in some lines; members of structs may have the same name."""
+    """True if a variable occurs in the lines. Struct members of the same name do not count."""
     return any(name in line and name in variables(line) for line in lines)
 
 
 @lru_cache(maxsize=4096)
 def variables(line: str) -> frozenset[str]:
-    """The words of a line that are no members of structs."""
+    """Return the identifiers in a line, excluding struct members."""
     return frozenset(_VARIABLE.findall(line))
 
 
 def finished(lines: list[str]) -> list[str]:
-    """The lines of a whole function without jumps to its end and without variables that are never read."""
+    """Tidy the body of a function: remove trailing returns and unused variables, and wrap long lines."""
     lines = _started([line for line in lines if line.strip()])
     while lines and lines[-1].strip() == "return;":
         lines = lines[:-1]
     changed = True
     while changed:
         changed = False
-        for place, line in enumerate(lines):
-            found = _DECLARATION.match(line)
-            if found is None or _mentioned_after(lines, place, found["name"]):
+        for index, line in enumerate(lines):
+            match = _DECLARATION.match(line)
+            if match is None or _mentioned_after(lines, index, match["name"]):
                 continue
-            value = found["value"] or ""
-            keeps = "worker" in value
-            lines[place : place + 1] = [f"{found['indent']}(void)({value.strip()});"] if keeps else []
+            value = match["value"] or ""
+            can_escape = "worker" in value
+            lines[index : index + 1] = [f"{match['indent']}(void)({value.strip()});"] if can_escape else []
             changed = True
             break
     return [part for line in _with_unread(lines) for part in folded(line)]
 
 
 def folded(line: str) -> list[str]:
-    """A line that is too long, broken where its parentheses are fewest."""
+    """Wrap a long line, breaking it where the bracket nesting is shallowest."""
     if len(line) <= LONGEST_LINE:
         return [line]
     indent = len(line) - len(line.lstrip())
-    depth, best, quality = 0, 0, 99
-    for place, letter in enumerate(line[:LONGEST_LINE]):
-        depth += (letter in "([{") - (letter in ")]}")
-        after = line[: place + 1]
-        if place > indent + 20 and after.endswith((", ", " && ", " || ", " ? ")) and depth <= quality:
-            best, quality = place + 1, depth
+    depth, best, best_depth = 0, 0, 99
+    for index, char in enumerate(line[:LONGEST_LINE]):
+        depth += (char in "([{") - (char in ")]}")
+        prefix = line[: index + 1]
+        if index > indent + 20 and prefix.endswith((", ", " && ", " || ", " ? ")) and depth <= best_depth:
+            best, best_depth = index + 1, depth
     if not best and not line.lstrip().startswith("if ("):
         best = line.find("(") + 1
     if not best:
@@ -148,37 +149,37 @@ def folded(line: str) -> list[str]:
 
 
 def _with_unread(lines: list[str]) -> list[str]:
-    """Says of variables that are only ever assigned that this is meant so."""
-    made = []
-    for place, line in enumerate(lines):
-        made.append(line)
-        found = _DECLARATION.match(line)
-        if found is not None and not line.strip().startswith(("return", "goto", "(void)")):
-            name = found["name"]
-            later = (line for line in lines[place + 1 :] if mentions([line], name))
+    """Add `(void)name;` after each variable that is assigned but never read, to silence compiler warnings."""
+    result = []
+    for index, line in enumerate(lines):
+        result.append(line)
+        match = _DECLARATION.match(line)
+        if match is not None and not line.strip().startswith(("return", "goto", "(void)")):
+            name = match["name"]
+            later = (line for line in lines[index + 1 :] if mentions([line], name))
             if all(_only_assigns(line, name) for line in later):
-                made.append(f"{found['indent']}(void){name};")
-    return made
+                result.append(f"{match['indent']}(void){name};")
+    return result
 
 
 def _only_assigns(line: str, name: str) -> bool:
-    """Whether a line assigns to a variable or a part of it, and does not read it."""
-    found = _ASSIGNMENT.match(line)
-    return found is not None and found["name"] == name and name not in re.findall(r"\w+", found["value"])
+    """True if a line assigns to a variable, or to a part of it, without reading it."""
+    match = _ASSIGNMENT.match(line)
+    return match is not None and match["name"] == name and name not in re.findall(r"\w+", match["value"])
 
 
 def _started(lines: list[str]) -> list[str]:
-    """Declarations put together with the assignment that follows at once."""
-    made: list[str] = []
+    """Merge each declaration with an assignment to the same variable on the next line."""
+    result: list[str] = []
     for line in lines:
-        declared = _DECLARATION.match(made[-1]) if made else None
-        if declared is not None and declared["value"] is None and "*" not in made[-1]:
+        declared = _DECLARATION.match(result[-1]) if result else None
+        if declared is not None and declared["value"] is None and "*" not in result[-1]:
             start = f"{declared['indent']}{declared['name']} = "
             if line.startswith(start) and not mentions([line[len(start) :]], declared["name"]):
-                made[-1] = f"{made[-1][:-1]} = {line[len(start) :]}"
+                result[-1] = f"{result[-1][:-1]} = {line[len(start) :]}"
                 continue
-        made.append(line)
-    return made
+        result.append(line)
+    return result
 
 
 _VARIABLE = re.compile(r"(?<![\w.])(?<!->)[A-Za-z_]\w*")
@@ -188,6 +189,6 @@ _DECLARATION = re.compile(
 )
 
 
-def _mentioned_after(lines: list[str], place: int, name: str) -> bool:
-    """Whether a variable is read below its declaration; the names of a function are unique."""
-    return lines[place].strip().startswith(("return", "goto")) or mentions(lines[place + 1 :], name)
+def _mentioned_after(lines: list[str], index: int, name: str) -> bool:
+    """True if a variable occurs after its declaration. Relies on names being unique within a function."""
+    return lines[index].strip().startswith(("return", "goto")) or mentions(lines[index + 1 :], name)
