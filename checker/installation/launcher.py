@@ -1,7 +1,7 @@
 """`python -P launcher.py MODULE [ARGUMENT ...]` runs a module of the copy of Quorate that contains this file.
 
 `python -m MODULE` would search the current folder and PYTHONPATH first, where a project may have its own `checker`, `impl`
-or `specs`.  With `-P` alone it would not find a checkout that is not installed.
+or `specs`. With `-P` alone it would not find a checkout that is not installed.
 
 Generated systemd units contain the path of this file, so it must not move.
 """

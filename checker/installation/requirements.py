@@ -1,7 +1,7 @@
 """The packages that Quorate needs, and the command that installs them into the running interpreter.
 
 The command names the packages, not an extra of Quorate: Quorate is not on PyPI, and the checkout or wheel that it was
-installed from may be gone.  `tests/installation/test_requirements.py` compares the table with pyproject.toml.
+installed from may be gone. `tests/installation/test_requirements.py` compares the table with pyproject.toml.
 """
 
 from __future__ import annotations

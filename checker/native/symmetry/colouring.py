@@ -1,12 +1,13 @@
-"""Generates the `look_` functions for colour refinement, which add to each identity's mark where it occurs in a value.
+"""Generates the `look_` functions for colour refinement, which add each occurrence of an identity to its `mark`.
 
-Where an identity occurs is told by a `context`, a number that its mark grows by: the context of a
-value changes from field to field and from item to item of a sequence, and from one member of a set to
-the next by the member's form alone.  The rule kept: exchange identities in the value and, in the same
-way, in the colouring, and the marks move along.
+A mark is a hash of where the identity occurs. Each occurrence adds a `context` value to it. The context
+differs between fields and between the items of a sequence, but between the members of a set it depends only
+on each member's signature.
 
-Where a member may hold an identity in two places, what it holds is added up for that member first, so
-that two places in one member are seen as something else than one place in each of two.
+Invariant: permuting the identities in both the value and the colouring permutes the marks in the same way.
+
+If one member can contain several identities of a sort, its contributions are summed per member first. This
+distinguishes two occurrences in one member from one occurrence in each of two members.
 """
 
 from __future__ import annotations
@@ -31,11 +32,11 @@ from checker.native.symmetry.identities import Identities
 from checker.native.symmetry.text import definition
 
 TypedPlaces = list[tuple[FiniteType, str]]
-"""Places that are seen together, with their types."""
+"""The types and C lvalues of the components of one value."""
 
 
 class Looks:
-    """The `look_` functions of one program, made on demand."""
+    """Generates the `look_` functions of one program on demand."""
 
     def __init__(self, layouts: Layouts, identities: Identities) -> None:
         self.layouts = layouts
@@ -43,99 +44,109 @@ class Looks:
         self.forms = Forms(layouts, identities)
         self._made: dict[FiniteType, str] = {}
 
-    def statement(self, kind: FiniteType, place: str, context: str, mark: str = "mark") -> str:
-        """The statement that adds to marks what is seen of the value at a place."""
-        if isinstance(kind, SortType):
-            return f"{mark}[{self.identities.place(kind, place)}] += {context};"
-        given = self.layouts.argument(kind, place)
-        return f"{self.function(kind)}({given}, colour, {context}, {mark});"
+    def statement(self, type_: FiniteType, lvalue: str, context: str, mark: str = "mark") -> str:
+        """Return a C statement that adds the identity occurrences in an lvalue to the marks."""
+        if isinstance(type_, SortType):
+            return f"{mark}[{self.identities.place(type_, lvalue)}] += {context};"
+        argument = self.layouts.argument(type_, lvalue)
+        return f"{self.function(type_)}({argument}, colour, {context}, {mark});"
 
-    def in_order(self, seen: TypedPlaces, context: str, mark: str = "mark") -> list[str]:
-        """The statements for parts that have places of their own."""
-        held = [(kind, place) for kind, place in seen if self.identities.holds(kind)]
-        if len(held) == 1:
-            return [self.statement(*held[0], context, mark)]
+    def in_order(self, components: TypedPlaces, context: str, mark: str = "mark") -> list[str]:
+        """Return the statements that mark ordered components, each with its own context."""
+        symmetric = [(type_, lvalue) for type_, lvalue in components if self.identities.holds(type_)]
+        if len(symmetric) == 1:
+            return [self.statement(*symmetric[0], context, mark)]
         return [
-            self.statement(kind, place, f"blend({context}, {number})", mark)
-            for number, (kind, place) in enumerate(held, start=1)
+            self.statement(type_, lvalue, f"blend({context}, {number})", mark)
+            for number, (type_, lvalue) in enumerate(symmetric, start=1)
         ]
 
-    def member(self, seen: TypedPlaces, form: Form) -> list[str]:
-        """The statements for the parts of one member among others that have no order."""
-        if not self.identities.repeats(*[kind for kind, _ in seen]):
-            return [f"uint64_t inside = blend(context, {form.text});", *self.in_order(seen, "inside")]
+    def member(self, components: TypedPlaces, signature: Form) -> list[str]:
+        """Return the statements that mark the components of one member of an unordered collection."""
+        if not self.identities.repeats(*[type_ for type_, _ in components]):
+            return [
+                f"uint64_t inside = blend(context, {signature.text});",
+                *self.in_order(components, "inside"),
+            ]
         return [
             "uint64_t inner[IDENTITIES] = { 0 };",
-            *self.in_order(seen, "1", "inner"),
-            f"marks_gather(mark, inner, blend(context, {form.text}));",
+            *self.in_order(components, "1", "inner"),
+            f"marks_gather(mark, inner, blend(context, {signature.text}));",
         ]
 
-    def function(self, kind: FiniteType) -> str:
-        """The function that looks at the values of a type that may hold identities."""
-        made = self._made.get(kind)
-        if made is None:
-            lines = ROWS[self.layouts.representation(kind)](self, kind)
-            made = self.layouts.names.name(("look", kind), f"look_{self.layouts.exact_label(kind)}")
+    def function(self, type_: FiniteType) -> str:
+        """Return the name of the `look_` function for a type that can contain identities, defining it on first use."""
+        name = self._made.get(type_)
+        if name is None:
+            lines = ROWS[self.layouts.representation(type_)](self, type_)
+            name = self.layouts.names.name(("look", type_), f"look_{self.layouts.exact_label(type_)}")
             lines = lines if any("colour" in line for line in lines) else ["(void)colour;", *lines]
-            parameters = [self.layouts.parameter(kind, "value"), "const Place *colour", "uint64_t context"]
-            self.layouts.helper(definition(made, "void", [*parameters, "uint64_t *mark"], lines))
-            self._made[kind] = made
-        return made
+            parameters = [self.layouts.parameter(type_, "value"), "const Place *colour", "uint64_t context"]
+            self.layouts.helper(definition(name, "void", [*parameters, "uint64_t *mark"], lines))
+            self._made[type_] = name
+        return name
 
 
-def _codes(looks: Looks, kind: UnionType) -> list[str]:
+def _codes(generator: Looks, type_: UnionType) -> list[str]:
     lines = []
-    for sort, low, test in looks.identities.in_codes(kind):
-        statement = looks.statement(sort, f"value - {low}" if low else "value", "context")
+    for sort, low, test in generator.identities.in_codes(type_):
+        statement = generator.statement(sort, f"value - {low}" if low else "value", "context")
         lines.append(f"if ({test}) {statement}" if test else statement)
     return lines
 
 
-def _fields(looks: Looks, kind: FiniteType) -> list[str]:
-    return looks.in_order(
-        [(part, f"value->{name}") for name, part in members_of(looks.layouts, kind)], "context"
+def _fields(generator: Looks, type_: FiniteType) -> list[str]:
+    return generator.in_order(
+        [(field_type, f"value->{name}") for name, field_type in members_of(generator.layouts, type_)],
+        "context",
     )
 
 
-def _union(looks: Looks, kind: UnionType) -> list[str]:
-    """Which option is there is told by the place in the order of those that hold identities."""
-    rows = []
-    for number, option in enumerate(canonical_options(kind), start=1):
-        if looks.identities.holds(option):
-            place = f"value->{alternative(looks.layouts, option)}"
-            line = looks.statement(option, place, f"blend(context, {number})")
-            rows.append((looks.layouts.tag(option), f"{line}\nbreak;"))
-    return [cases("value->tag", rows)]
+def _union(generator: Looks, type_: UnionType) -> list[str]:
+    """Mark the payload of a union, with the option's canonical index mixed into the context."""
+    arms = []
+    for number, option in enumerate(canonical_options(type_), start=1):
+        if generator.identities.holds(option):
+            lvalue = f"value->{alternative(generator.layouts, option)}"
+            line = generator.statement(option, lvalue, f"blend(context, {number})")
+            arms.append((generator.layouts.tag(option), f"{line}\nbreak;"))
+    return [cases("value->tag", arms)]
 
 
-def _sequence(looks: Looks, kind: SeqType) -> list[str]:
-    line = looks.statement(kind.item, "value->item[i]", "blend(context, (uint64_t)i)")
+def _sequence(generator: Looks, type_: SeqType) -> list[str]:
+    line = generator.statement(type_.item, "value->item[i]", "blend(context, (uint64_t)i)")
     return [f"for (int i = 0; i < value->length; i++) {line}"]
 
 
-def _set(looks: Looks, kind: SetType) -> list[str]:
-    place = looks.layouts.place(kind.item, "item")
-    if isinstance(kind.item, SortType):
-        return each_member(looks.layouts, kind, [looks.statement(kind.item, place, "context")])
-    lines = looks.member([(kind.item, place)], looks.forms.of(kind.item, place))
-    return each_member(looks.layouts, kind, lines)
+def _set(generator: Looks, type_: SetType) -> list[str]:
+    lvalue = generator.layouts.place(type_.item, "item")
+    if isinstance(type_.item, SortType):
+        return each_member(generator.layouts, type_, [generator.statement(type_.item, lvalue, "context")])
+    lines = generator.member([(type_.item, lvalue)], generator.forms.of(type_.item, lvalue))
+    return each_member(generator.layouts, type_, lines)
 
 
-def _map(looks: Looks, kind: MapType) -> list[str]:
-    keys = looks.layouts.keys(kind)
+def _map(generator: Looks, type_: MapType) -> list[str]:
+    keys = generator.layouts.keys(type_)
     if not keys:
         return ["(void)value, (void)context, (void)mark;"]
     loop = f"for (int i = 0; i < {keys}; i++)"
-    if not looks.identities.holds(kind.key):
-        return [f"{loop} {looks.statement(kind.value, 'value->at[i]', 'blend(context, (uint64_t)i)')}"]
-    seen: TypedPlaces = [(kind.key, key_place(looks.layouts, kind)), (kind.value, "value->at[i]")]
-    return [block(loop, looks.member(seen, entry_form(looks.forms, kind)))]
+    if not generator.identities.holds(type_.key):
+        return [f"{loop} {generator.statement(type_.value, 'value->at[i]', 'blend(context, (uint64_t)i)')}"]
+    components: TypedPlaces = [
+        (type_.key, key_place(generator.layouts, type_)),
+        (type_.value, "value->at[i]"),
+    ]
+    return [block(loop, generator.member(components, entry_form(generator.forms, type_)))]
 
 
-def _bag(looks: Looks, kind: BagType) -> list[str]:
-    seen: TypedPlaces = [(kind.item, "value->entry[i].item")]
+def _bag(generator: Looks, type_: BagType) -> list[str]:
+    components: TypedPlaces = [(type_.item, "value->entry[i].item")]
     return [
-        block("for (int i = 0; i < value->length; i++)", looks.member(seen, copies_form(looks.forms, kind)))
+        block(
+            "for (int i = 0; i < value->length; i++)",
+            generator.member(components, copies_form(generator.forms, type_)),
+        )
     ]
 
 
@@ -151,4 +162,4 @@ ROWS: dict[str, Callable[[Looks, Any], list[str]]] = {
     "map": _map,
     "bag": _bag,
 }
-"""One row for each representation that may hold identities, but identities themselves."""
+"""The `look_` generator for each representation that can contain identities, except sorts themselves."""

@@ -1,10 +1,9 @@
-"""Splits a packed state into one column of bits for each identity, if every bit belongs to at most one identity.
+"""Splits a packed state into one column of bits per identity, if every bit belongs to at most one identity.
 
-The *column* of an identity is its bits of the packed state in order.  Where each bit has at most one
-owner, and exchanging two identities does nothing but exchange their columns, a state is a multiset of
-columns beside what belongs to nobody: sorted columns are its canonical form, exactly.  That is so for
-maps from a sort, sets of identities and sets of messages that name one of them each; it is checked
-bit by bit here, on the values that the bits stand for.
+The *column* of an identity is the sequence of its bits in the packed state. If swapping two identities only
+swaps their columns, a state is a multiset of columns plus the bits that have no owner, and sorting the
+columns gives an exact canonical form. This holds for maps keyed by a sort, sets of identities, and sets of
+messages that each name one identity. It is checked here bit by bit, on the values that the bits represent.
 """
 
 from __future__ import annotations
@@ -24,23 +23,23 @@ from checker.native.symmetry.identities import Identities
 
 
 class NoColumns(Exception):
-    """Some bit belongs to two identities, or says which identity it is."""
+    """The state cannot be split into columns, for example because a bit belongs to two identities or encodes one."""
 
 
 @frozen
 class Bits:
-    """Some bits of a state: what decides about their owner, all that is known of them otherwise."""
+    """A bit field of a packed state, with the path that determines which identity owns it."""
 
     at: int
     width: int
     part: tuple[Any, ...]
-    """Fields on the way to the bits, and the members of sets and keys of maps that they stand for."""
+    """The field names, map keys and set members on the way from the state to the bit field."""
 
 
 def columns(
     layouts: Layouts, identities: Identities, state: RecordType
 ) -> tuple[tuple[int, ...], ...] | None:
-    """For each identity the places of its bits, in order; None where a state has no such columns."""
+    """Return the bit positions of each identity's column, or None if the state cannot be split into columns."""
     try:
         bits = list(_bits(layouts, identities, state, 0, ()))
         return owned(identities, bits)
@@ -49,57 +48,64 @@ def columns(
 
 
 def owned(identities: Identities, bits: list[Bits]) -> tuple[tuple[int, ...], ...]:
-    """For each identity the places of its bits; NoColumns if exchanging columns would not be all."""
+    """Group bit fields into one column per identity. Raises NoColumns unless swapping identities only swaps columns."""
     members = [member for sort in identities.sorts for member in sort.members()]
-    known = set(members)
-    at = {row.part: row.at for row in bits}
-    found: dict[Any, list[Bits]] = {member: [] for member in members}
-    for row in bits:
-        owners = [one for one in _leaves(row.part) if one in known]
+    symmetric = set(members)
+    offsets = {field.part: field.at for field in bits}
+    owned_fields: dict[Any, list[Bits]] = {member: [] for member in members}
+    for field in bits:
+        owners = [identity for identity in _leaves(field.part) if identity in symmetric]
         if len(owners) > 1:
             raise NoColumns
         for owner in owners:
-            found[owner].append(row)
-    for one, start in zip(members, identities.starts, strict=True):
+            owned_fields[owner].append(field)
+    for identity, start in zip(members, identities.starts, strict=True):
         first = members[start]
-        exchange = {one: first, first: one}
-        if [at[_renamed(row.part, exchange)] for row in found[one]] != [row.at for row in found[first]]:
+        permutation = {identity: first, first: identity}
+        if [offsets[_renamed(field.part, permutation)] for field in owned_fields[identity]] != [
+            field.at for field in owned_fields[first]
+        ]:
             raise NoColumns
-        if sum(row.width for row in found[one]) > WORD:
+        if sum(field.width for field in owned_fields[identity]) > WORD:
             raise NoColumns
     return tuple(
-        tuple(place for row in found[one] for place in range(row.at, row.at + row.width)) for one in members
+        tuple(
+            position
+            for field in owned_fields[identity]
+            for position in range(field.at, field.at + field.width)
+        )
+        for identity in members
     )
 
 
 def _bits(
-    layouts: Layouts, identities: Identities, kind: FiniteType, at: int, part: tuple[Any, ...]
+    layouts: Layouts, identities: Identities, type_: FiniteType, offset: int, path: tuple[Any, ...]
 ) -> Iterator[Bits]:
-    """The bits of a value that is packed at some place, as `layout.packing` does it."""
+    """Yield the bit fields of a value that is packed at an offset, in the layout of `layout.packing`."""
     widths = layouts.widths
-    if not identities.holds(kind):
-        yield Bits(at, widths.of(kind), part)
-    elif isinstance(kind, RecordType | TupleType):
-        named = kind.fields if isinstance(kind, RecordType) else tuple(enumerate(kind.items))
-        for name, inner in named:
-            yield from _bits(layouts, identities, inner, at, (*part, name))
-            at += widths.of(inner)
-    elif isinstance(kind, MapType):
-        for place, key in enumerate(universe(kind.key)):
-            step = place * widths.of(kind.value)
-            yield from _bits(layouts, identities, kind.value, at + step, (*part, key))
-    elif isinstance(kind, SetType) and not widths.is_listed(kind):
-        yield from (Bits(at + rank, 1, (*part, item)) for rank, item in enumerate(universe(kind.item)))
-    elif isinstance(kind, BagType) and widths.is_counted(kind):
-        width = widths.count(kind)
-        for rank, item in enumerate(universe(kind.item)):
-            yield Bits(at + rank * width, width, (*part, item))
+    if not identities.holds(type_):
+        yield Bits(offset, widths.of(type_), path)
+    elif isinstance(type_, RecordType | TupleType):
+        fields = type_.fields if isinstance(type_, RecordType) else tuple(enumerate(type_.items))
+        for name, inner in fields:
+            yield from _bits(layouts, identities, inner, offset, (*path, name))
+            offset += widths.of(inner)
+    elif isinstance(type_, MapType):
+        for slot, key in enumerate(universe(type_.key)):
+            step = slot * widths.of(type_.value)
+            yield from _bits(layouts, identities, type_.value, offset + step, (*path, key))
+    elif isinstance(type_, SetType) and not widths.is_listed(type_):
+        yield from (Bits(offset + rank, 1, (*path, item)) for rank, item in enumerate(universe(type_.item)))
+    elif isinstance(type_, BagType) and widths.is_counted(type_):
+        width = widths.count(type_)
+        for rank, item in enumerate(universe(type_.item)):
+            yield Bits(offset + rank * width, width, (*path, item))
     else:
         raise NoColumns
 
 
 def _leaves(value: Any) -> Iterator[Sort]:
-    """The identities in a value, each as often as it occurs."""
+    """Yield every occurrence of an identity in a value."""
     if isinstance(value, Sort):
         yield value
     elif isinstance(value, tuple | frozenset):
@@ -112,27 +118,30 @@ def _leaves(value: Any) -> Iterator[Sort]:
             yield from _leaves(getattr(value, field.name))
 
 
-def _renamed(value: Any, exchange: dict[Any, Any]) -> Any:
-    """A value with its identities exchanged."""
-    kind = type(value)
+def _renamed(value: Any, permutation: dict[Any, Any]) -> Any:
+    """Apply a permutation to the identities in a value."""
+    cls = type(value)
     if isinstance(value, Sort):
-        return exchange.get(value, value)
+        return permutation.get(value, value)
     if isinstance(value, tuple | frozenset):
-        return kind(_renamed(item, exchange) for item in value)
+        return cls(_renamed(item, permutation) for item in value)
     if isinstance(value, Map):
-        return Map([(_renamed(key, exchange), _renamed(item, exchange)) for key, item in value.items()])
+        return Map([(_renamed(key, permutation), _renamed(item, permutation)) for key, item in value.items()])
     if isinstance(value, Bag):
-        return Bag.of_counts({_renamed(item, exchange): count for item, count in value.items()})
-    if attrs.has(kind):
-        given = {field.alias or field.name: getattr(value, field.name) for field in attrs.fields(kind)}
-        return kind(**{name: _renamed(part, exchange) for name, part in given.items()})
+        return Bag.of_counts({_renamed(item, permutation): count for item, count in value.items()})
+    if attrs.has(cls):
+        fields = {field.alias or field.name: getattr(value, field.name) for field in attrs.fields(cls)}
+        return cls(**{name: _renamed(part, permutation) for name, part in fields.items()})
     return value
 
 
 def masks(layouts: Layouts, state: RecordType, columns: tuple[tuple[int, ...], ...]) -> list[list[int]]:
-    """The bits of each column in each word of a packed state."""
+    """Return, for each column, the mask of its bits in each word of a packed state."""
     count = words_of(layouts.widths.of(state))
     return [
-        [sum(1 << place % WORD for place in column if place // WORD == word) for word in range(count)]
+        [
+            sum(1 << position % WORD for position in column if position // WORD == word)
+            for word in range(count)
+        ]
         for column in columns
     ]

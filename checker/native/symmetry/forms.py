@@ -1,11 +1,12 @@
-"""Generates the `form_` functions, which encode a value as a number with its identities replaced by their colours.
+"""Generates the `form_` functions, which compute a value's *signature*: a number with identities replaced by
+colours.
 
-The rule kept: exchange identities in the value and, in the same way, in the colouring, and the form
-stays.  So members of sets, bags and maps are summed, never taken in some order, and an identity
-enters by its colour alone.  A form of less than 64 bits is exact; a longer one is a hash, and two
-values may get the same by accident, which costs time later and never a wrong answer.
+Invariant: permuting the identities in both the value and the colouring leaves the signature unchanged.
+Members of sets, bags and maps are therefore summed rather than combined in order, and an identity contributes
+only its colour.
 
-`blend`, which mixes two words, is the runtime's.
+A signature of fewer than 64 bits is exact. A longer one is a hash, and a collision costs time later but never
+causes a wrong answer. The runtime defines `blend`, which hashes two words.
 """
 
 from __future__ import annotations
@@ -31,64 +32,67 @@ from checker.native.symmetry.text import definition
 
 @frozen
 class Form:
-    """A form as a C expression: an exact number of so many bits, or a hash of 64."""
+    """A C expression for a signature, and its width: an exact number of `bits` bits, or a 64-bit hash."""
 
     text: str
     bits: int
 
 
 class Forms:
-    """The `form_` functions of one program, made on demand."""
+    """Generates the `form_` functions of one program on demand."""
 
     def __init__(self, layouts: Layouts, identities: Identities) -> None:
         self.layouts = layouts
         self.identities = identities
         self._made: dict[FiniteType, Form] = {}
 
-    def of(self, kind: FiniteType, place: str) -> Form:
-        """The form of the value at a place; where the value holds identities, `colour` must be in scope."""
+    def of(self, type_: FiniteType, lvalue: str) -> Form:
+        """Return the signature of an lvalue. If its type can contain identities, `colour` must be in scope in the C."""
         layouts, identities = self.layouts, self.identities
-        if isinstance(kind, SortType) and identities.holds(kind):
-            return Form(f"colour[{identities.place(kind, place)}]", for_numbers(identities.count))
-        if identities.holds(kind):
-            made = self._function(kind)
-            return Form(f"{made.text}({layouts.argument(kind, place)}, colour)", made.bits)
-        width = layouts.widths.of(kind)
+        if isinstance(type_, SortType) and identities.holds(type_):
+            return Form(f"colour[{identities.place(type_, lvalue)}]", for_numbers(identities.count))
+        if identities.holds(type_):
+            callee = self._function(type_)
+            return Form(f"{callee.text}({layouts.argument(type_, lvalue)}, colour)", callee.bits)
+        width = layouts.widths.of(type_)
         if width > WORD:
-            return Form(f"{self._function(kind).text}({layouts.argument(kind, place)})", WORD)
-        return Form(code(layouts, kind, place) if width else "0", width)
+            return Form(f"{self._function(type_).text}({layouts.argument(type_, lvalue)})", WORD)
+        return Form(code(layouts, type_, lvalue) if width else "0", width)
 
-    def words(self, forms: Sequence[Form]) -> list[Form]:
-        """The forms of several parts in order, side by side in as few words as they fit."""
+    def words(self, signatures: Sequence[Form]) -> list[Form]:
+        """Pack a sequence of signatures, in order, into as few 64-bit words as possible."""
         words: list[tuple[list[str], int]] = [([], 0)]
-        for form in forms:
+        for signature in signatures:
             texts, used = words[-1]
-            if used + form.bits > WORD:
-                words.append(([form.text], form.bits))
-            elif form.bits:
-                texts.append(f"{wide(form.text)} << {used}" if used else _alone(form.text))
-                words[-1] = (texts, used + form.bits)
+            if used + signature.bits > WORD:
+                words.append(([signature.text], signature.bits))
+            elif signature.bits:
+                texts.append(f"{wide(signature.text)} << {used}" if used else _alone(signature.text))
+                words[-1] = (texts, used + signature.bits)
         return [Form(" | ".join(texts) or "0", used) for texts, used in words]
 
-    def together(self, forms: Sequence[Form]) -> Form:
-        """The form of several parts in order: an exact number if one word holds it, else a hash."""
-        whole, *more = self.words(forms)
+    def together(self, signatures: Sequence[Form]) -> Form:
+        """Combine a sequence of signatures into one: exactly if they fit in a word, and otherwise by hashing."""
+        combined, *more = self.words(signatures)
         for word in more:
-            whole = Form(f"blend({whole.text}, {word.text})", WORD)
-        return whole
+            combined = Form(f"blend({combined.text}, {word.text})", WORD)
+        return combined
 
-    def _function(self, kind: FiniteType) -> Form:
-        """The function that computes the form: its name, and how many bits it gives."""
-        made = self._made.get(kind)
-        if made is None:
-            held = self.identities.holds(kind)
-            row = ROWS[self.layouts.representation(kind)] if held else _packed
-            lines, bits = row(self, kind)
-            name = self.layouts.names.name(("form", kind), f"form_{self.layouts.exact_label(kind)}")
-            parameters = [self.layouts.parameter(kind, "value"), *(["const Place *colour"] if held else [])]
+    def _function(self, type_: FiniteType) -> Form:
+        """Define the `form_` function for a type. Returns its name and the width of its result."""
+        callee = self._made.get(type_)
+        if callee is None:
+            has_identities = self.identities.holds(type_)
+            handler = ROWS[self.layouts.representation(type_)] if has_identities else _packed
+            lines, bits = handler(self, type_)
+            name = self.layouts.names.name(("form", type_), f"form_{self.layouts.exact_label(type_)}")
+            parameters = [
+                self.layouts.parameter(type_, "value"),
+                *(["const Place *colour"] if has_identities else []),
+            ]
             self.layouts.helper(definition(name, "uint64_t", parameters, lines))
-            made = self._made[kind] = Form(name, bits)
-        return made
+            callee = self._made[type_] = Form(name, bits)
+        return callee
 
 
 def _alone(text: str) -> str:
@@ -96,33 +100,33 @@ def _alone(text: str) -> str:
 
 
 def wide(text: str) -> str:
-    """An expression as one of 64 bits without a sign."""
+    """Convert a C expression to uint64_t, so that it can be shifted."""
     if " | " in text:
         return f"({text})"
-    known = ("(uint64_t)", "((uint64_t)", "form_", "code_", "blend(")
-    return text if text.startswith(known) else f"(uint64_t){text}"
+    wide_prefixes = ("(uint64_t)", "((uint64_t)", "form_", "code_", "blend(")
+    return text if text.startswith(wide_prefixes) else f"(uint64_t){text}"
 
 
 Made = tuple[list[str], int]
 
 
-def _packed(forms: Forms, kind: FiniteType) -> Made:
-    """A value without identities that takes several words: all of them, hashed."""
-    layouts = forms.layouts
-    count = words_of(layouts.widths.of(kind))
+def _packed(signatures: Forms, type_: FiniteType) -> Made:
+    """Hash the packed words of a value that has no identities and is wider than one word."""
+    layouts = signatures.layouts
+    count = words_of(layouts.widths.of(type_))
     return [
         f"uint64_t words[{count}] = {{ 0 }}, form = 0;",
-        f"{layouts.call('pack', kind, 'value', 'words', '0')};",
+        f"{layouts.call('pack', type_, 'value', 'words', '0')};",
         f"for (int i = 0; i < {count}; i++) form = blend(form, words[i]);",
         "return form;",
     ], WORD
 
 
-def _codes(forms: Forms, kind: UnionType) -> Made:
-    """Identities by their colours, which are numbered after all that is no identity."""
-    identities, count = forms.identities, forms.layouts.universe(kind)
+def _codes(signatures: Forms, type_: UnionType) -> Made:
+    """Compute the signature of a one-byte union. An identity maps to its colour, numbered after all the codes."""
+    identities, count = signatures.identities, signatures.layouts.universe(type_)
     lines = []
-    for sort, low, test in identities.in_codes(kind):
+    for sort, low, test in identities.in_codes(type_):
         number = f"value - {low}" if low else "value"
         result = f"return {count} + colour[{identities.place(sort, number)}];"
         lines.append(f"if ({test}) {result}" if test else result)
@@ -131,75 +135,75 @@ def _codes(forms: Forms, kind: UnionType) -> Made:
     )
 
 
-def _fields(forms: Forms, kind: FiniteType) -> Made:
-    parts = [forms.of(part, f"value->{name}") for name, part in members_of(forms.layouts, kind)]
-    whole, *more = forms.words(parts)
+def _fields(signatures: Forms, type_: FiniteType) -> Made:
+    parts = [signatures.of(part, f"value->{name}") for name, part in members_of(signatures.layouts, type_)]
+    combined, *more = signatures.words(parts)
     if not more:
-        return [f"return {whole.text};"], whole.bits
+        return [f"return {combined.text};"], combined.bits
     blended = [f"form = blend(form, {word.text});" for word in more]
-    return [f"uint64_t form = {whole.text};", *blended, "return form;"], WORD
+    return [f"uint64_t form = {combined.text};", *blended, "return form;"], WORD
 
 
-def _union(forms: Forms, kind: UnionType) -> Made:
-    layouts, rows, bits = forms.layouts, [], 0
-    width = layouts.widths.tag(kind)
-    for number, option in enumerate(canonical_options(kind)):
+def _union(signatures: Forms, type_: UnionType) -> Made:
+    layouts, arms, bits = signatures.layouts, [], 0
+    width = layouts.widths.tag(type_)
+    for number, option in enumerate(canonical_options(type_)):
         member = alternative(layouts, option)
-        inner = [] if member is None else [forms.of(option, f"value->{member}")]
-        form = forms.together([Form(str(number), width), *inner])
-        rows.append((layouts.tag(option), f"return {form.text};"))
-        bits = max(bits, form.bits)
-    return [cases("value->tag", rows), "__builtin_unreachable();"], bits
+        inner = [] if member is None else [signatures.of(option, f"value->{member}")]
+        signature = signatures.together([Form(str(number), width), *inner])
+        arms.append((layouts.tag(option), f"return {signature.text};"))
+        bits = max(bits, signature.bits)
+    return [cases("value->tag", arms), "__builtin_unreachable();"], bits
 
 
-def _sequence(forms: Forms, kind: SeqType) -> Made:
-    form = forms.of(kind.item, "value->item[i]")
-    loop = f"for (int i = 0; i < value->length; i++) form = blend(form, {form.text});"
+def _sequence(signatures: Forms, type_: SeqType) -> Made:
+    signature = signatures.of(type_.item, "value->item[i]")
+    loop = f"for (int i = 0; i < value->length; i++) form = blend(form, {signature.text});"
     return ["uint64_t form = (uint64_t)value->length;", loop, "return form;"], WORD
 
 
-def each_member(layouts: Layouts, kind: SetType, lines: Sequence[str]) -> list[str]:
-    """Statements that run others for each `item` of a set `value`."""
-    star = "" if layouts.is_scalar(kind.item) else "*"
+def each_member(layouts: Layouts, type_: SetType, lines: Sequence[str]) -> list[str]:
+    """Return a C loop that runs `lines` with `item` bound to each member of the set `value`."""
+    star = "" if layouts.is_scalar(type_.item) else "*"
     const = "const " if star else ""
-    loop = block(f"while ({layouts.call('next', kind, 'value', '&cursor', '&item')})", lines)
-    return ["int cursor = 0;", f"{const}{layouts.name(kind.item)} {star}item;", loop]
+    loop = block(f"while ({layouts.call('next', type_, 'value', '&cursor', '&item')})", lines)
+    return ["int cursor = 0;", f"{const}{layouts.name(type_.item)} {star}item;", loop]
 
 
-def _set(forms: Forms, kind: SetType) -> Made:
-    form = forms.of(kind.item, forms.layouts.place(kind.item, "item"))
-    loop = each_member(forms.layouts, kind, [f"form += blend(1, {form.text});"])
+def _set(signatures: Forms, type_: SetType) -> Made:
+    signature = signatures.of(type_.item, signatures.layouts.place(type_.item, "item"))
+    loop = each_member(signatures.layouts, type_, [f"form += blend(1, {signature.text});"])
     return ["uint64_t form = 0;", *loop, "return form;"], WORD
 
 
-def key_place(layouts: Layouts, kind: MapType) -> str:
-    """The key number `i` of a map."""
-    return layouts.place(kind.key, unranked(layouts, kind.key, "i"))
+def key_place(layouts: Layouts, type_: MapType) -> str:
+    """Return a C expression for the map key with rank `i`."""
+    return layouts.place(type_.key, unranked(layouts, type_.key, "i"))
 
 
-def entry_form(forms: Forms, kind: MapType) -> Form:
-    """The form of the key number `i` of a map `value` with what is there."""
-    held = forms.identities.holds(kind.key)
-    key = forms.of(kind.key, key_place(forms.layouts, kind)) if held else Form("i", 32)
-    return forms.together([key, forms.of(kind.value, "value->at[i]")])
+def entry_form(signatures: Forms, type_: MapType) -> Form:
+    """Return the signature of the key and value in slot `i` of the map `value`."""
+    has_identities = signatures.identities.holds(type_.key)
+    key = signatures.of(type_.key, key_place(signatures.layouts, type_)) if has_identities else Form("i", 32)
+    return signatures.together([key, signatures.of(type_.value, "value->at[i]")])
 
 
-def _map(forms: Forms, kind: MapType) -> Made:
-    keys = forms.layouts.keys(kind)
+def _map(signatures: Forms, type_: MapType) -> Made:
+    keys = signatures.layouts.keys(type_)
     if not keys:
         return ["(void)value, (void)colour;", "return 0;"], 0
-    loop = f"for (int i = 0; i < {keys}; i++) form += blend(2, {entry_form(forms, kind).text});"
+    loop = f"for (int i = 0; i < {keys}; i++) form += blend(2, {entry_form(signatures, type_).text});"
     return ["uint64_t form = 0;", loop, "return form;"], WORD
 
 
-def copies_form(forms: Forms, kind: BagType) -> Form:
-    """The form of the member number `i` of a bag `value` with how many there are."""
-    item = forms.of(kind.item, "value->entry[i].item")
-    return forms.together([Form("(uint32_t)value->entry[i].count", 32), item])
+def copies_form(signatures: Forms, type_: BagType) -> Form:
+    """Return the signature of the item and count in entry `i` of the bag `value`."""
+    item = signatures.of(type_.item, "value->entry[i].item")
+    return signatures.together([Form("(uint32_t)value->entry[i].count", 32), item])
 
 
-def _bag(forms: Forms, kind: BagType) -> Made:
-    loop = f"for (int i = 0; i < value->length; i++) form += blend(3, {copies_form(forms, kind).text});"
+def _bag(signatures: Forms, type_: BagType) -> Made:
+    loop = f"for (int i = 0; i < value->length; i++) form += blend(3, {copies_form(signatures, type_).text});"
     return ["uint64_t form = 0;", loop, "return form;"], WORD
 
 
@@ -215,4 +219,4 @@ ROWS: dict[str, Callable[[Forms, Any], Made]] = {
     "map": _map,
     "bag": _bag,
 }
-"""One row for each representation that may hold identities, but identities themselves."""
+"""The `form_` generator for each representation that can contain identities, except sorts themselves."""

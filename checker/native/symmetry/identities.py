@@ -1,7 +1,7 @@
-"""The identities that may be exchanged, and what a type says of those in its values.
+"""Numbers the interchangeable identities, and analyses where they can occur in a type.
 
-All members of the sorts of the group are numbered through, sort by sort: that number is the *place*
-of an identity.  Which sorts these are is decided elsewhere.
+The members of all symmetric sorts are numbered consecutively, sort by sort. That number is an identity's
+*index* (`Place` in C). The caller decides which sorts are symmetric.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from checker.native.layout.ranks import offsets
 
 
 class Identities:
-    """The members of the sorts of a group, numbered through."""
+    """The members of the symmetric sorts, numbered consecutively."""
 
     def __init__(self, layouts: Layouts, sorts: Sequence[SortType]) -> None:
         self._layouts = layouts
@@ -33,57 +33,61 @@ class Identities:
 
     @property
     def starts(self) -> list[int]:
-        """For each identity, the place of the first of its sort."""
+        """For each identity, the index of the first member of its sort."""
         return [self._starts[sort] for sort in self.sorts for _ in range(sort.size)]
 
     @property
     def order(self) -> int:
-        """How many permutations there are."""
+        """The order of the symmetry group: the number of permutations."""
         return prod(factorial(sort.size) for sort in self.sorts)
 
     def start(self, sort: FiniteType) -> int:
-        """The place of the first member of a sort."""
+        """Return the index of the first member of a sort."""
         if sort not in self._starts:
             raise InternalError(f"{sort} is not in the group")
         return self._starts[sort]
 
     def place(self, sort: FiniteType, number: str) -> str:
-        """The place of a member of a sort as a C expression, from its number within the sort."""
+        """Return a C expression for an identity's index, given its number within its sort."""
         start = self.start(sort)
         return f"{start} + {number}" if start else number
 
-    def holds(self, kind: FiniteType) -> bool:
-        """Whether a value of the type may hold any, and there is more than one such value."""
-        return any(part in self._starts for part in all_parts(kind)) and self._layouts.widths.of(kind) > 0
+    def holds(self, type_: FiniteType) -> bool:
+        """True if a type can contain identities and has more than one value."""
+        return any(part in self._starts for part in all_parts(type_)) and self._layouts.widths.of(type_) > 0
 
     def moved(self, sort: FiniteType, number: str) -> str:
-        """Where a permutation sends a member of a sort: its number within the sort, as C."""
+        """Return a C expression for the image of an identity under the permutation `goal`, as a number within
+        its sort.
+        """
         start = self.start(sort)
         goal = f"goal[{self.place(sort, number)}]"
         return f"{goal} - {start}" if start else goal
 
-    def occurrences(self, kind: FiniteType, sorts: Sequence[SortType] | None = None) -> int:
-        """How many identities of some sorts, or of all, one value may hold: none, one, or MANY."""
-        return traits.occurrences(kind, self.sorts if sorts is None else sorts)
+    def occurrences(self, type_: FiniteType, sorts: Sequence[SortType] | None = None) -> int:
+        """Return how many identities of the given sorts (default: all) one value can contain: 0, 1 or MANY."""
+        return traits.occurrences(type_, self.sorts if sorts is None else sorts)
 
-    def repeats(self, *together: FiniteType) -> bool:
-        """Whether values of these types, side by side, may hold members of one sort in two places."""
-        return any(sum(self.occurrences(kind, (sort,)) for kind in together) > 1 for sort in self.sorts)
+    def repeats(self, *types: FiniteType) -> bool:
+        """True if values of these types, taken together, can contain more than one identity of the same sort."""
+        return any(sum(self.occurrences(type_, (sort,)) for type_ in types) > 1 for sort in self.sorts)
 
-    def is_joint(self, kind: FiniteType) -> bool:
-        """Whether a member of some set, bag or map in the value may hold two identities.
+    def is_joint(self, type_: FiniteType) -> bool:
+        """True if a member of some set, bag or map within the type can contain two identities.
 
-        Then what is seen of one of them depends on which the other is.
+        The mark of one identity then depends on the colour of the other.
         """
-        return traits.is_joint(kind, self.sorts)
+        return traits.is_joint(type_, self.sorts)
 
-    def in_codes(self, kind: UnionType) -> list[tuple[SortType, int, str]]:
-        """The sorts in a union that is one byte: the first code of each, and the test whether it is there."""
-        layouts, found = self._layouts, []
-        for option, low in zip(canonical_options(kind), offsets(layouts, kind), strict=True):
+    def in_codes(self, type_: UnionType) -> list[tuple[SortType, int, str]]:
+        """List the symmetric sorts in a one-byte union, each with its first code and a C test for its range
+        of codes.
+        """
+        layouts, ranges = self._layouts, []
+        for option, low in zip(canonical_options(type_), offsets(layouts, type_), strict=True):
             if isinstance(option, SortType) and self.holds(option):
                 high = low + option.size
                 tests = [f"value >= {low}"] if low else []
-                tests += [f"value < {high}"] if high < layouts.universe(kind) else []
-                found.append((option, low, " && ".join(tests)))
-        return found
+                tests += [f"value < {high}"] if high < layouts.universe(type_) else []
+                ranges.append((option, low, " && ".join(tests)))
+        return ranges

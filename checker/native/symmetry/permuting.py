@@ -1,7 +1,8 @@
-"""Exchanging identities in a value: `move_`, the action of a permutation on the values of a type.
+"""Generates the `move_` functions, which apply a permutation of identities to a value.
 
-`goal` gives the place to which each identity goes.  The rule kept: what comes out is held as if it had
-been built anew, so arrays are sorted again and bit sets and maps filled by rank; equal values look equal.
+`goal` maps the index of each identity to the index of its image. Invariant: the result is stored exactly as
+if it had been built from scratch, so equal values are stored identically. Arrays are sorted again, and bit
+sets and maps are filled by rank.
 """
 
 from __future__ import annotations
@@ -21,88 +22,88 @@ from checker.native.symmetry.text import definition
 
 
 class Moves:
-    """The `move_` functions of one program, made on demand."""
+    """Generates the `move_` functions of one program on demand."""
 
     def __init__(self, layouts: Layouts, identities: Identities) -> None:
         self.layouts = layouts
         self.identities = identities
         self._made: dict[FiniteType, str] = {}
 
-    def statement(self, kind: FiniteType, place: str, source: str) -> str:
-        """The statement that writes what a permutation makes of the value at one place to another."""
-        if not self.identities.holds(kind):
-            return f"{place} = {source};"
-        if isinstance(kind, SortType):
-            return f"{place} = ({self.layouts.name(kind)})({self.identities.moved(kind, source)});"
-        given = self.layouts.argument(kind, source)
-        if self.layouts.is_scalar(kind):
-            return f"{place} = {self.function(kind)}({given}, goal);"
-        return f"{self.function(kind)}({self.layouts.argument(kind, place)}, {given}, goal);"
+    def statement(self, type_: FiniteType, dest: str, source: str) -> str:
+        """Return a C statement that writes the permuted value of `source` to `dest`."""
+        if not self.identities.holds(type_):
+            return f"{dest} = {source};"
+        if isinstance(type_, SortType):
+            return f"{dest} = ({self.layouts.name(type_)})({self.identities.moved(type_, source)});"
+        argument = self.layouts.argument(type_, source)
+        if self.layouts.is_scalar(type_):
+            return f"{dest} = {self.function(type_)}({argument}, goal);"
+        return f"{self.function(type_)}({self.layouts.argument(type_, dest)}, {argument}, goal);"
 
-    def local(self, kind: FiniteType, source: str) -> list[str]:
-        """The statements that put what a permutation makes of a value into a new variable `moved`."""
-        return [f"{self.layouts.name(kind)} moved;", self.statement(kind, "moved", source)]
+    def local(self, type_: FiniteType, source: str) -> list[str]:
+        """Return C statements that declare the variable `moved` and set it to the permuted value of `source`."""
+        return [f"{self.layouts.name(type_)} moved;", self.statement(type_, "moved", source)]
 
-    def function(self, kind: FiniteType) -> str:
-        """The function that exchanges identities in the values of a type that may hold some."""
-        made = self._made.get(kind)
-        if made is None:
-            lines = ROWS[self.layouts.representation(kind)](self, kind)
-            made = self.layouts.names.name(("move", kind), f"move_{self.layouts.exact_label(kind)}")
-            result, parameters = self.layouts.result(kind)
-            parameters = [*parameters, self.layouts.parameter(kind, "value"), "const Place *goal"]
-            self.layouts.helper(definition(made, result, parameters, lines))
-            self._made[kind] = made
-        return made
+    def function(self, type_: FiniteType) -> str:
+        """Return the name of the `move_` function for a type that can contain identities, defining it on first use."""
+        name = self._made.get(type_)
+        if name is None:
+            lines = ROWS[self.layouts.representation(type_)](self, type_)
+            name = self.layouts.names.name(("move", type_), f"move_{self.layouts.exact_label(type_)}")
+            result, parameters = self.layouts.result(type_)
+            parameters = [*parameters, self.layouts.parameter(type_, "value"), "const Place *goal"]
+            self.layouts.helper(definition(name, result, parameters, lines))
+            self._made[type_] = name
+        return name
 
 
-def _codes(moves: Moves, kind: UnionType) -> list[str]:
-    identities, name, lines = moves.identities, moves.layouts.name(kind), []
-    for sort, low, test in identities.in_codes(kind):
+def _codes(generator: Moves, type_: UnionType) -> list[str]:
+    identities, name, lines = generator.identities, generator.layouts.name(type_), []
+    for sort, low, test in identities.in_codes(type_):
         moved = identities.moved(sort, f"value - {low}" if low else "value")
         result = f"return ({name})({f'{low} + ' if low else ''}{moved});"
         lines.append(f"if ({test}) {result}" if test else result)
     return [*lines, *(["return value;"] if lines[-1].startswith("if") else [])]
 
 
-def _fields(moves: Moves, kind: FiniteType) -> list[str]:
+def _fields(generator: Moves, type_: FiniteType) -> list[str]:
     return [
-        moves.statement(part, f"out->{name}", f"value->{name}")
-        for name, part in members_of(moves.layouts, kind)
+        generator.statement(field_type, f"out->{name}", f"value->{name}")
+        for name, field_type in members_of(generator.layouts, type_)
     ]
 
 
-def _union(moves: Moves, kind: UnionType) -> list[str]:
-    layouts, rows = moves.layouts, []
-    for option in canonical_options(kind):
-        if moves.identities.holds(option):
+def _union(generator: Moves, type_: UnionType) -> list[str]:
+    layouts, arms = generator.layouts, []
+    for option in canonical_options(type_):
+        if generator.identities.holds(option):
             member = alternative(layouts, option)
-            step = moves.statement(option, f"out->{member}", f"value->{member}")
-            rows.append((layouts.tag(option), f"out->tag = value->tag;\n{step}\nreturn;"))
-    return [cases("value->tag", rows), "*out = *value;"]
+            step = generator.statement(option, f"out->{member}", f"value->{member}")
+            arms.append((layouts.tag(option), f"out->tag = value->tag;\n{step}\nreturn;"))
+    return [cases("value->tag", arms), "*out = *value;"]
 
 
-def _sequence(moves: Moves, kind: SeqType) -> list[str]:
-    step = moves.statement(kind.item, "out->item[i]", "value->item[i]")
+def _sequence(generator: Moves, type_: SeqType) -> list[str]:
+    step = generator.statement(type_.item, "out->item[i]", "value->item[i]")
     return ["out->length = value->length;", f"for (int i = 0; i < value->length; i++) {step}"]
 
 
-def _bits(moves: Moves, kind: SetType) -> list[str]:
-    """Member by member, by rank."""
-    layouts = moves.layouts
-    scalar = layouts.is_scalar(kind)
-    rank = ranked(layouts, kind.item, "moved")
+def _bits(generator: Moves, type_: SetType) -> list[str]:
+    """Permute each member of a bit set and set the bit of its new rank."""
+    layouts = generator.layouts
+    scalar = layouts.is_scalar(type_)
+    rank = ranked(layouts, type_.item, "moved")
     put = "out |= UINT64_C(1) << rank;" if scalar else "out->bits[rank / 64] |= UINT64_C(1) << rank % 64;"
-    lines = [*moves.local(kind.item, layouts.place(kind.item, "item")), f"int rank = {rank};", put]
-    begin = f"{layouts.name(kind)} out = 0;" if scalar else f"{layouts.call('empty', kind, 'out')};"
-    return [begin, *each_member(layouts, kind, lines), *(["return out;"] if scalar else [])]
+    lines = [*generator.local(type_.item, layouts.place(type_.item, "item")), f"int rank = {rank};", put]
+    begin = f"{layouts.name(type_)} out = 0;" if scalar else f"{layouts.call('empty', type_, 'out')};"
+    return [begin, *each_member(layouts, type_, lines), *(["return out;"] if scalar else [])]
 
 
-def _array(moves: Moves, kind: SetType) -> list[str]:
-    """Sorted again, each item into its place among those before it."""
-    order = comparison(moves.layouts, kind.item, "out->item[place - 1]", "moved")
+def _array(generator: Moves, type_: SetType) -> list[str]:
+    """Permute each member of an array set and restore the order by insertion sort."""
+    order = comparison(generator.layouts, type_.item, "out->item[place - 1]", "moved")
     lines = [
-        *moves.local(kind.item, "value->item[i]"),
+        *generator.local(type_.item, "value->item[i]"),
         "int place = i;",
         f"for (; place > 0 && {order} > 0; place--)",
         "    out->item[place] = out->item[place - 1];",
@@ -111,29 +112,29 @@ def _array(moves: Moves, kind: SetType) -> list[str]:
     return ["out->length = value->length;", block("for (int i = 0; i < value->length; i++)", lines)]
 
 
-def _map(moves: Moves, kind: MapType) -> list[str]:
-    layouts, identities = moves.layouts, moves.identities
-    keys = layouts.keys(kind)
+def _map(generator: Moves, type_: MapType) -> list[str]:
+    layouts, identities = generator.layouts, generator.identities
+    keys = layouts.keys(type_)
     if not keys:
         return ["(void)out, (void)value, (void)goal;"]
     loop = f"for (int i = 0; i < {keys}; i++)"
-    if not identities.holds(kind.key):
-        return [f"{loop} {moves.statement(kind.value, 'out->at[i]', 'value->at[i]')}"]
-    if isinstance(kind.key, SortType):
-        slot = identities.moved(kind.key, "i")
-        return [f"{loop} {moves.statement(kind.value, f'out->at[{slot}]', 'value->at[i]')}"]
+    if not identities.holds(type_.key):
+        return [f"{loop} {generator.statement(type_.value, 'out->at[i]', 'value->at[i]')}"]
+    if isinstance(type_.key, SortType):
+        slot = identities.moved(type_.key, "i")
+        return [f"{loop} {generator.statement(type_.value, f'out->at[{slot}]', 'value->at[i]')}"]
     lines = [
-        *moves.local(kind.key, key_place(layouts, kind)),
-        f"int slot = {ranked(layouts, kind.key, 'moved')};",
-        moves.statement(kind.value, "out->at[slot]", "value->at[i]"),
+        *generator.local(type_.key, key_place(layouts, type_)),
+        f"int slot = {ranked(layouts, type_.key, 'moved')};",
+        generator.statement(type_.value, "out->at[slot]", "value->at[i]"),
     ]
     return [block(loop, lines)]
 
 
-def _bag(moves: Moves, kind: BagType) -> list[str]:
-    order = comparison(moves.layouts, kind.item, "out->entry[place - 1].item", "moved")
+def _bag(generator: Moves, type_: BagType) -> list[str]:
+    order = comparison(generator.layouts, type_.item, "out->entry[place - 1].item", "moved")
     lines = [
-        *moves.local(kind.item, "value->entry[i].item"),
+        *generator.local(type_.item, "value->entry[i].item"),
         "int place = i;",
         f"for (; place > 0 && {order} > 0; place--)",
         "    out->entry[place] = out->entry[place - 1];",
@@ -155,4 +156,4 @@ ROWS: dict[str, Callable[[Moves, Any], list[str]]] = {
     "map": _map,
     "bag": _bag,
 }
-"""One row for each representation that may hold identities, but identities themselves."""
+"""The `move_` generator for each representation that can contain identities, except sorts themselves."""

@@ -1,7 +1,7 @@
-"""The part of a translation unit that symmetry needs: its numbers, its functions, and which search.
+"""Assembles the symmetry code of a translation unit, and chooses the canonicalisation algorithm.
 
-States with columns are sorted by `columns.c` of the runtime; for all others `symmetry.c` searches for
-the least image.
+If the state splits into columns, the runtime's `columns.c` sorts them. Otherwise `symmetry.c` searches for
+the state's least image under the permutations.
 """
 
 from __future__ import annotations
@@ -22,30 +22,30 @@ from checker.native.symmetry.text import definition
 
 @frozen
 class Part:
-    """What the runtime must know before it is included, and what comes after all definitions."""
+    """The C for symmetry reduction: `defines` precede the runtime's headers, and `text` follows all definitions."""
 
     defines: dict[str, str]
     text: str
 
 
 def symmetry_part(layouts: Layouts, state: RecordType, sorts: Sequence[SortType]) -> Part | None:
-    """The symmetry of a program's states over some sorts; None if there are none.
+    """Generate the symmetry code for a state type, or return None if there are no symmetric sorts.
 
-    To be asked for before the definitions of the layouts are written down.
+    Call this before `layouts.definitions()`, because it adds definitions.
     """
     if not sorts:
         return None
     identities = Identities(layouts, sorts)
     starts = wrapped(map(str, identities.starts))
-    named = ", ".join(str(sort) for sort in sorts)
+    sort_names = ", ".join(str(sort) for sort in sorts)
     lines = [
-        f"/* The identities that may be exchanged, those of {named}:",
+        f"/* The identities that may be exchanged, those of {sort_names}:",
         " * the place of the first of its sort for each. */",
         f"static const Place identity_start[IDENTITIES] = {{ {starts} }};\n",
     ]
-    found = columns(layouts, identities, state)
-    if found is not None:
-        lines += [_columns(layouts, state, found), '#include "columns.c"\n']
+    bit_columns = columns(layouts, identities, state)
+    if bit_columns is not None:
+        lines += [_columns(layouts, state, bit_columns), '#include "columns.c"\n']
     else:
         lines += [_look(layouts, identities, state), _move(layouts, identities, state)]
         lines += ['#include "symmetry.c"\n']
@@ -58,40 +58,40 @@ def _defines(identities: Identities, state: RecordType) -> dict[str, str]:
         "IDENTITIES": str(identities.count),
         "GROUP_ORDER_HIGH": f"UINT64_C({order >> 64})",
         "GROUP_ORDER_LOW": f"UINT64_C({order & (2**64 - 1)})",
-        "JOINT": str(int(any(identities.is_joint(kind) for _, kind in state.fields))),
+        "JOINT": str(int(any(identities.is_joint(type_) for _, type_ in state.fields))),
     }
 
 
-def _columns(layouts: Layouts, state: RecordType, found: tuple[tuple[int, ...], ...]) -> str:
+def _columns(layouts: Layouts, state: RecordType, bit_columns: tuple[tuple[int, ...], ...]) -> str:
     rows = [
         "{ " + ", ".join(f"UINT64_C({mask:#x})" for mask in row) + " }"
-        for row in masks(layouts, state, found)
+        for row in masks(layouts, state, bit_columns)
     ]
-    listed = ",\n    ".join(rows)
+    table = ",\n    ".join(rows)
     return (
         "/* The bits of a packed state that belong to each identity. */\n"
-        f"static const uint64_t column_mask[IDENTITIES][STATE_WORDS] = {{\n    {listed}\n}};\n"
+        f"static const uint64_t column_mask[IDENTITIES][STATE_WORDS] = {{\n    {table}\n}};\n"
     )
 
 
 def _look(layouts: Layouts, identities: Identities, state: RecordType) -> str:
-    """Fields in which no identity is seen beside another need no second look."""
-    looks = Looks(layouts, identities)
-    once: list[str] = []
-    always: list[str] = []
-    for number, (name, kind) in enumerate(state.fields, start=1):
-        if identities.holds(kind):
-            line = looks.statement(kind, f"s->{layouts.field(state, name)}", f"blend(0, {number})")
-            (always if identities.is_joint(kind) else once).append(line)
-    lines = [block("if (!again)", once)] if once and always else once
-    void = "" if once and always else "(void)again;"
+    """Generate `state_look`. Fields in which identities never occur together are marked only in the first round."""
+    generator = Looks(layouts, identities)
+    first_round: list[str] = []
+    every_round: list[str] = []
+    for number, (name, type_) in enumerate(state.fields, start=1):
+        if identities.holds(type_):
+            line = generator.statement(type_, f"s->{layouts.field(state, name)}", f"blend(0, {number})")
+            (every_round if identities.is_joint(type_) else first_round).append(line)
+    lines = [block("if (!again)", first_round)] if first_round and every_round else first_round
+    void = "" if first_round and every_round else "(void)again;"
     parameters = ["const State *s", "const Place *colour", "bool again", "uint64_t *mark"]
-    colour = "" if any("colour" in line for line in (*once, *always)) else "(void)colour;"
-    body = [line for line in (colour, void, *lines, *always) if line]
+    colour = "" if any("colour" in line for line in (*first_round, *every_round)) else "(void)colour;"
+    body = [line for line in (colour, void, *lines, *every_round) if line]
     return definition("state_look", "void", parameters, body).text
 
 
 def _move(layouts: Layouts, identities: Identities, state: RecordType) -> str:
-    moves = Moves(layouts, identities)
-    call = [f"{moves.function(state)}(out, s, goal);"]
+    generator = Moves(layouts, identities)
+    call = [f"{generator.function(state)}(out, s, goal);"]
     return definition("state_move", "void", ["State *out", "const State *s", "const Place *goal"], call).text
