@@ -66,7 +66,7 @@ def search_by_native_code(task: Task) -> Explored:
                 source = Source(again, task.liveness.letters, (), symmetry, task.meter.poll)
                 graph: AbstractContextManager[StateGraph]
                 if search.has_all_states():
-                    graph = native_graph(_finished(task, search), task.liveness.questions())
+                    graph = native_graph(_finished(task, search))
                 else:
                     graph = _NoGraph(found.distinct, "without --ray" if task.spread else "with more --memory")
                 found = look_for_lassos(found, task.liveness, source, graph)

@@ -30,7 +30,7 @@ from checker.explore.exploration import (
     Move,
     Violation,
 )
-from checker.explore.stuttering import StatesThatStutter, idle_actions
+from checker.explore.stuttering import StatesThatStutter
 from checker.explore.system import (
     NO_MEMORY,
     Arguments,
@@ -98,7 +98,6 @@ class Search:
         self._sometimes = list(checks.sometimes)
         self._deadlock = checks.deadlock
         self._faults = faults_of(system)
-        self._idle = idle_actions(system)
         self._stuttering = StatesThatStutter()
         self._levels: list[int] = []
         self._begun = False
@@ -209,7 +208,7 @@ class Search:
     def _rest(self, index: int, loops: set[int]) -> None:
         """No step leads from a state to another one: a deadlock, unless actions lead back to it."""
         state = self.states[index]
-        matters = self.checks.deadlock and loops <= self._idle if loops else self._deadlock
+        matters = self.checks.deadlock if loops else self._deadlock
         if not matters or self.system.final(state):
             return
         if loops:

@@ -26,11 +26,6 @@ GRACE_S = 1.0
 """How long the way is looked for although no time is left."""
 
 
-def idle_actions(system: System) -> frozenset[int]:
-    """The actions whose self-loops may hide a deadlock: all of a declared model, none of any other system."""
-    return frozenset(range(len(system.action_names)) if hasattr(system, "declaration") else ())
-
-
 @define
 class StatesThatStutter:
     """Collects them, as a search meets them: how many, by which actions, and the first with its depth."""

@@ -17,7 +17,6 @@ from attrs import define, field, frozen
 from checker.explore.budget import Meter, out_of_depth, out_of_memory, out_of_states
 from checker.explore.exploration import Compaction, Exploration
 from checker.explore.search import Checks
-from checker.explore.stuttering import idle_actions
 from checker.explore.system import OutOfBudget, Predicate, Symmetry, faults_of
 from checker.lang.errors import InternalError
 from checker.native.audit import Audit
@@ -114,8 +113,6 @@ class NativeSearch:
         began = time.monotonic()
         for action in faults_of(self.system):
             self.running.must("fault", action)
-        for action in idle_actions(self.system):
-            self.running.must("idle", action)
         stopped = self._watch(audit)
         seconds = time.monotonic() - began
         if self._reason() in (Reason.EXHAUSTED, Reason.VIOLATED):

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from ctypes import POINTER, byref, c_int, c_int64, c_uint64, c_void_p
+from ctypes import POINTER, c_int, c_int64, c_uint64, c_void_p
 from enum import IntEnum
 from threading import Thread
 from typing import Any
@@ -19,18 +19,16 @@ from attrs import define, field, frozen
 from checker.explore.budget import out_of_memory
 from checker.explore.system import OutOfBudget, State
 from checker.lang.errors import InternalError
-from checker.native.bits import bits_of, words_for
+from checker.native.bits import bits_of, words_for, words_of
+from checker.native.cycles.search import exists, find
 from checker.native.cycles.view import GraphView
 from checker.native.finished_search import FinishedSearch
 from checker.native.graph_audit import Seen, compare_samples
-from checker.native.graph_escapes import answer_escapes
 from checker.native.library import Reason, Words
-from checker.native.retrograde import STATIC_ASSERTS as OF_QUESTIONS
-from checker.native.retrograde import numbered
 from checker.native.static_asserts import static_asserts
 from checker.temporal.automaton import Automaton
 from checker.temporal.beyond_bounds import reading_beyond
-from checker.temporal.graph import Constraint, Path, Question
+from checker.temporal.graph import Constraint, Path
 
 PATIENCE_S = 0.02
 """How long this thread waits before it looks again."""
@@ -42,8 +40,6 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "free": (None, (c_void_p,)),
     "expand": (c_int, (c_void_p, c_uint64)),
     "escapes": (c_uint64, (c_void_p,)),
-    "retrograde": (c_int, (c_void_p, c_uint64, c_void_p, c_void_p, c_void_p)),
-    "sample": (c_int64, (c_void_p, c_uint64, c_void_p, c_void_p, c_void_p, c_uint64)),
     "answer": (c_int64, (c_void_p, c_uint64, c_void_p)),
     "offer": (c_int, (c_void_p, c_void_p, c_void_p)),
     "atoms": (c_int, (c_void_p, c_void_p)),
@@ -67,10 +63,9 @@ class Ended(IntEnum):
     TOO_LARGE = 2
     NO_ROOM = 3
     NO_START = 4
-    NOT_FORWARDS = 5
 
 
-STATIC_ASSERTS = static_asserts({"GraphView": GraphView}, {"GRAPH_": Ended}) + OF_QUESTIONS
+STATIC_ASSERTS = static_asserts({"GraphView": GraphView}, {"GRAPH_": Ended})
 
 
 @frozen
@@ -82,16 +77,14 @@ class Widths:
 
 
 @contextmanager
-def native_graph(search: FinishedSearch, questions: Sequence[Question] = ()) -> Iterator[NativeGraph]:
+def native_graph(search: FinishedSearch) -> Iterator[NativeGraph]:
     """The graph of a search, for as long as the `with` lasts.
 
-    Where `questions` can be answered without one, no graph is made until something else is asked.  Raises OutOfBudget,
-    and SpecError for what the spec does wrong.
+    Raises OutOfBudget, and SpecError for what the spec does wrong.
     """
     graph = NativeGraph(search)
     try:
-        if not graph.answer(questions):
-            graph.make()
+        graph.make()
         yield graph
     finally:
         graph.close()
@@ -107,33 +100,9 @@ class NativeGraph:
     """Of how many states CPython has found the steps, and of how many the atoms, in place of generated code."""
     beyond: int = field(init=False, default=0)
     """How many of its edges are steps that leave the bounds."""
-    answers: dict[Question, bool] = field(init=False, factory=dict)
-    """Whether there is a lasso, as far as that is known without a graph."""
-    is_made: bool = field(init=False, default=False)
-    _edges: int = field(init=False, default=0)
     _graph: Any = field(init=False, default=None)
 
     # -- making it --
-
-    def answer(self, questions: Sequence[Question]) -> bool:
-        """Answer questions without making the graph; whether that could be done.
-
-        It can where every step leads to a state of the next level, so that no behaviour goes round.
-        """
-        asked = numbered(questions, self.widths) if questions else None
-        if asked is None:
-            return False
-        self._begin()
-        begun, edges = c_uint64(), c_uint64()
-        given = byref(asked.structure), byref(begun), byref(edges)
-        ended = self._run("retrograde", self.search.meter.memory_left(), *given)
-        if ended in (Ended.NOT_FORWARDS, Ended.NO_ROOM):
-            return False
-        self._must_be_made(ended)
-        self.answers = asked.answers(begun.value)
-        self._edges = edges.value
-        compare_samples(self.search, self.states, self._sample)
-        return True
 
     def make(self, memory_bytes: int | None = None) -> None:
         """Number and expand all states, answer for CPython, put everything together, take samples.
@@ -144,13 +113,26 @@ class NativeGraph:
         most = self.search.meter.memory_left() if memory_bytes is None else memory_bytes
         self._must_be_made(self._run("expand", most))
         self.escapes = int(self.call("escapes"))
-        answer_escapes(self)
+        self._answer_escapes()
         self._must_be_made(self._run("finish"))
         self.view = self.call("view").contents
         self.beyond = int(self.call("beyond"))
-        self._edges = int(self.view.edges) - self.beyond
-        self.is_made = True
         compare_samples(self.search, self.states, self._seen)
+
+    def _answer_escapes(self) -> None:
+        """Compute in CPython the steps and atoms that generated code could not."""
+        search, widths = self.search, self.widths
+        for number in range(self.escapes):
+            search.meter.poll()
+            room = search.library.room()
+            asked = self.must("answer", number, room)
+            state = search.host.codec.decode(tuple(room))
+            if asked == search.library.facts.actions:
+                self.must("atoms", words_of(search.letters.atoms_of(state), widths.atom_words))
+                continue
+            for words, marks in search.steps_of(state):
+                packed = None if words is None else search.library.packed(words)
+                self.must("offer", packed, words_of(marks, widths.mark_words))
 
     def _begin(self) -> None:
         if self._graph:
@@ -229,12 +211,12 @@ class NativeGraph:
     @property
     def states(self) -> int:
         """How many states it has."""
-        return int(self.view.states) if self.is_made else self.search.running.counts().distinct
+        return int(self.view.states)
 
     @property
     def edges(self) -> int:
         """How many different edges it has."""
-        return self._edges
+        return int(self.view.edges) - self.beyond
 
     @property
     def bytes(self) -> tuple[int, int]:
@@ -284,23 +266,6 @@ class NativeGraph:
         self.call("ever", some, every)
         return bits_of(some[:]), bits_of(every[:]) & (1 << len(self.search.letters.atoms)) - 1
 
-    def _sample(self, number: int) -> Seen:
-        """A state as a search sees it that makes no graph; its number is that of the search."""
-        library, widths = self.search.library, self.widths
-        words, row = library.room(), (c_uint64 * (widths.atom_words + widths.mark_words))()
-        size, count, room = library.facts.words + widths.mark_words, 0, 0
-        while room == 0 or count > room:
-            room = max(64, count)
-            steps = (c_uint64 * (size * room))()
-            count = self.must("sample", number, words, row, steps, room)
-        rows = [tuple(steps[at * size : (at + 1) * size]) for at in range(count)]
-        found = {
-            (self.search.stored(one[: library.facts.words]), bits_of(one[library.facts.words :]))
-            for one in rows
-        }
-        atoms, enabled = bits_of(row[: widths.atom_words]), bits_of(row[widths.atom_words :])
-        return Seen(tuple(words), atoms, enabled, frozenset(found), whole=True)
-
     def _seen(self, number: int) -> Seen:
         """A state of the finished graph."""
         steps = frozenset((self.words(target), marks) for target, marks in self.all_steps(number))
@@ -309,25 +274,16 @@ class NativeGraph:
 
     def has(self, automaton: Automaton, fair: Sequence[Constraint]) -> bool:
         """Whether `find` finds a lasso."""
-        from checker.native.cycles.search import exists
-
-        known = self.answers.get(Question(automaton, tuple(fair)))
-        return exists(*self._asked(automaton, fair), **self._budget()) if known is None else known
+        return exists(*self._asked(automaton, fair), **self._budget())
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False) -> Path | None:
         """A short fair lasso that the automaton accepts; None if there is none.  Raises OutOfBudget."""
-        from checker.native.cycles.search import find
-
-        if not beyond and self.answers.get(Question(automaton, tuple(fair))) is False:
-            return None
         return find(*self._asked(automaton, fair, beyond=beyond), **self._budget())
 
     def _asked(
         self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False
     ) -> tuple[GraphView, Automaton, Sequence[Constraint]]:
-        """What a search for lassos is given of a question; the graph is made now unless it was."""
-        if not self.is_made:
-            self.make()
+        """Return the arguments of a lasso search in this graph."""
         return self.view, reading_beyond(automaton, self.search.letters, beyond), fair
 
     def _budget(self) -> Any:

@@ -168,7 +168,6 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "trace": (c_int64, (c_void_p, c_void_p, c_uint64, c_uint64, c_void_p)),
     "states": (c_uint64, (c_void_p, c_uint64, c_uint64, c_void_p)),
     "fault": (c_int, (c_void_p, c_uint64)),
-    "idle": (c_int, (c_void_p, c_uint64)),
     "levels": (c_uint64, (c_void_p, c_void_p)),
     "stuttering": (c_uint64, (c_void_p, c_void_p)),
     "facts": (None, (POINTER(Facts),)),

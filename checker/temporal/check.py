@@ -28,7 +28,7 @@ from checker.temporal.cut_loops import CutLoops
 from checker.temporal.evaluate import Evaluation
 from checker.temporal.explain import why_fair, why_false
 from checker.temporal.first_state import first_state_warning
-from checker.temporal.graph import Constraint, Question, Source, StateGraph
+from checker.temporal.graph import Constraint, Source, StateGraph
 from checker.temporal.hints import Candidate, candidates, hints
 from checker.temporal.lasso import Lasso, real_lasso
 from checker.temporal.vacuity import Untested, no_cause, no_premise, remarks, what_tests
@@ -48,16 +48,6 @@ class Liveness:
     offered: tuple[Candidate, ...] = field(factory=tuple)
     cut_loops: bool = True
     """Whether to warn about claims that may hold only because of a bound."""
-
-    def questions(self) -> tuple[Question, ...]:
-        """What a graph is asked where every claim holds: what refutes a claim, whether any behaviour is fair, and what tests
-        the claim."""
-        found: dict[Question, None] = {}
-        for claim in self.claims:
-            asked = [automaton_of(claim.counter), ANYTHING]
-            asked += [] if claim.premise is None else [automaton_of(claim.premise)]
-            found.update(dict.fromkeys(Question(automaton, claim.constraints) for automaton in asked))
-        return tuple(found)
 
 
 def liveness_of(

@@ -28,14 +28,6 @@ class Constraint:
 
 
 @frozen
-class Question:
-    """A lasso to be looked for: what accepts it, and to what it is fair."""
-
-    automaton: Automaton
-    fair: tuple[Constraint, ...]
-
-
-@frozen
 class Path:
     """A lasso through a graph: the numbers of its states, and the marks of each step.
 

@@ -2,8 +2,8 @@
 
     python tests/benchmarks/stopwatch.py SPEC CONSTANTS WORKERS PROPERTY...
 
-Prints one line of `name=value` words.  `search` is the exploration, `graph` the graph of its states or the search that
-answers without one, and `lasso` the first search for a lasso; `seconds` is everything from the start of the exploration, so also
+Prints one line of `name=value` words.  `search` is the exploration, `graph` the graph of its states,
+and `lasso` the first search for a lasso; `seconds` is everything from the start of the exploration, so also
 the question whether there are fair behaviours at all, the lasso run again by CPython, and hints.  The
 phases of a check are timed where they are called; what they do is left alone.
 """
@@ -41,7 +41,6 @@ class Stopwatch:
     def hold(self) -> None:
         """Time the phases of native checks from now on."""
         searches, graphs = cast(Any, engine.NativeSearch), cast(Any, graph.NativeGraph)
-        graphs.answer = self.making(graphs.answer)
         graphs.make = self.making(graphs.make)
         searches.run = self.running(searches.run)
         searches.__exit__ = self.closing(searches.__exit__)
@@ -66,7 +65,7 @@ class Stopwatch:
         return timed
 
     def making(self, make: Callable[..., Any]) -> Callable[..., Any]:
-        """The making of a graph, or the answers that need none."""
+        """The making of a graph."""
 
         def timed(*given: Any) -> Any:
             began = time.perf_counter()
@@ -79,12 +78,12 @@ class Stopwatch:
         return timed
 
     def finding(self, find: Callable[..., Any]) -> Callable[..., Any]:
-        """A search for a lasso, without the graph, if that is made for it."""
+        """A search for a lasso."""
 
         def timed(*given: Any) -> Any:
-            began, graph_s = time.perf_counter(), self.graph_s
+            began = time.perf_counter()
             found = find(*given)
-            self.lassos_s.append(time.perf_counter() - began - (self.graph_s - graph_s))
+            self.lassos_s.append(time.perf_counter() - began)
             return found
 
         return timed

@@ -352,7 +352,7 @@ def test_a_cluster_too_large_to_unroll_has_a_warning(monkeypatch: pytest.MonkeyP
 
 @frozen
 class Climbing(Spinning):
-    """Every step leads one level deeper, which is where the native engine tries to do without a graph."""
+    """Every step leads one level deeper, so the graph has no cycle within the bounds."""
 
     @action(fair="strong")
     def deliver(self, s: Round) -> Round | None:

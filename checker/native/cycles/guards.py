@@ -1,7 +1,6 @@
 """What automata and fairness ask of letters, as C reads it: rows of bits, and guards that test their words.
 
-The structures mirror those of `graph_view.h`, which static asserts check.  The owner of the rows gives their
-width.  The owner is a graph, or the letters of a run.
+The structures mirror those of `graph_view.h`, which static asserts check.
 """
 
 from __future__ import annotations
@@ -9,10 +8,11 @@ from __future__ import annotations
 import ctypes
 from collections.abc import Iterable, Sequence
 from ctypes import POINTER, c_uint64
-from typing import Any, Protocol
+from typing import Any
 
 from checker.lang.errors import InternalError
 from checker.lang.temporal import Strength
+from checker.native.cycles.view import GraphView
 from checker.temporal.automaton import Edge
 from checker.temporal.graph import Constraint
 from checker.temporal.normal_form import Bit
@@ -33,19 +33,7 @@ class Guards(ctypes.Structure):
     _fields_ = [("count", c_uint64), ("begins", POINTER(c_uint64)), ("tests", POINTER(Test))]
 
 
-class Widths(Protocol):
-    """How many words hold the atoms of a letter, and how many its marks."""
-
-    @property
-    def atom_words(self) -> int:
-        """Words of atoms."""
-
-    @property
-    def mark_words(self) -> int:
-        """Words of marks."""
-
-
-def tests_of(widths: Widths, edge: Edge, *, steps: bool) -> Tests | None:
+def tests_of(view: GraphView, edge: Edge, *, steps: bool) -> Tests | None:
     """What an edge asks of the letter of a state, or of a step; None if no letter can have it."""
     masks: dict[int, int] = {}
     wanted: dict[int, int] = {}
@@ -55,9 +43,9 @@ def tests_of(widths: Widths, edge: Edge, *, steps: bool) -> Tests | None:
         if Bit(bit.kind, bit.number, not bit.true) in edge.bits:
             return None
         first, words = {
-            "atom": (0, widths.atom_words),
-            "enabled": (widths.atom_words, widths.mark_words),
-            "taken": (0, widths.mark_words),
+            "atom": (0, view.atom_words),
+            "enabled": (view.atom_words, view.mark_words),
+            "taken": (0, view.mark_words),
         }[bit.kind]
         word = _word(bit.number, first, words)
         masks[word] = masks.get(word, 0) | 1 << bit.number % 64
@@ -74,12 +62,12 @@ def guards_of(tests: Iterable[Tests]) -> Guards:
     return Guards(len(begins) - 1, array(c_uint64, begins), array(Test, listed))
 
 
-def row_of(widths: Widths, fair: Iterable[Constraint], *strengths: Strength) -> Any:
+def row_of(view: GraphView, fair: Iterable[Constraint], *strengths: Strength) -> Any:
     """The marks that are to be fair in one of some ways, as a row of words."""
-    words = (c_uint64 * max(1, widths.mark_words))()
+    words = (c_uint64 * max(1, view.mark_words))()
     for one in fair:
         if one.strength in strengths:
-            words[_word(one.mark, 0, widths.mark_words)] |= 1 << one.mark % 64
+            words[_word(one.mark, 0, view.mark_words)] |= 1 << one.mark % 64
     return ctypes.cast(words, POINTER(c_uint64))
 
 

@@ -43,7 +43,6 @@ class Job:
     parts: int
     groups: tuple[range, ...]
     faults: tuple[int, ...]
-    idle: tuple[int, ...]
     neighbours: int = 1
     folder: Path | None = None
 
@@ -100,9 +99,8 @@ class Keeper:
         if not options.memory_bytes:
             options.memory_bytes = int(0.7 * psutil.virtual_memory().available / job.neighbours)
         self._running = Divided(library, options, job.parts)
-        for name, actions in (("fault", job.faults), ("idle", job.idle)):
-            for action in actions:
-                self._running.must(name, action)
+        for action in job.faults:
+            self._running.must("fault", action)
         self._running.must("keep", self._group.start, self._group.stop)
         self._loaded: LoadedParts | None = None
 

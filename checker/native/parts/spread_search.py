@@ -18,7 +18,6 @@ from attrs import define, evolve, field, frozen
 
 from checker.explore.exploration import Exploration
 from checker.explore.storage import PARTS, DiskOptions
-from checker.explore.stuttering import idle_actions
 from checker.explore.system import OutOfBudget, faults_of
 from checker.lang.errors import CallError, InternalError
 from checker.native.audit import Audit
@@ -103,7 +102,6 @@ class SpreadSearch(NativeSearch):
             parts=parts,
             groups=groups_of(parts, self.team.keepers),
             faults=tuple(faults_of(self.system)),
-            idle=tuple(idle_actions(self.system)),
             neighbours=self.team.neighbours,
             folder=None if shelter is None else shelter.folder.absolute(),
         )

@@ -126,7 +126,7 @@ EXPORT Search *quorate_new(const Options *options, int *error)
     s->asked[KIND_ALWAYS] = options->always & mask_of(ALWAYS);
     s->asked[KIND_STEP] = options->step & mask_of(STEPS);
     s->asked[KIND_SOMETIMES] = options->sometimes & mask_of(SOMETIMES);
-    s->asked[KIND_DEADLOCK] = options->deadlock;
+    s->asked[KIND_DEADLOCK] = options->deadlock ? 1 << STUCK | 1 << STUTTERING : 0;
     s->solo = true;
     if (!workers_make(s) || !storage_make(s)) {
         quorate_free(s);
@@ -291,21 +291,6 @@ EXPORT int quorate_fault(Search *s, uint64_t action)
 {
     if (s->crew || action >= ACTIONS) return ERROR_STATE;
     s->faults[action] = true;
-    return ERROR_NONE;
-}
-
-/* Says before the start that the self-loops of an action may hide a deadlock.
- * Without such actions no search looks for states that only stutter. */
-EXPORT int quorate_idle(Search *s, uint64_t action)
-{
-    if (s->crew || action >= ACTIONS) return ERROR_STATE;
-    s->idle[action] = true;
-    if (!s->options.deadlock) return ERROR_NONE;
-    s->asked[KIND_DEADLOCK] |= 1 << STUTTERING;
-    for (uint64_t i = 0; i < s->options.workers; i++) {
-        s->workers[i].idle = true;
-        s->workers[i].asked[KIND_DEADLOCK] = s->asked[KIND_DEADLOCK];
-    }
     return ERROR_NONE;
 }
 

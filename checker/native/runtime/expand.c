@@ -45,7 +45,7 @@ static void expansion_begin(Worker *w, const State *s, const uint64_t *words)
     w->action = INITIAL;
     w->taken_before = w->taken[INITIAL];
     w->any = false;
-    w->leaves = !w->idle;
+    w->leaves = !(w->asked[KIND_DEADLOCK] >> STUTTERING & 1);
     w->first = 0;
     w->escaped = 0;
 }

@@ -85,7 +85,6 @@ static void graph_tidy(Graph *g)
     graph_drop_array(g, g->crew, g->crews, sizeof *g->crew);
     graph_drop_pages(g, g->number, 8 * g->table.line_count * sizeof *g->number);
     graph_table_close(g, &g->table);
-    graph_table_close(g, &g->level_table);
     free(g->escapes);
     free(g->patches);
     free(g->offers);
@@ -219,8 +218,8 @@ EXPORT int quorate_graph_state(const Graph *g, uint64_t number, uint64_t *words)
 EXPORT void quorate_graph_ever(const Graph *g, uint64_t *some, uint64_t *all)
 {
     for (int word = 0; word < ATOM_WORDS; word++) {
-        some[word] = g->seen.some[word];          /* nothing unless there is no graph */
-        all[word] = ~g->seen.not_all[word];
+        some[word] = 0;
+        all[word] = UINT64_MAX;
     }
     for (uint64_t i = 0; g->state_bits && i < g->states; i++)
         for (int word = 0; word < ATOM_WORDS; word++) {
@@ -229,5 +228,3 @@ EXPORT void quorate_graph_ever(const Graph *g, uint64_t *some, uint64_t *all)
             all[word] &= bits;
         }
 }
-
-#include "graph_retrograde.c"

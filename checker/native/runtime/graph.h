@@ -8,8 +8,6 @@
  * GraphView. All bytes are counted before they are taken; the rule is that nothing is taken that
  * the budget does not allow.
  *
- * Where no behaviour goes round there need be no graph: graph_retrograde.c answers without one.
- *
  * A step that changes nothing is no step. One that several actions make is one step, with the marks
  * of all. One that leads to a state that is not stored is no edge, but makes its marks enabled; and
  * one that leaves the bounds of types or the boundary is an edge back to its own state, with the
@@ -22,7 +20,7 @@
 #include "rules.h"
 
 #include "../cycles/graph_view.h"
-#include "graph_questions.h"
+#include "letters.h"
 
 enum {
     GRAPH_BATCH = 256,                            /* steps, or states, between prefetch and look-up */
@@ -41,8 +39,7 @@ enum {
     GRAPH_STOPPED,
     GRAPH_TOO_LARGE,
     GRAPH_NO_ROOM,
-    GRAPH_NO_START,
-    GRAPH_NOT_FORWARDS                            /* of a retrograde search only */
+    GRAPH_NO_START
 };
 
 /* Different rows of bits, numbered in the order in which they came. */
@@ -70,7 +67,7 @@ typedef struct GraphStep {
 /* A state that was expanded; its steps end before `end`. */
 typedef struct GraphExpanded {
     const uint64_t *words;
-    uint64_t number, hash, letter[GRAPH_LETTER];
+    uint64_t number, letter[GRAPH_LETTER];
     size_t end;
     bool steps_escaped, atoms_escaped;
 } GraphExpanded;
@@ -89,7 +86,7 @@ typedef struct GraphBatch {
 /* From states to slots: graph_table.c. */
 typedef struct GraphTable {
     const Search *search;
-    uint64_t *slots, line_count, mapped_lines;
+    uint64_t *slots, line_count;
 } GraphTable;
 
 /* What a block of states has given: edges one state after the other, with labels of one crew. */
@@ -110,20 +107,12 @@ typedef struct GraphOffer { uint32_t state; GraphEdge edge; } GraphOffer;
 
 typedef struct Graph Graph;
 
-/* What a retrograde search has seen: edges, and atoms that are true of some state, and false of
- * some. */
-typedef struct GraphSeen {
-    uint64_t begun, edges;                        /* `begun`: the values of initial states */
-    uint64_t some[ATOM_WORDS], not_all[ATOM_WORDS];
-} GraphSeen;
-
 /* What one thread holds; the last one is the host's. */
 typedef struct GraphCrew {
     Graph *graph;
     Worker *worker;
     GraphLabels steps, states;
     GraphBatch batch;
-    GraphSeen seen;
     GraphEdge *edges;                             /* of the block in hand */
     size_t edge_count, edge_capacity;
     GraphEscape *escapes;
@@ -154,10 +143,6 @@ struct Graph {
     uint32_t *targets, *step_label;
     uint64_t *state_bits, *step_bits;
     uint64_t edges, beyond;                       /* `beyond`: those that leave the bounds */
-    const GraphQuestions *questions;              /* of a retrograde search */
-    GraphSeen seen;
-    uint64_t level_from, level_to;                /* the states that it has in hand */
-    GraphTable level_table;                       /* their values; `table` has the next level */
     void (*share)(GraphCrew *c);                  /* what the threads do now */
     GraphView view;
 

@@ -133,6 +133,6 @@ static void numbers_share(GraphCrew *c)
             table_ask_for(&g->table, hashes[i - from]);
         }
         for (uint64_t i = from; i < to; i++)
-            g->number[table_enter(&g->table, graph_words(g, i), hashes[i - from], 0)] = (uint32_t)i;
+            g->number[table_enter(&g->table, graph_words(g, i), hashes[i - from])] = (uint32_t)i;
     }
 }

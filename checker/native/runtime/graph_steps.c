@@ -1,7 +1,7 @@
 /* The steps of some states at a time, so that their look-ups wait for memory together.
  *
- * A step that several actions make is one step, with the marks of all. What is made of the steps is
- * not known here: edges (graph_expand.c), or an answer without edges (graph_retrograde.c).
+ * A step that several actions make is one step, with the marks of all. graph_expand.c turns the
+ * steps into edges.
  */
 
 static inline const uint64_t *step_stored(const GraphStep *step)

@@ -1,20 +1,15 @@
-/* From a state to what is known of it: a table that is filled once, with all stored states or with
- * those of one level.
+/* A hash table from stored states to slots, filled once.
  *
- * It is made of cache lines, as the table in table.c. A slot's low bits say which state it holds: the
- * state + 1 where that fits, or else bits of its hash, and its index in the arena + 1. Above there
- * is room for a value, which graph_retrograde.c uses. The places of slots stay as they are, so other
- * arrays may go by them.
+ * It is made of cache lines, like the table in table.c. A slot says which state it holds: the
+ * state + 1 where that fits, or else bits of its hash and its index in the arena + 1. Slots never
+ * move, so other arrays can be indexed by them.
  */
 
 enum {
-    SLOT_VALUE_BITS = 16,
-    SLOT_KEY_BITS = 64 - SLOT_VALUE_BITS,
-    SLOT_IS_STATE = STATE_WORDS == 1 && STATE_BITS < SLOT_KEY_BITS,
+    SLOT_IS_STATE = STATE_WORDS == 1 && STATE_BITS < 64,
     SLOTS_FILLED = 6                              /* of the eight of a line, on average */
 };
 
-#define SLOT_KEY (((uint64_t)1 << SLOT_KEY_BITS) - 1)
 #define NO_SLOT UINT64_MAX
 
 static inline uint64_t table_line(const GraphTable *table, uint64_t hash)
@@ -27,14 +22,12 @@ static inline void table_ask_for(const GraphTable *table, uint64_t hash)
     __builtin_prefetch(table->slots + 8 * table_line(table, hash), 1, 0);
 }
 
-/* Enters a state of the arena, which differs from all others, with a value; its slot. Other threads
+/* Enters a state of the arena, which differs from all others; its slot. Other threads
  * may enter states at the same time. */
-static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint64_t hash,
-                            uint64_t value)
+static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint64_t hash)
 {
     uint64_t index = (uint64_t)(words - table->search->arena.words) / STATE_WORDS;
-    uint64_t key = SLOT_IS_STATE ? words[0] + 1 : (hash << 32 | (index + 1)) & SLOT_KEY;
-    key |= value << SLOT_KEY_BITS;
+    uint64_t key = SLOT_IS_STATE ? words[0] + 1 : hash << 32 | (index + 1);
     for (uint64_t at = table_line(table, hash);; at = line_after(at, table->line_count))
         for (uint64_t slot = 8 * at; slot < 8 * at + 8; slot++) {
             uint64_t seen = LOAD(table->slots[slot]);
@@ -45,7 +38,7 @@ static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint
 /* Which slots of a line may hold a state; where slots are states, the one that does. */
 static inline unsigned slots_likely(const uint64_t *line, const uint64_t *words, uint64_t hash)
 {
-    const uint64_t mask = SLOT_IS_STATE ? SLOT_KEY : SLOT_KEY >> 32 << 32;
+    const uint64_t mask = SLOT_IS_STATE ? UINT64_MAX : UINT64_MAX << 32;
     const uint64_t key = (SLOT_IS_STATE ? words[0] + 1 : hash << 32) & mask;
     unsigned likely = 0;
     for (int i = 0; i < 8; i++) likely |= (unsigned)((LOAD(line[i]) & mask) == key) << i;
@@ -85,20 +78,12 @@ static inline uint64_t table_slot(const GraphTable *table, const uint64_t *words
 
 static bool graph_table_open(Graph *g, GraphTable *table, uint64_t lines)
 {
-    *table = (GraphTable){ g->search, graph_new_pages(g, lines * CACHE_LINE), lines, lines };
+    *table = (GraphTable){ g->search, graph_new_pages(g, lines * CACHE_LINE), lines };
     return table->slots != NULL;
-}
-
-/* Empties a table, and uses only so many of its lines from now on. */
-static void graph_table_clear(GraphTable *table, uint64_t lines)
-{
-    RULE(lines <= table->mapped_lines);
-    memset(table->slots, 0, lines * CACHE_LINE);
-    table->line_count = lines;
 }
 
 static void graph_table_close(Graph *g, GraphTable *table)
 {
-    graph_drop_pages(g, table->slots, table->mapped_lines * CACHE_LINE);
+    graph_drop_pages(g, table->slots, table->line_count * CACHE_LINE);
     *table = (GraphTable){ 0 };
 }

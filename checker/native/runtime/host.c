@@ -168,7 +168,6 @@ static void escaped_settle(Worker *w, size_t from, size_t to)
         const Escape *escaped = &w->escapes[i];
         any |= escaped->offered != 0;
         leaves |= escaped->offered_leaves;
-        leaves |= escaped->offered && !w->search->idle[escaped->action];
     }
     if (leaves) return;
     State state;

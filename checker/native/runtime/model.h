@@ -181,8 +181,7 @@ struct Worker {
     uint64_t hits;                                /* bounds left by the running action, in all */
     bool any;                                     /* the state has a way out */
     bool leaves;                                  /* one that leads to another state; also true
-                                                   * unless `idle` */
-    bool idle;                                    /* states that stutter matter: stuttering.c */
+                                                   * unless stuttering is looked for */
 
     /* escapes */
     int first;                                    /* the action with which to start or go on */

@@ -136,7 +136,6 @@ struct Search {
     size_t offered_count, offered_capacity;
     Escape *answering;                            /* the escape that the host is answering */
     bool faults[ACTIONS + 1];                     /* the actions that befall the protocol */
-    bool idle[ACTIONS + 1];                       /* those that may say that nothing happens */
 
     uint64_t asked[KINDS];
     Witness witnesses[WITNESSES];

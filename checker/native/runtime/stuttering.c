@@ -1,5 +1,4 @@
-/* States that every step leads back to by an action that may say that nothing happens, and which
- * the model does not call final.
+/* States that every step leads back to, and which the model does not call final.
  *
  * They are no deadlocks, for there is a step; but a behaviour that has come there never goes
  * anywhere else. Such a state is expanded once more, to learn by which actions. With symmetry each
@@ -31,16 +30,14 @@ static void stuttering_add(uint64_t *states, uint64_t more)
     if (__builtin_add_overflow(*states, more, states)) *states = UINT64_MAX;
 }
 
-/* Finds which actions lead back to a state; false if one of them means something by it. */
-static bool loops_find(const Search *s, const uint64_t *words, bool *loops)
+/* Finds which actions lead back to a state; false without memory. */
+static bool loops_find(const uint64_t *words, bool *loops)
 {
     State state;
     Worker *again = scratch_new(false, loops_found, loops);
     state_unpack(words, &state);
     if (again) successors_find(again, &state, words);
     scratch_free(again);
-    for (int action = 0; action < ACTIONS; action++)
-        if (loops[action] && !s->idle[action]) return false;
     return again != NULL;
 }
 
@@ -48,7 +45,7 @@ static void stuttering_note(Worker *w, uint64_t depth, const uint64_t *words)
 {
     bool loops[ACTIONS + 1] = { false };
     Witness witness = { .depth = depth };
-    if (!loops_find(w->search, words, loops)) return;
+    if (!loops_find(words, loops)) return;
     for (int action = 0; action < ACTIONS; action++) w->loops[action] |= loops[action];
     words_copy(witness.words, words);
     witness_offer(&w->witnesses[witness_number(KIND_DEADLOCK, STUTTERING)], &witness);

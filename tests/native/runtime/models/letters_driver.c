@@ -55,25 +55,9 @@ static uint64_t graph_try(Search *s, uint64_t workers, uint64_t bytes)
     return hash;
 }
 
-/* How many edges a search counts that keeps none, 0 if it gives no answer. */
-static uint64_t edges_seen(Search *s, uint64_t workers)
-{
-    static const uint64_t begins[] = { 0, 0 }, stays[] = { 0, 1 }, fair[MARK_WORDS];
-    const GraphMove move = { 0 };
-    const GraphProperty asked = { .guard_mask = 1, .stays = stays, .fair = fair };
-    const Guards any = { 1, begins, NULL };
-    const GraphQuestions questions = { 1, 1, &asked, &move, any, any };
-    uint64_t begun, edges, words[STATE_WORDS], letter[GRAPH_LETTER], steps[STATE_WORDS + MARK_WORDS];
-    Graph *g = quorate_graph_new(s, workers);
-    int why = quorate_graph_retrograde(g, 1 << 28, &questions, &begun, &edges);
-    if (why == GRAPH_MADE) quorate_graph_sample(g, 0, words, letter, steps, 1);
-    quorate_graph_free(g);
-    return why == GRAPH_MADE && begun == 1 ? edges : 0;
-}
-
 int main(void)
 {
-    uint64_t known = 0, edges = 0;
+    uint64_t known = 0;
     for (uint64_t workers = 1; workers <= 4; workers++) {
         int error;
         Options options = { .workers = workers, .memory_bytes = 1 << 28 };
@@ -83,9 +67,6 @@ int main(void)
         while (!(hash = graph_try(s, workers, bytes))) bytes += bytes / 6;
         if (known && known != hash) return printf("%d workers differ\n", (int)workers), 1;
         known = hash;
-        uint64_t seen = edges_seen(s, workers);
-        if (workers > 1 && seen != edges) return printf("%d workers see other edges\n", (int)workers), 1;
-        edges = seen;
         quorate_free(s);
     }
     return 0;
