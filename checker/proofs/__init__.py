@@ -1,1 +1,1 @@
-"""Proofs: induction, k-induction, bounded checking, and the search for lemmas."""
+"""Proof methods: induction, k-induction, bounded model checking and lemma inference."""

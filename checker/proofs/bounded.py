@@ -1,8 +1,8 @@
-"""Bounded model checking: is there a behaviour of so many states that shows something?
+"""Bounded model checking: search for a trace of bounded length that violates or reaches a property.
 
-Depth by depth, as breadth-first search goes level by level: the first depth at which an answer is "yes"
-gives a shortest counterexample.  What was not found to a depth is shown to that depth and no further.
-Every behaviour found is run by CPython before anybody is told.
+The depth grows by one state at a time, so the first satisfiable query gives a shortest counterexample. If
+there is no counterexample, the property is only known to hold up to that depth. Every trace is replayed in
+CPython before it is reported.
 """
 
 from __future__ import annotations
@@ -29,17 +29,19 @@ from checker.proofs.unrolling import Frame, Unrolling
 from checker.result.proof import WELL_DEFINED, Obligation, Outcome
 
 AT_DEPTH = "depth "
-"""How the action of a question about all behaviours of a length begins."""
+"""Prefix of the label that replaces the action name in a bounded model checking query."""
 
 LastSteps = Mapping[str, Sequence[tuple[Step, Lit]]]
-"""For each target the steps that may end a behaviour out of bounds, each with the condition that it violates the target."""
+"""For each target, the out-of-bounds steps that may end a trace, each with the condition that it violates the
+target.
+"""
 
 
 @frozen
 class Target:
-    """What a behaviour is to show in its last state, or in its last step.
+    """A property to violate (or, for `sometimes`, to reach) in the last state or step of a trace.
 
-    With `out_of_bounds` that state may exceed the bounds of its types.
+    With `out_of_bounds`, the last state may exceed the bounds of its types.
     """
 
     name: str
@@ -50,9 +52,9 @@ class Target:
 
 @define
 class Bounded:
-    """What came of it: behaviours that were found, and to which depth the others were looked for.
+    """The result of bounded model checking: the traces found, and the depth searched for the other targets.
 
-    `depth` counts states: the initial ones are depth 1.
+    `depth` counts states, so the initial states are at depth 1.
     """
 
     names: tuple[str, ...] = ()
@@ -62,12 +64,12 @@ class Bounded:
     questions: list[Question] = field(factory=list)
 
     def looked_for(self, name: str) -> bool:
-        """Whether this was among the targets."""
+        """True if the named property was one of the targets."""
         return name in self.names
 
 
 class BoundedChecker:
-    """Looks for behaviours of one program, longer and longer ones."""
+    """Searches one program for traces of increasing length."""
 
     def __init__(self, declaration: Declaration, program: Program, session: Session) -> None:
         self.program = program
@@ -81,40 +83,41 @@ class BoundedChecker:
         self._untried = ""
 
     def look(self, targets: Sequence[Target], depth: int, *, every: bool = False) -> Bounded:
-        """Look for all targets to a depth; ends with the first depth at which something violated is found.
+        """Search for all targets up to `depth`, and stop at the first depth that has a violation.
 
-        With `every`, what is not found then is looked for in longer behaviours too.  A `sometimes` that is
-        reached does not end it.  WELL_DEFINED is always looked for: a step that raises in a reachable state
-        is a mistake in the spec, and CPython says which.
+        With `every`, the search continues for the remaining targets. Reaching a `sometimes` property does not
+        stop it. WELL_DEFINED is always checked: a step that raises in a reachable state is a bug in the spec,
+        and replaying it in CPython gives the error.
         """
-        next(iter(self.system.initial()))  # raises where there is none, so that nothing passes on nothing
-        bounded = Bounded(tuple(target.name for target in targets), stopped=self._begins())
+        next(iter(self.system.initial()))  # raises if there is no initial state, to rule out a vacuous pass
+        result = Bounded(tuple(target.name for target in targets), stopped=self._begins())
         open_targets = list(targets)
         with self.session.solver(self.circuit) as solver:
-            while bounded.depth < depth and not bounded.stopped:
-                self.session.begin(f"unrolling: depth {bounded.depth + 1}")
+            while result.depth < depth and not result.stopped:
+                self.session.begin(f"unrolling: depth {result.depth + 1}")
                 try:
-                    self._level(solver, open_targets, bounded)
+                    self._level(solver, open_targets, result)
                 except TooLarge as error:
-                    bounded.stopped = str(error)
-                wrong = [t for t in targets if t.name in bounded.behaviours and t.kind != "sometimes"]
-                if not every and (wrong or not open_targets):
+                    result.stopped = str(error)
+                violated = [t for t in targets if t.name in result.behaviours and t.kind != "sometimes"]
+                if not every and (violated or not open_targets):
                     break
-        self._report(targets, bounded)
-        return bounded
+        self._report(targets, result)
+        return result
 
     def _begins(self) -> str:
-        """See that every initial state can be made, within its types; CPython says which cannot.
+        """Check that every initial state evaluates without error and fits its types; CPython raises the error
+        if not.
 
-        Returns why that was not found out, if it was not.
+        Returns the solver's reason if the query is undecided, otherwise an empty string.
         """
         sources = list(self.model.initial("beginning "))
         outside = [self.circuit.both(source.taken, -source.within) for source in sources]
-        wrong = self.circuit.any([*(source.stuck for source in sources), *outside])
-        if wrong == FALSE:
+        invalid = self.circuit.any([*(source.stuck for source in sources), *outside])
+        if invalid == FALSE:
             return ""
         with self.session.solver(self.circuit) as solver:
-            answer = self.session.ask(solver, [wrong])
+            answer = self.session.ask(solver, [invalid])
         if answer.status == "sat":
             self.system.begin()
             raise InternalError("Z3 finds an initial state that cannot be made, and CPython does not")
@@ -128,14 +131,14 @@ class BoundedChecker:
         frame = self.unrolling.frames[0] if bounded.depth == 0 else self.unrolling.extend()
         solver.require(frame.reached)
         self._known.append(frame.reached)
-        wrong = {target.name: self._shown(target, frame) for target in targets}
-        wrong[WELL_DEFINED] = self._raising(frame)
-        self._decide(solver, targets, wrong, bounded, {})
+        conditions = {target.name: self._shown(target, frame) for target in targets}
+        conditions[WELL_DEFINED] = self._raising(frame)
+        self._decide(solver, targets, conditions, bounded, {})
         if not bounded.stopped:
             bounded.depth += 1
 
     def _out_of_bounds(self, solver: Z3Solver, targets: list[Target], bounded: Bounded) -> None:
-        """Look for violations by a step from the last state that exceeds the bounds of the types."""
+        """Search for violations in successors of the last state that exceed the bounds of their types."""
         c, last = self.circuit, self.unrolling.frames[-1]
         steps: LastSteps = {
             target.name: [
@@ -146,72 +149,75 @@ class BoundedChecker:
             if target.out_of_bounds and target.predicate is not None
         }
         inside = self.model.inside(last.value)
-        wrong = {
-            one.name: c.both(inside, c.any(lit for _, lit in steps.get(one.name, ()))) for one in targets
+        conditions = {
+            candidate.name: c.both(inside, c.any(lit for _, lit in steps.get(candidate.name, ())))
+            for candidate in targets
         }
-        self._decide(solver, targets, wrong, bounded, steps)
+        self._decide(solver, targets, conditions, bounded, steps)
 
     def _decide(
         self,
         solver: Z3Solver,
         targets: list[Target],
-        wrong: dict[str, Lit],
+        conditions: dict[str, Lit],
         bounded: Bounded,
         steps: LastSteps,
     ) -> None:
-        """Find a behaviour for each condition that can hold, until the others cannot or the solver gives up."""
-        while (any_wrong := self.circuit.any(wrong.values())) != FALSE:
-            answer = self.session.ask(solver, [any_wrong])
+        """Find a trace for each satisfiable condition, until the rest are unsatisfiable or the solver gives up."""
+        while (any_condition := self.circuit.any(conditions.values())) != FALSE:
+            answer = self.session.ask(solver, [any_condition])
             if answer.status == "unknown":
                 bounded.stopped = answer.reason
                 return
             if answer.status == "unsat":
-                self._settled(wrong, any_wrong, bounded)
+                self._settled(conditions, any_condition, bounded)
                 return
-            self._take(answer.assignment, targets, wrong, bounded, steps)
+            self._take(answer.assignment, targets, conditions, bounded, steps)
 
     def _take(
         self,
         assignment: Mapping[int, bool],
         targets: list[Target],
-        wrong: dict[str, Lit],
+        conditions: dict[str, Lit],
         bounded: Bounded,
         steps: LastSteps,
     ) -> None:
-        """Keep a behaviour for everything that it shows."""
+        """Record the trace in a satisfying assignment for every target whose condition it satisfies."""
         moves = self._behaviour(assignment)
-        shown = [name for name, lit in wrong.items() if self.model.true(assignment, lit)]
-        if WELL_DEFINED in shown:
+        hits = [name for name, lit in conditions.items() if self.model.true(assignment, lit)]
+        if WELL_DEFINED in hits:
             if self.system.inside(moves[-1].state):
-                list(self.system.successors(moves[-1].state))  # CPython raises, and says why
+                list(self.system.successors(moves[-1].state))  # raises the spec's own error
             raise InternalError(f"Z3 finds that a step from {moves[-1].state!r} raises, and CPython does not")
-        for name in shown:
+        for name in hits:
             target = next(each for each in targets if each.name == name)
             if name == DEADLOCK and self._untried and self._goes_on(moves[-1].state):
                 raise TooLarge(f"{DEADLOCK}: {self._untried}")
-            behaviour = moves
+            trace = moves
             if name in steps:
                 step = next(step for step, lit in steps[name] if self.model.true(assignment, lit))
                 after = self.model.state(assignment, step.outcome)
-                behaviour = (
+                trace = (
                     *moves,
                     self._move(self.unrolling.frames[-1], moves[-1].state, after, assignment),
                 )
-            self._check(target, behaviour)
-            bounded.behaviours[name] = behaviour
+            self._check(target, trace)
+            bounded.behaviours[name] = trace
             targets.remove(target)
-            del wrong[name]
+            del conditions[name]
 
-    def _settled(self, wrong: Mapping[str, Lit], lit: Lit, bounded: Bounded) -> None:
-        names = tuple(f"state {place}" for place in range(1, len(self._known) + 1))
-        about = ", ".join(name for name in wrong if name != WELL_DEFINED)
+    def _settled(self, conditions: Mapping[str, Lit], lit: Lit, bounded: Bounded) -> None:
+        names = tuple(f"state {index}" for index in range(1, len(self._known) + 1))
+        properties = ", ".join(name for name in conditions if name != WELL_DEFINED)
         label = f"{AT_DEPTH}{bounded.depth + 1}"
-        bounded.questions.append(Question(about, label, (*self._known, lit), (*names, "something fails")))
+        bounded.questions.append(
+            Question(properties, label, (*self._known, lit), (*names, "something fails"))
+        )
 
     # -- targets --
 
     def _shown(self, target: Target, frame: Frame) -> Lit:
-        """Where the last state, or the step to it, shows a target."""
+        """Return the condition that the last state or step violates the target, or reaches it for `sometimes`."""
         if target.name == DEADLOCK:
             stopped, self._untried = self.model.deadlock(frame.value)
             return self.circuit.both(stopped, self.model.inside(frame.value))
@@ -220,25 +226,25 @@ class BoundedChecker:
             if len(self.unrolling.frames) < 2:
                 return FALSE
             before = self.unrolling.frames[-2].value
-            asked = self.model.ask(target.predicate, before, frame.value).holds
-            return self.circuit.both(-self.model.same(before, frame.value), -asked)
-        asked = self.model.ask(target.predicate, frame.value).holds
-        return asked if target.kind == "sometimes" else -asked
+            holds = self.model.ask(target.predicate, before, frame.value).holds
+            return self.circuit.both(-self.model.same(before, frame.value), -holds)
+        holds = self.model.ask(target.predicate, frame.value).holds
+        return holds if target.kind == "sometimes" else -holds
 
     def _raising(self, frame: Frame) -> Lit:
-        """Where the boundary raises, or an action does; beyond the boundary none is asked."""
+        """Return the condition that the boundary raises, or that an action raises in a state within the boundary."""
         raising, inside = FALSE, TRUE
-        for part in self.program.boundary:
-            asked = self.model.ask(part, frame.value)
-            raising = self.circuit.either(raising, self.circuit.both(inside, asked.stuck))
-            inside = self.circuit.both(inside, asked.holds)
+        for predicate in self.program.boundary:
+            evaluation = self.model.ask(predicate, frame.value)
+            raising = self.circuit.either(raising, self.circuit.both(inside, evaluation.stuck))
+            inside = self.circuit.both(inside, evaluation.holds)
         stuck = self.circuit.any(step.stuck for step in frame.steps)
         return self.circuit.either(raising, self.circuit.both(inside, stuck))
 
-    # -- behaviours --
+    # -- traces --
 
     def _behaviour(self, assignment: Mapping[int, bool]) -> tuple[Move, ...]:
-        """The behaviour of a model, taken step by step by CPython."""
+        """Decode the trace in a satisfying assignment, replaying each step in CPython."""
         states = [self.model.state(assignment, frame.value) for frame in self.unrolling.frames]
         if all(state != states[0] for state in self.system.initial()):
             raise InternalError(f"Z3 begins in {states[0]!r}, and CPython does not")
@@ -248,13 +254,13 @@ class BoundedChecker:
         return tuple(moves)
 
     def _move(self, frame: Frame, before: Any, after: Any, assignment: Mapping[int, bool]) -> Move:
-        """The step that CPython takes: one with the arguments of the model, or else any."""
+        """Find the step in CPython, trying the solver's arguments first and then all others."""
         for index, step in enumerate(frame.steps):
             if not self.model.true(assignment, step.taken):
                 continue
-            chosen = self.model.arguments(assignment, step)
-            if self.system.apply(index, before, chosen) == after:
-                return Move(after, index, chosen)
+            solver_arguments = self.model.arguments(assignment, step)
+            if self.system.apply(index, before, solver_arguments) == after:
+                return Move(after, index, solver_arguments)
         for action, arguments, successor in self.system.successors(before):
             if successor == after:
                 return Move(after, action, arguments)
@@ -263,14 +269,14 @@ class BoundedChecker:
     def _check(self, target: Target, moves: tuple[Move, ...]) -> None:
         states = [move.state for move in moves]
         if target.name == DEADLOCK:
-            agreed = not self._goes_on(states[-1])
-        elif target.name not in self.declared:  # a lemma that was found, which only the IR knows
+            confirmed = not self._goes_on(states[-1])
+        elif target.name not in self.declared:  # an inferred lemma, which exists only in the IR
             return
         else:
             predicate = self.system.predicates([target.name])[0]
-            found = predicate.holds(*states[-2:] if target.kind == "step" else states[-1:])
-            agreed = found is (target.kind == "sometimes")
-        if not agreed:
+            holds = predicate.holds(*states[-2:] if target.kind == "step" else states[-1:])
+            confirmed = holds is (target.kind == "sometimes")
+        if not confirmed:
             raise InternalError(f"Z3 finds `{target.name}` shown in {states[-1]!r}, and CPython does not")
 
     def _goes_on(self, state: Any) -> bool:
@@ -283,7 +289,7 @@ class BoundedChecker:
 
 
 def _outcome(target: Target, bounded: Bounded) -> tuple[Outcome, str]:
-    """What became of a target, and why that is not known, where it is not."""
+    """Return the outcome for a target, with the reason if the outcome is unknown."""
     if target.name in bounded.behaviours:
         return ("proved" if target.kind == "sometimes" else "refuted"), ""
     if bounded.stopped:

@@ -1,9 +1,9 @@
-"""Candidates for lemmas: short clauses in a spec's own words that hold wherever a small instance goes.
+"""Candidate lemmas: short clauses over a spec's vocabulary that hold in the reachable states of a small instance.
 
-`candidates` makes atoms (`checker.proofs.vocabulary`), asks where they hold in the given states, and
-keeps every clause of up to three literals that holds in all of them and of which no part does, without
-those that hold in any state at all.  A candidate is a guess: it is true of those states of that
-instance, and whether it is an invariant of any other, or inductive, is for a prover to find out.
+`generate_candidates` builds atoms (`checker.proofs.vocabulary`) and evaluates them in the given states. It
+keeps every minimal clause of up to three literals that holds in all of those states, except for tautologies.
+A candidate is only a conjecture: the prover decides whether it is inductive, or an invariant of any other
+instance.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from checker.proofs.lemmas.writing import formula, in_order, method, name_of
 
 @frozen
 class Candidate:
-    """A clause that may be a lemma: for all values of the variables, one of the literals holds."""
+    """A conjectured lemma: a clause, universally quantified over the variables of `frame`."""
 
     scope: Scope
     name: str
@@ -37,14 +37,16 @@ class Candidate:
 
     @property
     def predicate(self) -> Predicate:
-        """The candidate in the IR of the program it was made for."""
+        """The candidate as a predicate in the program's IR."""
         state = self.scope.state.source
         return Predicate(self.name, "lemma", (state,), self.body, self.text)
 
     @property
     def body(self) -> Expr:
-        """The body of the predicate, over the scope's name for the state."""
-        parts = tuple(apart(said.expr, str(place)) for place, said in enumerate(in_order(self.literals)))
+        """The body of the predicate, in which the state has the name that the scope gives it."""
+        parts = tuple(
+            apart(literal.expr, str(index)) for index, literal in enumerate(in_order(self.literals))
+        )
         clause: Expr = parts[0] if len(parts) == 1 else Or(parts, type=BOOL)
         if not self.frame.variables:
             return clause
@@ -53,12 +55,12 @@ class Candidate:
 
     @property
     def source(self) -> str:
-        """A method that says it, to be pasted into the class of the model."""
+        """Python source of a `@lemma` method, ready to paste into the model class."""
         return method(self.scope, self.name, self.frame, self.literals)
 
     @property
     def text(self) -> str:
-        """The formula in one line."""
+        """The candidate as a one-line Python expression."""
         return formula(self.frame, self.literals)
 
 
@@ -71,34 +73,34 @@ def candidates(
     seconds: float = 3.0,
     stopped: Callable[[], bool] | None = None,
 ) -> list[Candidate]:
-    """The simplest clauses over the program's state that hold in the states of a small instance.
+    """Return the simplest clauses that hold in all sampled states of a small instance.
 
     The program and its declaration may have larger constants than the instance.
     """
-    until = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     scope = scope_of(program, declaration)
-    search = ClauseSearch(scope, instance, until, stopped or (lambda: False))
+    search = ClauseSearch(scope, instance, deadline, stopped or (lambda: False))
     names = _Names(set(dir(scope.cls)))
-    return [_candidate(scope, found, names) for found in search.simplest(limit)]
+    return [_candidate(scope, clause, names) for clause in search.simplest(limit)]
 
 
-def _candidate(scope: Scope, found: FrameClause, names: _Names) -> Candidate:
-    return Candidate(scope, names.of(found.literals), found.frame, found.literals, found.cost)
+def _candidate(scope: Scope, clause: FrameClause, names: _Names) -> Candidate:
+    return Candidate(scope, names.of(clause.literals), clause.frame, clause.literals, clause.cost)
 
 
 class _Names:
-    """Gives each candidate a name of its own, which the model does not have yet."""
+    """Allocates unique names for candidates, avoiding the model's existing attributes."""
 
     def __init__(self, taken: set[str]) -> None:
         self._taken = taken
         self._given: Counter[str] = Counter()
 
     def of(self, literals: tuple[SignedAtom, ...]) -> str:
-        """A name in the words of the literals, or a number; with a number too where it is taken."""
-        wanted = name_of(literals)
-        name = wanted or self._numbered("lemma")
+        """Return a name derived from the literals (or "lemma"), with a numeric suffix if needed."""
+        preferred = name_of(literals)
+        name = preferred or self._numbered("lemma")
         while name in self._taken:
-            name = self._numbered(wanted or "lemma")
+            name = self._numbered(preferred or "lemma")
         self._taken.add(name)
         return name
 

@@ -1,8 +1,8 @@
-"""Consecution queries, with cached answers: whether some conjuncts imply that a claim holds after one step.
+"""Cached consecution queries: do the given conjuncts imply that a claim holds after one step?
 
-There is one solver for each action, which lives as long as the search, so that formulas are taken in once.
-An answer is kept in the form that says the most: a claim that follows from some conjuncts follows from any
-more, and one that does not follow from some follows from no part of them.
+Each action has one incremental solver for the whole search, so its formulas are loaded once. The cache
+exploits monotonicity: a claim that follows from a set of conjuncts follows from every superset, and a claim
+that does not follow from a set follows from none of its subsets.
 """
 
 from __future__ import annotations
@@ -19,35 +19,35 @@ from checker.proofs.symbolic.circuit import FALSE, Lit
 from checker.proofs.theory import Claim, Theory
 
 MOST_SHRINKS = 4
-"""What a claim rests on is asked so often again of itself, as long as it becomes less."""
+"""Maximum number of times that a query is repeated on its own unsat core, while the core keeps shrinking."""
 
 
 class Unanswered(Exception):
-    """Raised where a question has no answer; `str` says what ran out."""
+    """Raised when the solver answers "unknown". The message names the exhausted resource."""
 
 
 class Consecution:
-    """Answers about one theory; to be closed."""
+    """Answers consecution queries about one theory. Use it as a context manager to release the solvers."""
 
-    def __init__(self, theory: Theory, session: Session, found: Sequence[Candidate] = ()) -> None:
+    def __init__(self, theory: Theory, session: Session, candidates: Sequence[Candidate] = ()) -> None:
         self.theory = theory
-        self.formulas = Formulas(theory, found)
+        self.formulas = Formulas(theory, candidates)
         self.session = session
         self._solvers: dict[tuple[Lit, ...], Z3Solver] = {}
         self._claims: dict[str, tuple[Claim, ...]] = {}
-        self._rests_on: dict[tuple[str, str], list[frozenset[str]]] = {}
-        self._too_little: dict[tuple[str, str], list[frozenset[str]]] = {}
+        self._cores: dict[tuple[str, str], list[frozenset[str]]] = {}
+        self._insufficient: dict[tuple[str, str], list[frozenset[str]]] = {}
 
     def __enter__(self) -> Consecution:
         return self
 
-    def __exit__(self, *raised: object) -> None:
+    def __exit__(self, *exc_info: object) -> None:
         for solver in self._solvers.values():
             solver.close()
         self._solvers.clear()
 
     def ask(self, context: tuple[Lit, ...], assumed: Iterable[Lit]) -> Answer:
-        """Whether these can hold together in a context; Unanswered where that is not found out."""
+        """Check whether the assumptions are satisfiable in a context. Raises `Undecided` on "unknown"."""
         if context not in self._solvers:
             self._solvers[context] = self.session.solver(self.theory.circuit)
             for lit in context:
@@ -58,44 +58,44 @@ class Consecution:
         return answer
 
     def claims(self, name: str) -> tuple[Claim, ...]:
-        """All that is to be shown of a conjunct but for initial states."""
+        """Return the non-trivial claims to prove for a conjunct, other than those about initial states."""
         if name not in self._claims:
             theory = self.theory
             if name == DEADLOCK:
-                made = [theory.no_deadlock()]
+                claims = [theory.no_deadlock()]
             else:
-                made = [self.formulas.preserved(name, action) for action in theory.actions]
+                claims = [self.formulas.preserved(name, action) for action in theory.actions]
             self._claims[name] = tuple(
-                claim for claim in made if claim.wrong != FALSE and FALSE not in claim.context
+                claim for claim in claims if claim.wrong != FALSE and FALSE not in claim.context
             )
         return self._claims[name]
 
     def rests_on(self, claim: Claim, assumed: frozenset[str]) -> frozenset[str] | None:
-        """Few of some conjuncts from which a claim follows; None if it does not follow from all of them."""
+        """Return a small subset of `assumed` that implies the claim, or None if `assumed` does not imply it."""
         key = (claim.conjunct, claim.action)
-        known = [core for core in self._rests_on.get(key, ()) if core <= assumed]
-        if known:
-            return min(known, key=len)
-        if any(assumed <= few for few in self._too_little.get(key, ())):
+        cached = [core for core in self._cores.get(key, ()) if core <= assumed]
+        if cached:
+            return min(cached, key=len)
+        if any(assumed <= insufficient for insufficient in self._insufficient.get(key, ())):
             return None
         core = self._asked(claim, assumed)
         if core is None:
-            self._too_little.setdefault(key, []).append(assumed)
+            self._insufficient.setdefault(key, []).append(assumed)
             return None
         for _ in range(MOST_SHRINKS):
             smaller = self._asked(claim, core)
             if smaller is None or len(smaller) >= len(core):
                 break
             core = smaller
-        self._rests_on.setdefault(key, []).append(core)
+        self._cores.setdefault(key, []).append(core)
         return core
 
     def _asked(self, claim: Claim, assumed: frozenset[str]) -> frozenset[str] | None:
-        named = {self.formulas.here(name): name for name in sorted(assumed)}
-        unchanged = named.get(-claim.wrong)
+        name_by_lit = {self.formulas.here(name): name for name in sorted(assumed)}
+        unchanged = name_by_lit.get(-claim.wrong)
         if unchanged is not None:
             return frozenset({unchanged})
-        answer = self.ask(claim.context, [*named, claim.wrong])
+        answer = self.ask(claim.context, [*name_by_lit, claim.wrong])
         if answer.status == "sat":
             return None
-        return frozenset(named[lit] for lit in answer.core if lit in named)
+        return frozenset(name_by_lit[lit] for lit in answer.core if lit in name_by_lit)

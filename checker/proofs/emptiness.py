@@ -1,7 +1,7 @@
-"""Checks that a proof is not vacuous: an initial state lies within the boundary, and steps lead on from there.
+"""Vacuity check: some initial state must lie within the boundary, and should have a successor.
 
-All that is shown of every behaviour is shown for nothing where there is none.  CPython is asked, before anything
-is proved.  What is wrong with a spec is left to the methods of proof, which show the place.
+Every property holds trivially in a model without behaviours, so this check runs in CPython before any proof.
+Errors in the spec are left to the proof methods, which report their location.
 """
 
 from __future__ import annotations
@@ -17,19 +17,19 @@ from checker.proofs.session import Session
 NO_BEGINNING = "the boundary leaves out every initial state"
 
 MOST_BEGINNINGS = 100
-"""Of so many initial states at most it is asked whether something follows from them."""
+"""Maximum number of initial states that are checked for a successor."""
 
 
 @frozen
 class Beginning:
-    """What is known of how behaviours begin; `empty` says why there are none, `warning` why they say little."""
+    """The result of the vacuity check: `empty` says why there are no behaviours, `warning` why a proof means little."""
 
     empty: str = ""
     warning: str = ""
 
 
 def beginning(declaration: Declaration, session: Session) -> Beginning:
-    """Whether a behaviour begins, and whether it goes on."""
+    """Check that the model has an initial state within the boundary, and a step from such a state."""
 
     def poll() -> None:
         reason = session.out_of_budget()
@@ -48,8 +48,8 @@ def beginning(declaration: Declaration, session: Session) -> Beginning:
                     return Beginning()
     except SpecError:
         return Beginning()
-    except OutOfBudget as spent:
-        return Beginning(empty="" if inside else spent.reason)
+    except OutOfBudget as exhausted:
+        return Beginning(empty="" if inside else exhausted.reason)
     if inside:
         return Beginning(
             warning="no step leads from an initial state to another state within the bounds, so what is proved "
@@ -59,7 +59,7 @@ def beginning(declaration: Declaration, session: Session) -> Beginning:
 
 
 def _goes_on(system: ReferenceSystem, state: State) -> bool:
-    """Whether a step changes a state and stays within the bounds."""
+    """True if some step changes the state and stays within the bounds."""
     return any(
         after != state and system.fault(after, None) is None and system.inside(after)
         for _, _, after in system.successors(state)

@@ -1,7 +1,7 @@
-"""Evidence that others can check: verification conditions as SMT-LIB 2, and a second solver's answers.
+"""Export verification conditions as SMT-LIB 2, and recheck them with a second solver.
 
-Every condition of a proof is a file of its own that says what it claims; a solver that knows nothing of
-Quorate must answer `unsat` to each.  One that answers `sat` contradicts the first, and that is our fault.
+Each verification condition is a self-contained file, to which any solver must answer `unsat`. An answer of
+`sat` contradicts Z3 and is reported as an internal error.
 """
 
 from __future__ import annotations
@@ -20,51 +20,51 @@ from checker.proofs.solvers.recheck import Rechecked, recheck, require_solver
 from checker.proofs.solvers.smtlib import smtlib
 
 AT_ONCE = 2
-"""How many processes ask the second solver at a time."""
+"""Number of second-solver processes that run in parallel."""
 
 
 @frozen
 class Second:
-    """What the second solver said to each question, in their order."""
+    """The second solver's answer to each query, in query order."""
 
     answers: tuple[tuple[Question, Rechecked], ...]
 
     @property
     def name(self) -> str:
-        """The second solver, with its version; empty if it was asked nothing."""
+        """The name and version of the second solver; empty if there were no queries."""
         return f"{self.answers[0][1].solver} {self.answers[0][1].version}" if self.answers else ""
 
     @property
     def unlimited(self) -> str:
-        """Why the second solver ran without a limit of memory, where it did."""
+        """Why the second solver ran without a memory limit; empty if it had one."""
         return next((answer.unlimited for _, answer in self.answers if answer.unlimited), "")
 
 
 def write(conditions: Sequence[Conditions], folder: Path, about: str) -> list[Path]:
-    """Write each verification condition into a file; raises OSError where that fails."""
+    """Write each verification condition to its own file. Raises OSError on failure."""
     folder.mkdir(parents=True, exist_ok=True)
-    every = [(part, question) for part in conditions for question in part.questions]
-    digits = len(str(len(every)))
+    queries = [(group, query) for group in conditions for query in group.questions]
+    digits = len(str(len(queries)))
     paths = []
-    for number, (part, question) in enumerate(every, 1):
-        label = f"{question.conjunct}-{question.action or 'initial'}"
+    for number, (group, query) in enumerate(queries, 1):
+        label = f"{query.conjunct}-{query.action or 'initial'}"
         stem = re.sub(r"[^A-Za-z0-9_]+", "-", label).strip("-")[:80]
         path = folder / f"{number:0{digits}}-{stem}.smt2"
-        path.write_text(text(part, question, about))
+        path.write_text(text(group, query, about))
         paths.append(path)
     return paths
 
 
-def text(part: Conditions, question: Question, about: str) -> str:
-    """One verification condition as SMT-LIB 2, with what it claims at its head."""
-    where = f"action {question.action}" if question.action else "initial states"
+def text(group: Conditions, query: Question, about: str) -> str:
+    """Format a verification condition as SMT-LIB 2, with a header comment that describes the claim."""
+    where = f"action {query.action}" if query.action else "initial states"
     comments = [
         about,
-        f"claim: {question.conjunct}, {where}",
+        f"claim: {query.conjunct}, {where}",
         "The assertions cannot hold together: each line below is one of them, in order.",
-        *(f"  {place}. {name}" for place, name in enumerate(question.names, 1)),
+        *(f"  {index}. {name}" for index, name in enumerate(query.names, 1)),
     ]
-    return smtlib(part.circuit, question.lits, comments=comments, expected="unsat", names=part.names)
+    return smtlib(group.circuit, query.lits, comments=comments, expected="unsat", names=group.names)
 
 
 def ask_again(
@@ -76,24 +76,27 @@ def ask_again(
     stopped: Callable[[], bool] | None,
     told: Callable[[int], None],
 ) -> Second:
-    """Ask cvc5 every question; InternalError if it finds one satisfiable.  CallError without cvc5."""
+    """Recheck every query with cvc5.
+
+    Raises InternalError if a query is satisfiable, and CallError if cvc5 is not installed.
+    """
     require_solver("cvc5")
-    questions = [question for part in conditions for question in part.questions]
+    queries = [query for group in conditions for query in group.questions]
     with tempfile.TemporaryDirectory() as scratch:
         paths = write(conditions, folder or Path(scratch), about)
 
-        def one(path: Path) -> Rechecked:
+        def recheck_file(path: Path) -> Rechecked:
             return recheck(path, timeout_s=timeout_s, stopped=stopped)
 
         answers = []
         with ThreadPoolExecutor(AT_ONCE) as pool:
-            for answer in pool.map(one, paths):
+            for answer in pool.map(recheck_file, paths):
                 answers.append(answer)
                 told(len(answers))
-    for question, answer in zip(questions, answers, strict=True):
+    for query, answer in zip(queries, answers, strict=True):
         if answer.status == "sat":
             raise InternalError(
-                f"Z3 proves `{question.conjunct}` for `{question.action or 'the initial states'}`, and "
+                f"Z3 proves `{query.conjunct}` for `{query.action or 'the initial states'}`, and "
                 f"{answer.solver} {answer.version} has a counterexample"
             )
-    return Second(tuple(zip(questions, answers, strict=True)))
+    return Second(tuple(zip(queries, answers, strict=True)))

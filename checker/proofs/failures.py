@@ -1,8 +1,8 @@
-"""Counterexamples to induction as steps of the spec: small ones, and believed only once CPython agrees.
+"""Minimise counterexamples to induction, and confirm them in CPython.
 
-Of all states from which a claim fails, one is looked for that differs from the initial state in the fewest
-parts.  Then the spec itself is run: the step must be one of its steps, what was assumed must hold before
-it, and the conjunct must fail after it.  A difference is our fault, and said so.
+Among the states from which a claim fails, the solver looks for the one that differs from the initial state in
+the fewest components. The spec is then executed: the step must exist, the assumptions must hold before it,
+and the conjunct must fail after it. Any disagreement is reported as an internal error.
 """
 
 from __future__ import annotations
@@ -32,21 +32,21 @@ from checker.result.proof import TO_INDUCTION, WELL_DEFINED, InductionFailure
 from checker.result.why.explain import explain_deadlock, explain_false, explain_step
 
 MINIMISE_S = 5.0
-"""The most time for making one counterexample smaller."""
+"""Time limit for minimising one counterexample."""
 
 REAL = "A real bug: it is an initial state"
-"""What it means that a counterexample begins in an initial state."""
+"""The explanation for a counterexample that starts in an initial state."""
 
 CONFIRM_S = 5.0
-"""The most time that CPython is given to run one."""
+"""Time limit for replaying one counterexample in CPython."""
 
 FIRST_STATES = 1000
-"""So many initial states are compared with the first state of a counterexample."""
+"""Maximum number of initial states that are compared with the first state of a counterexample."""
 
 
 @frozen
 class Small:
-    """A model of a failure, how many parts differ, and whether fewer are known to be impossible."""
+    """A minimised assignment, its distance from the initial state, and whether that distance is proved minimal."""
 
     assignment: Mapping[int, bool]
     differing: int
@@ -54,7 +54,7 @@ class Small:
 
 
 class Failures:
-    """Renders the failures of one theory."""
+    """Builds the reported counterexamples to induction for one theory."""
 
     def __init__(self, declaration: Declaration, theory: Theory, session: Session) -> None:
         self.declaration = declaration
@@ -62,67 +62,68 @@ class Failures:
         self.session = session
         self.system = ReferenceSystem(declaration, poll=self._poll)
         self._until = math.inf
-        self.usual = next(iter(self.system.initial()), None)
+        self.initial_state = next(iter(self.system.initial()), None)
 
     def _poll(self) -> None:
         if self.session.seconds > self._until:
             raise OutOfBudget("CPython has too many choices to try")
 
     def shown(self, failure: Failure) -> InductionFailure:
-        """A failure as a report shows it; whether it is reachable is for others to say, but for initial states.
+        """Minimise, replay and explain a counterexample to induction.
 
-        Raises OutOfBudget where CPython needs too long to run it.
+        It is marked as reachable only if it starts in an initial state; the caller decides all other cases.
+        Raises OutOfBudget if the replay takes too long.
         """
         claim = failure.claim
-        small = Small(failure.assignment, 0, True) if claim.action == INITIAL else self._small(failure)
+        minimised = Small(failure.assignment, 0, True) if claim.action == INITIAL else self._small(failure)
         self._until = self.session.seconds + CONFIRM_S
-        moves = self._moves(claim, small.assignment)
+        moves = self._moves(claim, minimised.assignment)
         self._until = self.session.seconds + CONFIRM_S
-        why = self._checked(failure, moves)
-        real = self._begins(moves[0].state)
+        explanation = self._checked(failure, moves)
+        is_initial = self._begins(moves[0].state)
         return InductionFailure(
             claim.conjunct,
             claim.action,
             trace_of(self.declaration, moves, TO_INDUCTION),
-            tuple(why),
-            differing=number(self.theory.program.state, moves[0].state, self.usual),
-            minimal=small.minimal,
-            reachable=True if real else None,
-            explanation=REAL if real else "",
+            tuple(explanation),
+            differing=number(self.theory.program.state, moves[0].state, self.initial_state),
+            minimal=minimised.minimal,
+            reachable=True if is_initial else None,
+            explanation=REAL if is_initial else "",
         )
 
     def _begins(self, state: Any) -> bool:
-        """Whether a state is among the first initial states."""
+        """True if the state is among the first `MAX_INITIAL_STATES` initial states."""
         return any(state == other for other in islice(self.system.initial(), FIRST_STATES))
 
-    # -- small ones --
+    # -- minimisation --
 
     def _small(self, failure: Failure) -> Small:
-        """The model with the fewest parts that differ: fewer and fewer, until there is none or no time."""
+        """Reduce the distance from the initial state until it is minimal or the time runs out."""
         theory, claim = self.theory, failure.claim
-        if self.usual is None:
+        if self.initial_state is None:
             return Small(failure.assignment, 0, False)
-        parts = differing(theory.circuit, theory.program.state, theory.state, self.usual)
+        differences = differing(theory.circuit, theory.program.state, theory.state, self.initial_state)
         fixed = [*(theory.here(name) for name in failure.assumed), *claim.context, claim.wrong]
-        best, most = failure.assignment, self._differ(parts, failure.assignment)
-        until = self.session.seconds + MINIMISE_S
-        counted = theory.circuit.sums(parts, most)
+        best, distance = failure.assignment, self._differ(differences, failure.assignment)
+        deadline = self.session.seconds + MINIMISE_S
+        at_least = theory.circuit.sums(differences, distance)
         with self.session.solver(theory.circuit) as solver:
             for lit in fixed:
                 solver.require(lit)
-            while most > 0 and self.session.seconds < until:
-                answer = self.session.ask(solver, [-counted[most - 1]], until - self.session.seconds)
+            while distance > 0 and self.session.seconds < deadline:
+                answer = self.session.ask(solver, [-at_least[distance - 1]], deadline - self.session.seconds)
                 if answer.status != "sat":
-                    return Small(best, most, answer.status == "unsat")
+                    return Small(best, distance, answer.status == "unsat")
                 best = answer.assignment
-                most = self._differ(parts, best)
-        return Small(best, most, most == 0)
+                distance = self._differ(differences, best)
+        return Small(best, distance, distance == 0)
 
-    def _differ(self, parts: list[Lit], assignment: Mapping[int, bool]) -> int:
-        values = self.theory.circuit.evaluate(assignment, parts)
-        return sum(values[abs(lit)] == (lit > 0) for lit in parts)
+    def _differ(self, differences: list[Lit], assignment: Mapping[int, bool]) -> int:
+        values = self.theory.circuit.evaluate(assignment, differences)
+        return sum(values[abs(lit)] == (lit > 0) for lit in differences)
 
-    # -- as steps of the spec --
+    # -- replay in CPython --
 
     def _moves(self, claim: Claim, assignment: Mapping[int, bool]) -> tuple[Move, ...]:
         model, step = self.theory.model, claim.step
@@ -143,36 +144,36 @@ class Failures:
         return (Move(before), Move(after, index, arguments))
 
     def _beginning(self) -> tuple[Move, ...]:
-        """The first initial state; raises what is wrong with any of them."""
+        """Return a trace of just the first initial state. Raises if any initial state is invalid."""
         self.system.begin()
-        return (Move(self.usual),)
+        return (Move(self.initial_state),)
 
     def _arguments(
         self, step: Step, index: int, before: Any, after: Any, assignment: Mapping[int, bool]
     ) -> tuple[Any, ...] | None:
-        """The arguments with which CPython takes a step.
+        """Return the arguments with which CPython takes the step, or None if it cannot.
 
-        Where it raises with others, in a state that nothing may ever reach, or has too many to try, those of
-        the model are tried.
+        The state may be unreachable, so enumerating the arguments may raise or take too long. In that case
+        only the solver's arguments are tried.
         """
         try:
             for arguments, successor in self.system.transitions(index, before):
                 if successor == after:
                     return arguments
         except (SpecError, OutOfBudget):
-            chosen = self.theory.model.arguments(assignment, step)
-            if self.system.apply(index, before, chosen) == after:
-                return chosen
+            solver_arguments = self.theory.model.arguments(assignment, step)
+            if self.system.apply(index, before, solver_arguments) == after:
+                return solver_arguments
         return None
 
     def _checked(self, failure: Failure, moves: tuple[Move, ...]) -> list[str]:
-        """Why the conjunct fails, once CPython has said that it does and that all that was assumed holds."""
+        """Confirm in CPython that the assumptions hold and the conjunct fails, and return the explanation."""
         declared = {prop.name: prop for prop in (*self.declaration.properties, *self.declaration.lemmas)}
         claim = failure.claim
-        known = [name for name in failure.assumed if name in declared]
+        assumed = [name for name in failure.assumed if name in declared]
         before = moves[0].state
         if claim.action != INITIAL:
-            for predicate in self.system.predicates(known):
+            for predicate in self.system.predicates(assumed):
                 if not predicate.holds(before):
                     raise InternalError(f"Z3 assumes `{predicate.name}` in {before!r}, and CPython does not")
         if claim.conjunct == DEADLOCK:
@@ -192,9 +193,9 @@ class Failures:
     def _explained(self, prop: Property, claim: Claim, moves: tuple[Move, ...]) -> list[str]:
         predicate = self.system.predicates([prop.name])[0]
         states: tuple[Any, ...] = tuple(move.state for move in moves)
-        asked = states[-2:] if prop.kind == "step" else states[-1:]
+        arguments = states[-2:] if prop.kind == "step" else states[-1:]
         try:
-            self._agree(claim, not predicate.holds(*asked), states[0])
+            self._agree(claim, not predicate.holds(*arguments), states[0])
         except SpecError as error:
             return [f"it raises: {error.problem.what}"]
         explain = explain_step if prop.kind == "step" else explain_false
@@ -214,15 +215,15 @@ class Failures:
             raise InternalError(f"Z3 refutes `{claim.conjunct}` after {state!r}, and CPython does not")
 
     def bound(self, failure: Failure) -> str:
-        """Which bound an initial state or a step leaves, in words."""
+        """Describe the bound that an initial state or a step exceeds."""
         claim, model = failure.claim, self.theory.model
         if claim.step is None:
-            who = (
+            subject = (
                 f"`{claim.action}` may leave bounds"
                 if claim.action
                 else "initial states may be beyond bounds"
             )
-            return f"{who}; whether it is so was not decided in time"
+            return f"{subject}; whether it is so was not decided in time"
         if claim.action == INITIAL:
             return "an initial state can lie beyond the boundary: no step is taken from it"
         after = model.state(failure.assignment, claim.step.outcome)

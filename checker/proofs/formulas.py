@@ -1,7 +1,7 @@
-"""Formulas of many candidates at once: each atom is made once for each state and each choice of variables.
+"""Encode many candidate lemmas at once, building each atom once per state and variable binding.
 
-Candidates share their atoms, and a clause adds nothing but one gate to them.  What comes out is what
-`Theory.holds` makes of a candidate's predicate, evaluated from left to right.
+Candidates share their atoms, so each clause adds only one gate. The result equals what `Theory.holds` gives
+for the candidate's predicate, with left-to-right evaluation.
 """
 
 from __future__ import annotations
@@ -20,42 +20,42 @@ from checker.proofs.symbolic.values import Truth, Value
 from checker.proofs.theory import Claim, Theory
 
 Chosen = tuple[tuple[str, Any], ...]
-"""Values of variables, with their names."""
+"""A binding of quantified variables, as (name, value) pairs."""
 
 
 class Formulas:
-    """Where the conjuncts of a theory hold, and where candidates do."""
+    """Encodes both the conjuncts of a theory and the candidate lemmas as circuit literals."""
 
-    def __init__(self, theory: Theory, found: Iterable[Candidate]) -> None:
+    def __init__(self, theory: Theory, candidates: Iterable[Candidate]) -> None:
         self.theory = theory
         self.circuit = theory.circuit
-        self._candidates = {candidate.name: candidate for candidate in found}
-        self._known: dict[tuple[str, int], Lit] = {}
+        self._candidates = {candidate.name: candidate for candidate in candidates}
+        self._cache: dict[tuple[str, int], Lit] = {}
         self._literals: dict[tuple[str, int, Chosen], tuple[Lit, Lit]] = {}
         self._choices: dict[Frame, list[Chosen]] = {}
-        self._states: dict[int, Value] = {}  # so that no other takes a number that stands for one
+        self._states: dict[int, Value] = {}  # keeps the states alive, so that their ids are not reused
 
     def holds(self, name: str, state: Value) -> Lit:
-        """Whether a conjunct over states holds of one, without raising."""
+        """Return the condition that a state predicate holds in `state` without raising."""
         if name not in self._candidates:
             return self.theory.holds(name, state)
         self._states[id(state)] = state
         key = (name, id(state))
-        if key not in self._known:
+        if key not in self._cache:
             candidate = self._candidates[name]
             literals = in_order(candidate.literals)
-            choices = self._chosen(candidate.frame)
-            self._known[key] = self.circuit.all(
-                self._clause(candidate, literals, state, chosen) for chosen in choices
+            bindings = self._chosen(candidate.frame)
+            self._cache[key] = self.circuit.all(
+                self._clause(candidate, literals, state, binding) for binding in bindings
             )
-        return self._known[key]
+        return self._cache[key]
 
     def here(self, name: str) -> Lit:
-        """Whether a conjunct over states holds in the state of the theory."""
+        """Return the induction hypothesis for a conjunct: it holds in every pre-state of the theory."""
         return self.circuit.all(self.holds(name, frame.value) for frame in self.theory.path.frames)
 
     def preserved(self, name: str, action: str) -> Claim:
-        """That an action preserves a conjunct, or that a step of it satisfies one."""
+        """Return the claim that an action preserves an invariant, or satisfies a step property."""
         if name not in self._candidates:
             return self.theory.preserved(name, action)
         step = self.theory.step(action)
@@ -63,34 +63,34 @@ class Formulas:
         return Claim(name, action, context, -self.holds(name, step.successor), step)
 
     def _chosen(self, frame: Frame) -> list[Chosen]:
-        """Every choice of values for the variables of a frame."""
+        """Return every binding of the frame's variables."""
         if frame not in self._choices:
             names = [variable.name for variable in frame.variables]
             values = product(*(list(variable.type.members()) for variable in frame.variables))
-            self._choices[frame] = [tuple(zip(names, some, strict=True)) for some in values]
+            self._choices[frame] = [tuple(zip(names, combination, strict=True)) for combination in values]
         return self._choices[frame]
 
     def _clause(
-        self, candidate: Candidate, literals: Sequence[SignedAtom], state: Value, chosen: Chosen
+        self, candidate: Candidate, literals: Sequence[SignedAtom], state: Value, binding: Chosen
     ) -> Lit:
-        found, going = [], TRUE
-        for said in literals:
-            holds, stuck = self._literal(candidate, said, state, chosen)
-            found.append(self.circuit.both(going, holds))
-            going = self.circuit.both(going, -stuck)
-        return self.circuit.any(found)
+        disjuncts, no_error = [], TRUE
+        for literal in literals:
+            holds, stuck = self._literal(candidate, literal, state, binding)
+            disjuncts.append(self.circuit.both(no_error, holds))
+            no_error = self.circuit.both(no_error, -stuck)
+        return self.circuit.any(disjuncts)
 
     def _literal(
-        self, candidate: Candidate, said: SignedAtom, state: Value, chosen: Chosen
+        self, candidate: Candidate, literal: SignedAtom, state: Value, binding: Chosen
     ) -> tuple[Lit, Lit]:
-        """Where a literal holds, and where it raises."""
-        used = tuple((name, value) for name, value in chosen if name in said.atom.uses)
-        key = (said.source, id(state), used)
+        """Return the conditions under which a literal holds and under which it raises."""
+        used = tuple((name, value) for name, value in binding if name in literal.atom.uses)
+        key = (literal.source, id(state), used)
         if key not in self._literals:
             types = {variable.name: variable.type for variable in candidate.frame.variables}
             env = {candidate.scope.state.source: state}
             env |= {name: lift(types[name], value) for name, value in used}
-            value, stuck = self.theory.model.machine.alone(said.expr, env)
+            value, stuck = self.theory.model.machine.alone(literal.expr, env)
             lit = value.lit if isinstance(value, Truth) else FALSE
             self._literals[key] = (self.circuit.both(lit, -stuck), stuck)
         return self._literals[key]

@@ -1,11 +1,11 @@
-"""The second half of lemma inference: finds the candidates that are inductive together, then keeps a few of them.
+"""The second half of lemma inference: find the largest inductive subset of the candidates, then minimise it.
 
-Houdini (Flanagan and Leino, "Houdini, an annotation assistant for ESC/Java", FME 2001): assume all
-candidates, and drop those that do not follow, until all do.  What is left is the largest inductive
-subset.  One question asks about all candidates at once, and its model drops all that are false in it; so
-there are about as many questions as models, and not as candidates.
+This is Houdini (Flanagan and Leino, "Houdini, an annotation assistant for ESC/Java", FME 2001): assume all
+candidates, and drop those that are not preserved until a fixpoint is reached. Each query covers all
+candidates, and its model eliminates every candidate that it falsifies. So the number of queries depends on
+the number of models, not on the number of candidates.
 
-Then the found lemmas are made fewer (`checker.proofs.minimal_lemmas`).
+`checker.proofs.minimal_lemmas` then removes the lemmas that the proof does not need.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from checker.proofs.theory import Theory
 
 @define
 class InductiveSubset:
-    """What is left, and why the search ended early, if it did."""
+    """The surviving conjuncts, and the reason if the search stopped early."""
 
     names: list[str]
     stopped: str = ""
@@ -33,7 +33,7 @@ class InductiveSubset:
 
 @frozen
 class ProvedGoals:
-    """Goals that are proved, the conjuncts that are inductive with them, and whether no goal is left out."""
+    """The proved goals and the inductive conjuncts that support them. `every` is true if all goals are proved."""
 
     goals: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
@@ -42,22 +42,22 @@ class ProvedGoals:
 
 
 class Houdini:
-    """The largest inductive subset of some conjuncts, which are kept or dropped alike."""
+    """Computes the largest inductive subset of a set of conjuncts, treating declared and inferred ones alike."""
 
-    def __init__(self, steps: Consecution) -> None:
-        self.steps = steps
-        self.theory = steps.theory
-        self.formulas = steps.formulas
-        self.circuit = steps.theory.circuit
-        self.session = steps.session
+    def __init__(self, consecution: Consecution) -> None:
+        self.steps = consecution
+        self.theory = consecution.theory
+        self.formulas = consecution.formulas
+        self.circuit = consecution.theory.circuit
+        self.session = consecution.session
         self._inductive: frozenset[str] = frozenset()
-        self._first: dict[str, bool] = {}
-        """Whether conjuncts hold at the beginning, of those that were asked about."""
+        self._holds_initially: dict[str, bool] = {}
+        """Cache of whether each conjunct holds in all initial states."""
 
     def largest(self, names: Sequence[str]) -> InductiveSubset:
-        """The largest inductive subset of these conjuncts over states.
+        """Return the largest inductive subset of the named state predicates.
 
-        A subset that was found before is part of it, if all these are asked about again.
+        If `names` includes the subset that the previous call found, that subset is not checked again.
         """
         kept = InductiveSubset(list(names))
         if not self._inductive <= set(names):
@@ -78,13 +78,15 @@ class Houdini:
         return kept
 
     def _begun(self, kept: InductiveSubset) -> None:
-        new = InductiveSubset([name for name in kept.names if name not in self._first])
+        new = InductiveSubset([name for name in kept.names if name not in self._holds_initially])
         for source in self.theory.initial:
             after = {name: self.formulas.holds(name, source.successor) for name in new.names}
             self._drop(new, after, (source.taken, source.within), {})
-        left = set(new.names)
-        self._first |= {name: name in left for name in kept.names if name not in self._first}
-        kept.names = [name for name in kept.names if self._first[name]]
+        survivors = set(new.names)
+        self._holds_initially |= {
+            name: name in survivors for name in kept.names if name not in self._holds_initially
+        }
+        kept.names = [name for name in kept.names if self._holds_initially[name]]
 
     def _preserved(self, action: str, kept: InductiveSubset) -> None:
         step = self.theory.step(action)
@@ -96,74 +98,79 @@ class Houdini:
             for name in kept.names
             if name not in self._inductive
         }
-        here = {name: self.formulas.here(name) for name in kept.names}
-        self._drop(kept, after, context, here)
+        hypotheses = {name: self.formulas.here(name) for name in kept.names}
+        self._drop(kept, after, context, hypotheses)
 
     def _drop(
-        self, kept: InductiveSubset, after: dict[str, Lit], context: tuple[Lit, ...], here: dict[str, Lit]
+        self,
+        kept: InductiveSubset,
+        after: dict[str, Lit],
+        context: tuple[Lit, ...],
+        hypotheses: dict[str, Lit],
     ) -> None:
-        """Drop candidates until all that are left follow from all that are left."""
-        wanted = {name: lit for name, lit in after.items() if lit not in (TRUE, here.get(name))}
-        if not wanted:
+        """Drop candidates until the remaining ones hold in the post-state, assuming them all in the pre-state."""
+        unproved = {name: lit for name, lit in after.items() if lit not in (TRUE, hypotheses.get(name))}
+        if not unproved:
             return
-        with self.session.solver(
-            self.circuit
-        ) as solver:  # a new one: most that is asked here is soon dropped
+        # Use a fresh solver: most of these candidates will soon be dropped.
+        with self.session.solver(self.circuit) as solver:
             for lit in context:
                 solver.require(lit)
-            self._refuted(solver, kept, wanted, here)
+            self._refuted(solver, kept, unproved, hypotheses)
 
     def _refuted(
-        self, solver: Z3Solver, kept: InductiveSubset, wanted: dict[str, Lit], here: dict[str, Lit]
+        self, solver: Z3Solver, kept: InductiveSubset, unproved: dict[str, Lit], hypotheses: dict[str, Lit]
     ) -> None:
-        while wanted:
-            some_fails = -self.circuit.all(wanted.values())
-            left = [here[name] for name in kept.names if name in here]
-            answer = self.session.ask(solver, [*left, some_fails])
+        while unproved:
+            some_fails = -self.circuit.all(unproved.values())
+            assumptions = [hypotheses[name] for name in kept.names if name in hypotheses]
+            answer = self.session.ask(solver, [*assumptions, some_fails])
             if answer.status == "unknown":
                 raise Unanswered(answer.reason)
             if answer.status == "unsat":
                 return
-            values = self.circuit.evaluate(answer.assignment, wanted.values())
-            false = {name for name, lit in wanted.items() if not holds(values, lit)}
-            kept.names = [name for name in kept.names if name not in false]
-            wanted = {name: lit for name, lit in wanted.items() if name not in false}
+            values = self.circuit.evaluate(answer.assignment, unproved.values())
+            falsified = {name for name, lit in unproved.items() if not holds(values, lit)}
+            kept.names = [name for name in kept.names if name not in falsified]
+            unproved = {name: lit for name, lit in unproved.items() if name not in falsified}
 
 
 def useful_lemmas(
-    theory: Theory, session: Session, goals: Sequence[str], found: Sequence[Candidate]
+    theory: Theory, session: Session, goals: Sequence[str], candidates: Sequence[Candidate]
 ) -> tuple[list[Candidate], str]:
-    """Few of the candidates, which make goals inductive together with what the spec declares; and what ended
-    the search for them early, if anything did.
+    """Return a few candidates that make the goals inductive, and the reason if the search stopped early.
 
-    Short candidates alone are tried first: they are fewer, and easier to read.  Goals that no candidates help
-    are left out.  None if nothing was found, or not in time.
+    The spec's declared invariants are used too. Short candidates are tried first, because they are fewer and
+    easier to read. Goals that no candidates can prove are ignored. The list is empty if nothing was found in
+    time.
     """
     best, stopped = ProvedGoals(), ""
-    with Consecution(theory, session, found) as steps:
-        houdini = Houdini(steps)
-        for most in sorted({len(candidate.literals) for candidate in found}):
-            some = [candidate for candidate in found if len(candidate.literals) <= most]
-            won = _won(houdini, goals, some)
-            stopped = stopped or won.stopped
-            if len(won.goals) > len(best.goals):
-                best = won
-            if won.every or session.out_of_budget():
+    with Consecution(theory, session, candidates) as consecution:
+        houdini = Houdini(consecution)
+        for max_literals in sorted({len(candidate.literals) for candidate in candidates}):
+            short = [candidate for candidate in candidates if len(candidate.literals) <= max_literals]
+            proved = _won(houdini, goals, short)
+            stopped = stopped or proved.stopped
+            if len(proved.goals) > len(best.goals):
+                best = proved
+            if proved.every or session.out_of_budget():
                 break
-        few = fewer(steps, best.goals, best.kept, found) if best.goals else []
-    return few, stopped or session.out_of_budget()
+        lemmas = fewer(consecution, best.goals, best.kept, candidates) if best.goals else []
+    return lemmas, stopped or session.out_of_budget()
 
 
-def _won(houdini: Houdini, goals: Sequence[str], found: Sequence[Candidate]) -> ProvedGoals:
-    """What is inductive with these candidates, and the goals that follow."""
+def _won(houdini: Houdini, goals: Sequence[str], candidates: Sequence[Candidate]) -> ProvedGoals:
+    """Run Houdini on the candidates, and return the goals that the inductive subset proves."""
     theory = houdini.theory
-    declared = [name for name, one in theory.invariants.items() if one in theory.program.properties]
-    kept = houdini.largest([*declared, *(candidate.name for candidate in found)])
+    declared = [
+        name for name, predicate in theory.invariants.items() if predicate in theory.program.properties
+    ]
+    kept = houdini.largest([*declared, *(candidate.name for candidate in candidates)])
     if kept.stopped:
         return ProvedGoals(stopped=kept.stopped)
     support, everything = Support(houdini.steps), frozenset(kept.names)
     try:
-        won = tuple(goal for goal in goals if support.of([goal], everything) is not None)
+        proved = tuple(goal for goal in goals if support.of([goal], everything) is not None)
     except Unanswered as error:
         return ProvedGoals(stopped=str(error))
-    return ProvedGoals(won, tuple(kept.names), len(won) == len(goals))
+    return ProvedGoals(proved, tuple(kept.names), len(proved) == len(goals))

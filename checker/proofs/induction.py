@@ -1,11 +1,11 @@
-"""Induction: the largest part of some conjuncts that the initial states satisfy and every action preserves.
+"""Induction: find the largest subset of the conjuncts that holds initially and is preserved by every action.
 
-Begins with all of them.  A conjunct that is not preserved, given all that are left, is given up, and so on
-until nothing has to be: what then remains is an inductive invariant (the largest among these conjuncts).
-The counterexample that is kept for a conjunct that was given up is the first one, when the most was assumed.
+The search starts with all conjuncts, and drops any that is not preserved under the remaining ones. The
+fixpoint is the strongest inductive invariant that these conjuncts can form. Each dropped conjunct keeps its
+first counterexample to induction, which was found under the most assumptions.
 
-An answer "cannot be" comes with those assumptions that it rests on.  As long as none of them is given up
-it stands, so most questions are asked once.
+Every "unsat" answer has an unsat core, and stays valid until a conjunct in that core is dropped. So most
+queries run only once.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from checker.result.proof import Obligation, Outcome
 
 @frozen
 class Failure:
-    """A claim that does not follow, what was assumed, and a model of that."""
+    """A counterexample to induction: the failed claim, the assumed conjuncts and the satisfying assignment."""
 
     claim: Claim
     assumed: tuple[str, ...]
@@ -33,28 +33,28 @@ class Failure:
 
 @define
 class Induction:
-    """What came of it: the conjuncts that are left, and why others are not."""
+    """The result of induction: the conjuncts of the inductive invariant, and why the others were dropped."""
 
     invariant: list[str]
     failures: dict[str, Failure] = field(factory=dict)
     undecided: dict[str, str] = field(factory=dict)
-    """Conjuncts that were given up because no answer was had, with the reason."""
+    """The conjuncts that were dropped because the solver could not decide a query, each with the reason."""
     questions: list[Question] = field(factory=list)
-    """The verification conditions of the proof, where there is one."""
+    """The verification conditions that prove the invariant inductive."""
 
 
 class Inductor:
-    """Looks for the largest inductive part of some conjuncts of a theory."""
+    """Finds the largest inductive subset of a theory's conjuncts."""
 
     def __init__(self, theory: Theory, session: Session) -> None:
         self.theory = theory
         self.session = session
         self._solvers: dict[str, Z3Solver] = {}
-        self._rests_on: dict[tuple[str, str], frozenset[str]] = {}
+        self._cores: dict[tuple[str, str], frozenset[str]] = {}
         self._seconds: dict[tuple[str, str], float] = {}
 
     def close(self) -> None:
-        """Give back the solvers."""
+        """Release the solvers."""
         for solver in self._solvers.values():
             solver.close()
         self._solvers.clear()
@@ -62,61 +62,63 @@ class Inductor:
     def __enter__(self) -> Inductor:
         return self
 
-    def __exit__(self, *raised: object) -> None:
+    def __exit__(self, *exc_info: object) -> None:
         self.close()
 
     def largest(self, names: Sequence[str]) -> Induction:
-        """The largest inductive part; names of steps, `well_defined` and `deadlock_freedom` may be among them."""
-        found = Induction(list(names))
+        """Return the largest inductive subset. `names` may include step properties, `well_defined` and
+        `deadlock_freedom`.
+        """
+        result = Induction(list(names))
         self.session.begin("induction", names, (INITIAL, *self.theory.actions))
-        self._initially(found)
-        while self._round(found):
+        self._initially(result)
+        while self._round(result):
             pass
-        found.questions = self._questions(found.invariant)
-        return found
+        result.questions = self._questions(result.invariant)
+        return result
 
     # -- one round --
 
-    def _initially(self, found: Induction) -> None:
-        names = list(found.invariant)
+    def _initially(self, result: Induction) -> None:
+        names = list(result.invariant)
         for claim in self.theory.initially(names):
-            if claim.conjunct in found.invariant:
-                self._settle(claim, (), found)
+            if claim.conjunct in result.invariant:
+                self._settle(claim, (), result)
 
-    def _round(self, found: Induction) -> bool:
-        """Ask everything once that is not known to follow; whether something was given up."""
-        before = list(found.invariant)
+    def _round(self, result: Induction) -> bool:
+        """Check every claim that has no valid proof yet. Return True if a conjunct was dropped."""
+        before = list(result.invariant)
         assumed = tuple(name for name in before if name in self.theory.invariants)
         for action in self.theory.actions:
             for name in before:
-                if name != DEADLOCK and name in found.invariant and not self._known(name, action, assumed):
-                    self._settle(self.theory.preserved(name, action), assumed, found)
-        if DEADLOCK in found.invariant and not self._known(DEADLOCK, EVERY_STATE, assumed):
-            self._settle(self.theory.no_deadlock(), assumed, found)
-        return found.invariant != before
+                if name != DEADLOCK and name in result.invariant and not self._known(name, action, assumed):
+                    self._settle(self.theory.preserved(name, action), assumed, result)
+        if DEADLOCK in result.invariant and not self._known(DEADLOCK, EVERY_STATE, assumed):
+            self._settle(self.theory.no_deadlock(), assumed, result)
+        return result.invariant != before
 
     def rests_on(self) -> dict[tuple[str, str], frozenset[str]]:
-        """For each conjunct and action the conjuncts that its claim follows from; others may do as well."""
-        return dict(self._rests_on)
+        """Return the unsat core for each (conjunct, action) pair. Other sets of conjuncts may also suffice."""
+        return dict(self._cores)
 
     def _known(self, name: str, action: str, assumed: Sequence[str]) -> bool:
-        rests_on = self._rests_on.get((name, action))
-        return rests_on is not None and rests_on <= set(assumed)
+        core = self._cores.get((name, action))
+        return core is not None and core <= set(assumed)
 
-    def _settle(self, claim: Claim, assumed: tuple[str, ...], found: Induction) -> None:
-        """Ask whether a claim follows; give its conjunct up where it does not."""
+    def _settle(self, claim: Claim, assumed: tuple[str, ...], result: Induction) -> None:
+        """Check a claim, and drop its conjunct unless the claim is proved."""
         key = (claim.conjunct, claim.action)
-        answer, rests_on, assignment, reason, seconds = self._asked(claim, assumed)
+        status, core, assignment, reason, seconds = self._asked(claim, assumed)
         self._seconds[key] = self._seconds.get(key, 0.0) + seconds
         seconds = self._seconds[key]
-        if answer == "unknown" or (answer == "sat" and claim.inexact):
-            self._give_up(*key, reason or claim.inexact, seconds, found)
-        elif answer == "unsat":
-            self._rests_on[key] = rests_on
+        if status == "unknown" or (status == "sat" and claim.inexact):
+            self._give_up(*key, reason or claim.inexact, seconds, result)
+        elif status == "unsat":
+            self._cores[key] = core
             self._report(*key, "proved", seconds)
         else:
-            found.invariant.remove(claim.conjunct)
-            found.failures.setdefault(claim.conjunct, Failure(claim, assumed, assignment))
+            result.invariant.remove(claim.conjunct)
+            result.failures.setdefault(claim.conjunct, Failure(claim, assumed, assignment))
             self._report(*key, "refuted", seconds)
 
     def _asked(
@@ -132,24 +134,24 @@ class Inductor:
         return answer.status, core, answer.assignment, answer.reason, answer.seconds
 
     def _solver(self, claim: Claim) -> Z3Solver:
-        """The solver for questions about an action: what it has learnt about it is of use again."""
+        """Return the solver for the claim's action. Each action keeps one solver, to reuse its learnt clauses."""
         if claim.action not in self._solvers:
             self._solvers[claim.action] = self.session.solver(self.theory.circuit)
         return self._solvers[claim.action]
 
-    def _give_up(self, name: str, action: str, reason: str, seconds: float, found: Induction) -> None:
-        found.invariant.remove(name)
-        found.undecided[name] = reason
+    def _give_up(self, name: str, action: str, reason: str, seconds: float, result: Induction) -> None:
+        result.invariant.remove(name)
+        result.undecided[name] = reason
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
     def _report(self, name: str, action: str, outcome: Outcome, seconds: float) -> None:
-        asked = () if seconds == 0.0 else ("z3",)
-        self.session.settle(Obligation(name, action, outcome, seconds, asked))
+        solvers = () if seconds == 0.0 else ("z3",)
+        self.session.settle(Obligation(name, action, outcome, seconds, solvers))
 
-    # -- what was shown --
+    # -- results --
 
     def _questions(self, invariant: Sequence[str]) -> list[Question]:
-        """Every verification condition of the proof that these are inductive."""
+        """Return all verification conditions of the proof that the invariant is inductive."""
         theory = self.theory
         assumed = [name for name in invariant if name in theory.invariants]
         claims = list(theory.initially(list(invariant)))
@@ -160,33 +162,34 @@ class Inductor:
         return [theory.question(claim, assumed) for claim in claims]
 
     def bounds_left(self, invariant: Sequence[str]) -> list[Failure]:
-        """What is beyond bounds: initial states, and steps from states of the invariant; one for each action.
+        """Return the initial states and steps that exceed a bound, with at most one step per action.
 
-        What is not decided counts as beyond them; its claim has no step.
+        Steps start in states that satisfy the invariant. An undecided query counts as exceeding a bound, and
+        its claim has no step.
         """
         assumed = tuple(name for name in invariant if name in self.theory.invariants)
-        found = []
+        failures = []
         for action in (INITIAL, *self.theory.actions):
             try:
                 for claim in self._beyond(action):
-                    answer, _, assignment, _, _ = self._asked(claim, assumed)
-                    if answer != "unsat":
-                        known = claim if answer == "sat" else evolve(claim, step=None)
-                        found.append(Failure(known, assumed, assignment))
+                    status, _, assignment, _, _ = self._asked(claim, assumed)
+                    if status != "unsat":
+                        reported = claim if status == "sat" else evolve(claim, step=None)
+                        failures.append(Failure(reported, assumed, assignment))
             except TooLarge:
-                found.append(Failure(Claim("bounds", action, (), TRUE, None), assumed, {}))
-        return found
+                failures.append(Failure(Claim("bounds", action, (), TRUE, None), assumed, {}))
+        return failures
 
     def idle(self, invariant: Sequence[str]) -> tuple[str, ...]:
-        """The actions that no state of the invariant allows; those that are not decided are left out."""
+        """Return the actions that are provably disabled in every state that satisfies the invariant."""
         assumed = tuple(name for name in invariant if name in self.theory.invariants)
-        found = []
+        disabled = []
         for action in self.theory.actions:
             step = self.theory.step(action)
             claim = Claim("taken", action, self.theory.somewhere, step.taken, step)
             if self._asked(claim, assumed)[0] == "unsat":
-                found.append(action)
-        return tuple(found)
+                disabled.append(action)
+        return tuple(disabled)
 
     def _beyond(self, action: str) -> list[Claim]:
         if action == INITIAL:

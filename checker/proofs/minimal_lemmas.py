@@ -1,10 +1,12 @@
-"""Reduces the inferred lemmas to a minimal set: the proof needs every lemma that remains.
+"""Reduce the inferred lemmas to a minimal set: the proof needs every lemma that remains.
 
-What goals rest on is followed from claim to claim, as far as it goes; the rest is not needed.  Then lemmas
-are dropped, the costliest half first, then halves of halves, down to single ones, as long as the goals
-stay proved.  A drop asks only about claims that rested on what is dropped.  What cannot be dropped now can
-never be, so each lemma is tried once.  This is done twice, from what the proof happens to rest on and from
-the cheapest lemmas that prove it; what is less to read is taken.
+Following unsat cores transitively from the goals discards the lemmas that the proof does not use. The rest
+are removed by bisection, costliest half first and down to single lemmas, as long as the goals stay proved. A
+removal only rechecks the claims that depended on the removed lemmas. A lemma that cannot be removed now
+cannot be removed later either, so each is tried once.
+
+The reduction runs twice: from the lemmas that the proof happens to use, and from the cheapest lemmas that
+suffice. The shorter result wins.
 """
 
 from __future__ import annotations
@@ -15,76 +17,76 @@ from checker.proofs.candidates import Candidate
 from checker.proofs.consecution import Consecution, Unanswered
 
 SHARE = 0.6
-"""Dropping takes at most this part of the time that is left: the proof has to be made again with the lemmas."""
+"""Fraction of the remaining time that minimisation may use. The rest is needed to rerun the proof with the lemmas."""
 
 
 class Support:
-    """What goals rest on: what they follow from over one step, what that follows from, and so on."""
+    """Computes the support of goals: the conjuncts that their consecution proofs depend on, transitively."""
 
-    def __init__(self, steps: Consecution) -> None:
-        self._steps = steps
+    def __init__(self, consecution: Consecution) -> None:
+        self._consecution = consecution
 
     def of(self, goals: Sequence[str], among: frozenset[str]) -> frozenset[str] | None:
-        """A part of some conjuncts that is preserved by itself, with the goals; None if there is none.
+        """Return an inductive subset of `among` that proves the goals, or None if there is none.
 
-        Goals over states are among the conjuncts, or do not follow.
+        A goal that is a state predicate must itself be in `among`.
         """
-        left = among
-        if any(goal in self._steps.theory.invariants and goal not in left for goal in goals):
+        remaining = among
+        if any(goal in self._consecution.theory.invariants and goal not in remaining for goal in goals):
             return None
         while True:
-            reached, lost = self._reached(goals, left)
-            if lost is None:
+            reached, failed = self._reached(goals, remaining)
+            if failed is None:
                 return reached
-            if lost in goals:
+            if failed in goals:
                 return None
-            left -= {lost}
+            remaining -= {failed}
 
     def _reached(self, goals: Sequence[str], among: frozenset[str]) -> tuple[frozenset[str], str | None]:
-        """What goals rest on among conjuncts, or one that they rest on and that does not follow itself."""
+        """Return the conjuncts that the goals depend on, and the first of them that is not preserved (or None)."""
         reached = frozenset(goals) & among
-        waiting, seen = list(goals), set(goals)
-        while waiting:
-            name = waiting.pop()
-            for claim in self._steps.claims(name):
-                core = self._steps.rests_on(claim, reached)
+        worklist, seen = list(goals), set(goals)
+        while worklist:
+            name = worklist.pop()
+            for claim in self._consecution.claims(name):
+                core = self._consecution.rests_on(claim, reached)
                 if core is None:
-                    core = self._steps.rests_on(claim, among)
+                    core = self._consecution.rests_on(claim, among)
                 if core is None:
                     return reached, name
                 reached |= core
-                waiting += sorted(core - seen)
+                worklist += sorted(core - seen)
                 seen |= core
         return reached, None
 
 
 def fewer(
-    steps: Consecution, goals: Sequence[str], kept: Sequence[str], found: Sequence[Candidate]
+    consecution: Consecution, goals: Sequence[str], kept: Sequence[str], candidates: Sequence[Candidate]
 ) -> list[Candidate]:
-    """Some of the found lemmas among those kept, which prove the goals just as well.
+    """Return a minimal subset of the kept candidates that still proves the goals.
 
-    Where the time ends early they are as few as were come to: those that the proof rests on, at the worst all.
+    If time runs out, return the smallest subset found so far, which at worst is all of them.
     """
-    session = steps.session
-    by_name = {candidate.name: candidate for candidate in found if candidate.name in set(kept)}
-    everything, support = frozenset(kept), Support(steps)
-    ends = [everything, everything]
-    rest = session.left()
-    with session.within(None if rest is None else rest * SHARE, "making lemmas fewer"):
+    session = consecution.session
+    by_name = {candidate.name: candidate for candidate in candidates if candidate.name in set(kept)}
+    everything, support = frozenset(kept), Support(consecution)
+    results = [everything, everything]
+    time_left = session.left()
+    with session.within(None if time_left is None else time_left * SHARE, "making lemmas fewer"):
         try:
-            for place, begin in enumerate((_needed, _cheapest)):
-                for less in _dropped(support, goals, everything, by_name, begin):
-                    ends[place] = less
-                    needed = sum(name in less for name in by_name)
+            for index, start in enumerate((_needed, _cheapest)):
+                for subset in _dropped(support, goals, everything, by_name, start):
+                    results[index] = subset
+                    needed = sum(name in subset for name in by_name)
                     session.begin(f"looking for lemmas: {needed} of {len(by_name)} prove it")
         except Unanswered:
             pass
-    chosen = [[candidate for name, candidate in by_name.items() if name in left] for left in ends]
-    return min(chosen, key=_effort)
+    alternatives = [[candidate for name, candidate in by_name.items() if name in names] for names in results]
+    return min(alternatives, key=_effort)
 
 
 def _effort(lemmas: Sequence[Candidate]) -> tuple[int, int]:
-    """How much there is to read."""
+    """Return a sort key that measures how long the lemmas are to read."""
     return sum(len(lemma.literals) + 1 for lemma in lemmas), sum(lemma.cost[1] for lemma in lemmas)
 
 
@@ -93,47 +95,47 @@ def _dropped(
     goals: Sequence[str],
     kept: frozenset[str],
     by_name: dict[str, Candidate],
-    begin: Callable[[Support, Sequence[str], frozenset[str], Sequence[str]], Iterator[frozenset[str]]],
+    start: Callable[[Support, Sequence[str], frozenset[str], Sequence[str]], Iterator[frozenset[str]]],
 ) -> Iterator[frozenset[str]]:
-    """Smaller and smaller parts of what is kept that prove the goals."""
-    costly = sorted(by_name.values(), key=lambda one: one.cost, reverse=True)
+    """Yield ever smaller subsets of `kept` that prove the goals."""
+    costly = sorted(by_name.values(), key=lambda lemma: lemma.cost, reverse=True)
     order = [candidate.name for candidate in costly]
-    left = kept
-    for left in begin(support, goals, kept, order):
-        yield left
-    waiting = [order]
-    while waiting:
-        part = [name for name in waiting.pop(0) if name in left]
-        without = support.of(goals, left - frozenset(part)) if part else None
+    remaining = kept
+    for remaining in start(support, goals, kept, order):
+        yield remaining
+    worklist = [order]
+    while worklist:
+        batch = [name for name in worklist.pop(0) if name in remaining]
+        without = support.of(goals, remaining - frozenset(batch)) if batch else None
         if without is not None:
-            left = without
-            yield left
-        elif len(part) > 1:
-            middle = len(part) // 2
-            waiting[:0] = [part[:middle], part[middle:]]
+            remaining = without
+            yield remaining
+        elif len(batch) > 1:
+            middle = len(batch) // 2
+            worklist[:0] = [batch[:middle], batch[middle:]]
 
 
 def _needed(
     support: Support, goals: Sequence[str], kept: frozenset[str], order: Sequence[str]
 ) -> Iterator[frozenset[str]]:
-    """What the goals happen to rest on among all."""
-    found = support.of(goals, kept)
-    if found is not None:
-        yield found
+    """Yield the support of the goals when every kept conjunct is available."""
+    subset = support.of(goals, kept)
+    if subset is not None:
+        yield subset
 
 
 def _cheapest(
     support: Support, goals: Sequence[str], kept: frozenset[str], order: Sequence[str]
 ) -> Iterator[frozenset[str]]:
-    """The same, and among fewer and fewer of the cheapest, as long as they do."""
+    """Yield the support of the goals, excluding ever more of the costliest lemmas while a proof remains."""
     low, high = 0, len(order)
-    found = support.of(goals, kept)
-    while found is not None:
-        yield found
+    subset = support.of(goals, kept)
+    while subset is not None:
+        yield subset
         while low < high:
             middle = (low + high + 1) // 2
-            found = support.of(goals, kept - frozenset(order[:middle]))
-            if found is not None:
+            subset = support.of(goals, kept - frozenset(order[:middle]))
+            if subset is not None:
                 low = middle
                 break
             high = middle - 1

@@ -1,6 +1,6 @@
-"""The parts of a state that a reader compares: fields, entries of maps, members of sets, messages under way.
+"""The distance between two states, counted in differing fields, map entries, set members and messages in flight.
 
-A counterexample to induction is small when few parts of its first state differ from the initial state.
+A counterexample to induction is easiest to read when its first state is close to the initial state.
 """
 
 from __future__ import annotations
@@ -17,54 +17,54 @@ from checker.proofs.symbolic.lifting import lift, members
 from checker.proofs.symbolic.values import BagOf, Product, Seq, SetOf, Table, Union, Value
 
 
-def differing(c: Circuit, kind: FiniteType, value: Value, usual: Any) -> list[Lit]:
-    """For each part of a value, whether it is other than that of the usual value."""
-    return [lit for lit in _parts(c, kind, value, usual) if lit != FALSE]
+def differing(c: Circuit, type_: FiniteType, value: Value, baseline: Any) -> list[Lit]:
+    """Return, for each component of a symbolic value, the condition that it differs from `baseline`."""
+    return [lit for lit in _parts(c, type_, value, baseline) if lit != FALSE]
 
 
-def _parts(c: Circuit, kind: FiniteType, value: Value, usual: Any) -> Iterator[Lit]:
+def _parts(c: Circuit, type_: FiniteType, value: Value, baseline: Any) -> Iterator[Lit]:
     match value:
         case Product(parts):
-            for part, held, expected in zip(
-                parts_of(cast(TupleType, kind)), parts, _held(kind, usual), strict=True
+            for part, component, expected in zip(
+                parts_of(cast(TupleType, type_)), parts, _held(type_, baseline), strict=True
             ):
-                yield from _parts(c, part, held, expected)
+                yield from _parts(c, part, component, expected)
         case Table(values):
-            of = cast(MapType, kind)
-            for key, held in zip(members(of.key), values, strict=True):
-                yield from _parts(c, of.value, held, usual[key])
+            map_type = cast(MapType, type_)
+            for key, component in zip(members(map_type.key), values, strict=True):
+                yield from _parts(c, map_type.value, component, baseline[key])
         case SetOf(known, loose):
             for member, lit in known.items():
-                yield -lit if member in usual else lit
+                yield -lit if member in baseline else lit
             yield from (lit for lit, _ in loose)
-            yield from (TRUE for member in usual if member not in known)
+            yield from (TRUE for member in baseline if member not in known)
         case BagOf():
-            yield from _copies(c, cast(BagType, kind), value, usual)
-        case Seq(entries) if not usual:
+            yield from _copies(c, cast(BagType, type_), value, baseline)
+        case Seq(entries) if not baseline:
             yield from (lit for lit, _ in entries)
-        case Union(options) if usual is None:
+        case Union(options) if baseline is None:
             yield c.any(
-                lit for (lit, _), option in zip(options, cast(UnionType, kind).options, strict=True)
+                lit for (lit, _), option in zip(options, cast(UnionType, type_).options, strict=True)
                 if option.fault(None) is not None
             )  # fmt: skip
         case _:
-            yield -equal(c, kind, value, lift(kind, usual))
+            yield -equal(c, type_, value, lift(type_, baseline))
 
 
-def _held(kind: FiniteType, usual: Any) -> list[Any]:
-    if isinstance(kind, TupleType):
-        return list(usual)
-    return [getattr(usual, name) for name, _ in cast(RecordType, kind).fields]
+def _held(type_: FiniteType, baseline: Any) -> list[Any]:
+    if isinstance(type_, TupleType):
+        return list(baseline)
+    return [getattr(baseline, name) for name, _ in cast(RecordType, type_).fields]
 
 
-def _copies(c: Circuit, kind: BagType, value: BagOf, usual: Bag[Any]) -> Iterator[Lit]:
-    none = integers.constant(0)
+def _copies(c: Circuit, type_: BagType, value: BagOf, baseline: Bag[Any]) -> Iterator[Lit]:
+    zero = integers.constant(0)
     for member, copies in value.known.items():
-        yield -integers.equal(c, copies, integers.constant(usual[member]))
+        yield -integers.equal(c, copies, integers.constant(baseline[member]))
     for _, copies in value.loose:
-        yield -integers.equal(c, copies, none)
+        yield -integers.equal(c, copies, zero)
 
 
-def number(kind: FiniteType, state: Any, usual: Any) -> int:
-    """How many parts of a known state differ."""
-    return sum(lit == TRUE for lit in _parts(Circuit(), kind, lift(kind, state), usual))
+def number(type_: FiniteType, state: Any, baseline: Any) -> int:
+    """Count the components in which a concrete state differs from `baseline`."""
+    return sum(lit == TRUE for lit in _parts(Circuit(), type_, lift(type_, state), baseline))

@@ -1,10 +1,11 @@
-"""What is to be shown of a model by induction, as formulas about any state and one step from it.
+"""The proof obligations of induction, as formulas over an arbitrary state and one step from it.
 
-With k-induction the state is the last of k states, each a successor of the one before it, and none like
-another; what is assumed is assumed of all of them.
+For k-induction, that state is the last of a path of k distinct states, and the hypotheses hold in all of
+them.
 
-A *conjunct* is a property or a lemma, by name.  Some are asked of a state (`always`, lemmas), some of a step.
-Two more are ours: `deadlock_freedom`, and `well_defined`, that no action and no predicate raises.
+A *conjunct* is a property or lemma, identified by name. It is either a state predicate (`always`, lemmas) or
+a step property. Two conjuncts are built in: `deadlock_freedom`, and `well_defined`, which says that no action
+or predicate raises.
 """
 
 from __future__ import annotations
@@ -24,17 +25,17 @@ from checker.proofs.unrolling import Unrolling
 from checker.result.proof import WELL_DEFINED
 
 INITIAL = ""
-"""In place of an action: the initial states, and behaviours of a known length that begin in one."""
+"""The pseudo-action for claims about initial states, and about fixed-length traces that start in one."""
 
 EVERY_STATE = "every state"
-"""In place of an action: what is asked of a state alone."""
+"""The pseudo-action for claims about a single state."""
 
 
 @frozen
 class Claim:
-    """One condition: where `context` holds, with the invariant, `wrong` must not.
+    """A proof obligation: `violation` must be unsatisfiable under `context` and the invariant.
 
-    `inexact` says why it may be that `wrong` holds though nothing is wrong; empty where it may not.
+    If `violation` is an over-approximation, `inexact` says why; otherwise it is empty.
     """
 
     conjunct: str
@@ -48,20 +49,21 @@ class Claim:
 def checked_out_of_bounds(
     program: Program, goals: Container[str], refinements: Container[str]
 ) -> frozenset[str]:
-    """The conjuncts that must also hold of a successor that exceeds the bounds of its types.
+    """Return the conjuncts that must also hold in a successor that exceeds the bounds of its types.
 
-    They are those that a search checks there: invariants, step properties, and lemmas that are asked for by name.
+    These are the ones that a search checks in such a state: invariants, step properties, and lemmas requested
+    by name.
     """
     return frozenset(
-        one.name
-        for one in program.properties
-        if one.name not in refinements
-        and (one.kind in ("always", "step") or (one.kind == "lemma" and one.name in goals))
+        prop.name
+        for prop in program.properties
+        if prop.name not in refinements
+        and (prop.kind in ("always", "step") or (prop.kind == "lemma" and prop.name in goals))
     )
 
 
 class Theory:
-    """The formulas of one program about a state `s`, the last of k, and the steps from it."""
+    """Encodes the claims of one program over a pre-state `s` (the last of k states) and the steps from it."""
 
     def __init__(
         self,
@@ -80,9 +82,9 @@ class Theory:
         for _ in range(1, k):
             self.path.extend()
         self.state = self.path.frames[-1].value
-        asked = (*program.properties, *extra)
-        self.invariants = {p.name: p for p in asked if p.kind in ("always", "lemma")}
-        self.of_steps = {p.name: p for p in asked if p.kind == "step"}
+        predicates = (*program.properties, *extra)
+        self.invariants = {p.name: p for p in predicates if p.kind in ("always", "lemma")}
+        self.of_steps = {p.name: p for p in predicates if p.kind == "step"}
         self.of_beginnings = {p.name: p for p in begins}
         self._out_of_bounds = checked_out_of_bounds(program, goals, self.of_beginnings)
         self._holds: dict[tuple[str, Value], Lit] = {}
@@ -90,19 +92,21 @@ class Theory:
         self._deadlock: Claim | None = None
 
     def holds(self, name: str, state: Value) -> Lit:
-        """Whether a conjunct over states holds of one, without raising."""
+        """Return the condition that a state predicate holds in `state` without raising."""
         key = (name, state)
-        found = self._holds.get(key)
-        if found is None:
-            found = self._holds[key] = self.model.ask(self.invariants[name], state).holds
-        return found
+        lit = self._holds.get(key)
+        if lit is None:
+            lit = self._holds[key] = self.model.ask(self.invariants[name], state).holds
+        return lit
 
     def here(self, name: str) -> Lit:
-        """Whether a conjunct over states holds in `s`, and with k-induction in those before it."""
+        """Return the induction hypothesis for a conjunct: it holds in `s` and, for k-induction, in the states
+        before `s`.
+        """
         return self.circuit.all(self.holds(name, frame.value) for frame in self.path.frames)
 
     def step(self, action: str) -> Step:
-        """What an action makes of `s`."""
+        """Return the symbolic step that an action takes from `s`."""
         return self.path.frames[-1].steps[self.actions.index(action)]
 
     @property
@@ -112,81 +116,87 @@ class Theory:
 
     @property
     def initial(self) -> list[Step]:
-        """The sources of initial states."""
+        """The symbolic steps that produce the initial states."""
         if self._initial is None:
             self._initial = list(self.model.initial("initial "))
         return self._initial
 
     @cached_property
     def somewhere(self) -> tuple[Lit, ...]:
-        """What is known of `s` beside the invariant."""
+        """The constraints on `s` other than the invariant: it ends a valid, loop-free path and is within the
+        boundary.
+        """
         reached = [frame.reached for frame in self.path.frames]
         return (*reached, *self.path.all_new(), self.model.inside(self.state))
 
     # -- claims --
 
     def initially(self, names: Sequence[str]) -> Iterator[Claim]:
-        """That initial states satisfy conjuncts, keep their types, and that making them raises nothing."""
+        """Yield the initiation claims: initial states satisfy the conjuncts, fit their types and evaluate
+        without error.
+        """
         for source in self.initial:
             if WELL_DEFINED in names:
                 raising = self._boundary_raises(source, (source.taken, source.within))
                 outside = self.circuit.both(source.taken, -source.within)
-                wrong = self.circuit.any((source.stuck, outside, raising))
-                yield Claim(WELL_DEFINED, INITIAL, (), wrong, source)
+                violation = self.circuit.any((source.stuck, outside, raising))
+                yield Claim(WELL_DEFINED, INITIAL, (), violation, source)
             for name in names:
                 if name in self.invariants:
                     context = (source.taken, source.within)
                     yield Claim(name, INITIAL, context, -self.holds(name, source.successor), source)
                 elif name in self.of_beginnings:
-                    asked = self.model.ask(self.of_beginnings[name], source.successor).holds
-                    yield Claim(name, INITIAL, (source.taken, source.within), -asked, source)
+                    holds = self.model.ask(self.of_beginnings[name], source.successor).holds
+                    yield Claim(name, INITIAL, (source.taken, source.within), -holds, source)
 
     def preserved(self, name: str, action: str) -> Claim:
-        """That an action preserves a conjunct, or that a step of it satisfies one."""
+        """Return the claim that an action preserves an invariant, or satisfies a step property."""
         step = self.step(action)
         if name in self._out_of_bounds and step.within != TRUE:
             c, predicate = self.circuit, {**self.invariants, **self.of_steps}[name]
             in_bounds = c.both(step.within, self.model.violates(predicate, self.state, step.successor))
-            wrong = c.either(in_bounds, self.model.violates_out_of_bounds(predicate, self.state, step))
-            return Claim(name, action, (*self.somewhere, step.taken), wrong, step)
+            violation = c.either(in_bounds, self.model.violates_out_of_bounds(predicate, self.state, step))
+            return Claim(name, action, (*self.somewhere, step.taken), violation, step)
         taken = (*self.somewhere, step.taken, step.within)
         if name in self.of_steps:
-            asked = self.model.ask(self.of_steps[name], self.state, step.successor).holds
-            moved = -self.model.same(self.state, step.successor)
-            return Claim(name, action, (*taken, moved), -asked, step)
+            holds = self.model.ask(self.of_steps[name], self.state, step.successor).holds
+            changed = -self.model.same(self.state, step.successor)
+            return Claim(name, action, (*taken, changed), -holds, step)
         if name == WELL_DEFINED:
-            wrong = self.circuit.either(step.stuck, self._boundary_raises(step, taken))
-            return Claim(name, action, self.somewhere, wrong, step)
+            violation = self.circuit.either(step.stuck, self._boundary_raises(step, taken))
+            return Claim(name, action, self.somewhere, violation, step)
         return Claim(name, action, taken, -self.holds(name, step.successor), step)
 
     def _boundary_raises(self, step: Step, taken: Sequence[Lit]) -> Lit:
-        """Whether a step is taken to a state of which the boundary cannot be asked."""
+        """Return the condition that the step is taken and the boundary raises in its successor."""
         if FALSE in taken:
             return FALSE
         raising = [self.model.ask(part, step.successor).stuck for part in self.program.boundary]
         return self.circuit.both(self.circuit.all(taken), self.circuit.any(raising))
 
     def no_deadlock(self) -> Claim:
-        """That a state that is not final has a successor; one of a fault that the bounds rule out is none."""
+        """Return the claim that every non-final state has a successor. A fault that exceeds the bounds does
+        not count.
+        """
         if self._deadlock is None:
             stopped, untried = self.model.deadlock(self.state)
             self._deadlock = Claim(DEADLOCK, EVERY_STATE, self.somewhere, stopped, None, untried)
         return self._deadlock
 
     def begins_beyond(self) -> Iterator[Claim]:
-        """That initial states lie within the boundary."""
+        """Yield the claims that the initial states lie within the boundary."""
         for source in self.initial:
             context = (source.taken, source.within)
             yield Claim("bounds", INITIAL, context, -self.model.inside(source.successor), source)
 
     def leaves_bounds(self, action: str) -> Claim:
-        """That an action does not leave the bounds of the state's types, or the boundary."""
+        """Return the claim that an action stays within the boundary and the bounds of the state's types."""
         step = self.step(action)
         outside = -self.circuit.both(step.within, self.model.inside(step.successor))
         return Claim("bounds", action, (*self.somewhere, step.taken), outside, step)
 
     def question(self, claim: Claim, invariant: Sequence[str]) -> Question:
-        """A claim, given an invariant, as what must not hold together."""
+        """Return the verification condition for a claim under an invariant, as a query that must be unsatisfiable."""
         if claim.action == INITIAL:
             invariant = ()
         hypotheses = [self.here(name) for name in invariant]
@@ -195,7 +205,7 @@ class Theory:
         return Question(claim.conjunct, claim.action, lits, names)
 
     def _said(self, claim: Claim) -> list[str]:
-        """What each part of a claim's context says."""
+        """Return a description of each literal in the claim's context."""
         taken = [
             "a step leads to a state",
             "that state keeps the bounds of its types",
@@ -204,7 +214,7 @@ class Theory:
         if claim.action == INITIAL:
             return taken[: len(claim.context)]
         frames = len(self.path.frames)
-        before = [f"state {place} is one of its type" for place in range(frames)]
+        before = [f"state {index} is one of its type" for index in range(frames)]
         before += ["no two of these states are the same"] * (frames * (frames - 1) // 2)
         before += [f"state {frames - 1} lies within the boundary"]
         return [*before, *taken[: len(claim.context) - len(before)]]

@@ -1,7 +1,7 @@
-"""Behaviours as formulas: states one after the other, each a successor of the one before it.
+"""Unroll the transition relation into a sequence of symbolic states.
 
-Every state has variables of its own, tied to the successor of the one before; so each is as small a formula
-as the first.  An `Unrolling` begins in the initial states or in any state.
+Each state has fresh variables, constrained to equal a successor of the previous state, so the formula for a
+state does not grow with the depth. An `Unrolling` starts either in an initial state or in an arbitrary state.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from checker.proofs.symbolic.values import Nowhere, Value
 
 @frozen
 class Frame:
-    """One state of a behaviour, how it may come about, and the steps that lead on.
+    """One state of an unrolling, with its outgoing steps.
 
-    `reached` says that the state is one of its types, and that some step leads to it from the one before.
+    `reached` is the condition that the state is well typed and is a successor of the previous state.
     """
 
     value: Value
@@ -28,7 +28,7 @@ class Frame:
 
 
 class Unrolling:
-    """A behaviour that grows by a state at a time."""
+    """A symbolic trace that is extended one state at a time."""
 
     def __init__(self, model: SymbolicModel, *, initial: bool) -> None:
         self.model = model
@@ -45,10 +45,10 @@ class Unrolling:
         return self._frame(state.value, self.circuit.all(reached))
 
     def _one_of(self, steps: list[Step] | tuple[Step, ...], value: Value) -> Lit:
-        """Whether a state is the successor by one of some steps: a variable says by which."""
-        place = len(self.frames)
-        chosen, valid = one_of(self.circuit, [step.name for step in steps], f"into s{place}")
-        pairs = list(zip(chosen.cases.values(), steps, strict=True))
+        """Return the condition that one of the steps leads to `value`. Fresh selector variables choose the step."""
+        depth = len(self.frames)
+        selector, valid = one_of(self.circuit, [step.name for step in steps], f"into s{depth}")
+        pairs = list(zip(selector.cases.values(), steps, strict=True))
         allowed = [
             self.circuit.implies(lit, self.circuit.both(step.taken, step.within)) for lit, step in pairs
         ]
@@ -58,21 +58,23 @@ class Unrolling:
         return self.circuit.all((valid, *allowed, self.model.becomes(value, successor)))
 
     def _frame(self, value: Value, reached: Lit) -> Frame:
-        place = len(self.frames)
-        return Frame(value, reached, tuple(self.model.steps(value, f"s{place} ")))
+        depth = len(self.frames)
+        return Frame(value, reached, tuple(self.model.steps(value, f"s{depth} ")))
 
     def extend(self) -> Frame:
-        """One more state; the one before it lies within the boundary, or it would not lead on."""
+        """Append a state. The previous state must be within the boundary, since states beyond it have no successors."""
         last = self.frames[-1]
         state = self.model.unknown(f"s{len(self.frames)}")
-        leads = self._one_of(last.steps, state.value)
-        reached = self.circuit.all((state.valid, self.model.inside(last.value), leads))
+        transition = self._one_of(last.steps, state.value)
+        reached = self.circuit.all((state.valid, self.model.inside(last.value), transition))
         self.frames.append(self._frame(state.value, reached))
         return self.frames[-1]
 
     def all_new(self) -> tuple[Lit, ...]:
-        """That no two of the states are the same."""
+        """Return the constraints that the states are pairwise distinct."""
         values = [frame.value for frame in self.frames]
         return tuple(
-            -self.model.same(one, other) for place, other in enumerate(values) for one in values[:place]
+            -self.model.same(earlier, later)
+            for index, later in enumerate(values)
+            for earlier in values[:index]
         )

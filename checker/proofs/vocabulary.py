@@ -1,9 +1,9 @@
-"""The vocabulary of a spec: every simple statement about a state that its own names can make.
+"""The vocabulary of a spec: the atoms from which candidate lemmas are built.
 
-From the types of the state come statements such as `s.phase[a] is Phase.PREPARED`, `a in s.heard`,
-`Prepared(a) in s.sent`, `s.seen[a] <= s.token`; from the spec's functions that answer True or False come
-calls of them; and of each that has a variable, whether it holds for all.  The variables are those of
-`checker.proofs.lemmas.scope`.  Whether a statement is true anywhere is not known here.
+The types of the state give atoms such as `s.phase[a] is Phase.PREPARED`, `a in s.heard`, `Prepared(a) in
+s.sent` and `s.seen[a] <= s.token`. The spec's Boolean methods give calls. An atom with a variable also
+appears in universally quantified form. The variables come from `checker.proofs.lemmas.scope`. This module
+does not evaluate atoms.
 """
 
 from __future__ import annotations
@@ -50,66 +50,66 @@ from checker.proofs.lemmas.scope import Kind, Scope
 from checker.proofs.lemmas.terms import Terms
 
 MOST_PAIRS = 60
-"""At most so many pairs of parts of one type are compared with each other."""
+"""Maximum number of pairs of same-typed state components that are compared."""
 
 MOST_COUNTED = 12
-"""At most so many pairs of a number and a length are compared."""
+"""Maximum number of comparisons between an integer and the length of a collection."""
 
 MOST_OPTIONAL = 16
-"""At most so many pairs are compared of which one may be missing."""
+"""Maximum number of compared pairs that involve an optional value."""
 
 MOST_CALLS = 12
-"""A function is called with at most so many choices of arguments."""
+"""A method with more argument combinations than this yields no atoms."""
 
 
 def vocabulary(scope: Scope) -> list[Atom]:
-    """The atoms of a spec, over the first and second variable of each kind; each once."""
-    variables = [v for kind in scope.kinds for v in (kind.first, kind.second)]
-    found = [
+    """Return the distinct atoms of a spec, over the first two variables of each domain."""
+    variables = [v for domain in scope.kinds for v in (domain.first, domain.second)]
+    atoms = [
         *_statements(scope, variables),
         *_distinct(scope.kinds),
-        *(atom for kind in scope.kinds for atom in _for_all(scope, kind)),
+        *(atom for domain in scope.kinds for atom in _for_all(scope, domain)),
     ]
-    return list({atom.source: atom for atom in found if len(atom.uses) <= 2}.values())
+    return list({atom.source: atom for atom in atoms if len(atom.uses) <= 2}.values())
 
 
-def _distinct(kinds: Iterable[Kind]) -> Iterator[Atom]:
-    for kind in kinds:
-        first, second = (Term(v.name, v.local, frozenset({v.name})) for v in (kind.first, kind.second))
+def _distinct(domains: Iterable[Kind]) -> Iterator[Atom]:
+    for domain in domains:
+        first, second = (Term(v.name, v.local, frozenset({v.name})) for v in (domain.first, domain.second))
         yield attrs.evolve(equal(first, second), words=("same",))
 
 
-def _for_all(scope: Scope, kind: Kind) -> Iterator[Atom]:
-    """Statements that hold for all values of the inner variable, or for none."""
-    outer = [v for each in scope.kinds for v in (each.first, each.second)]
-    for atom in _statements(scope, [kind.inner, *outer]):
-        if kind.inner.name in atom.uses and _worth_for_all(kind, atom):
-            yield of_all(kind.inner, SignedAtom(atom, True))
-            yield of_all(kind.inner, SignedAtom(atom, False))
+def _for_all(scope: Scope, domain: Kind) -> Iterator[Atom]:
+    """Yield the atoms that quantify over the inner variable: "for all" and "for none"."""
+    outer = [v for other in scope.kinds for v in (other.first, other.second)]
+    for atom in _statements(scope, [domain.inner, *outer]):
+        if domain.inner.name in atom.uses and _worth_for_all(domain, atom):
+            yield of_all(domain.inner, SignedAtom(atom, True))
+            yield of_all(domain.inner, SignedAtom(atom, False))
 
 
-def _worth_for_all(kind: Kind, atom: Atom) -> bool:
-    """Whether it says much that an atom holds for all: not of a number, nor that all parts are like one."""
-    if len(atom.uses) > 2 or (isinstance(kind.type, IntType) and isinstance(atom.expr, Equal | Less)):
+def _worth_for_all(domain: Kind, atom: Atom) -> bool:
+    """True if quantifying the atom is useful. Comparisons with every integer and "all are equal" are not."""
+    if len(atom.uses) > 2 or (isinstance(domain.type, IntType) and isinstance(atom.expr, Equal | Less)):
         return False
     return len(atom.uses) == 1 or not isinstance(atom.expr, Equal)
 
 
 def _statements(scope: Scope, variables: Sequence[Variable]) -> Iterator[Atom]:
-    """Everything said without a quantifier, with these variables."""
+    """Yield all quantifier-free atoms over the given variables."""
     terms = Terms(scope, variables)
     parts = terms.parts()
     for part in parts:
-        about = _ABOUT.get(type(part.type))
-        if about is not None:
-            yield from about(scope, terms, part)
+        generator = _ABOUT.get(type(part.type))
+        if generator is not None:
+            yield from generator(scope, terms, part)
     yield from _compared(terms, parts)
     yield from _counted(parts)
     yield from _optional(scope, terms, parts)
     yield from _called(scope, terms, parts)
 
 
-# -- about one part of the state ------------------------------------------------------------------
+# -- atoms over one state component---------------------------------------------------------------
 
 
 def _about_truth(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
@@ -119,7 +119,7 @@ def _about_truth(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
 def _about_enum(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
     assert isinstance(part.type, EnumType)
     atoms = [identical(part, value) for value in terms.members(part.type)]
-    if len(atoms) == 2:  # one says all, and denies itself by affirming the other
+    if len(atoms) == 2:  # one atom is enough: its negation is the other
         yield attrs.evolve(atoms[0], denied=atoms[1].source)
     else:
         yield from atoms
@@ -180,10 +180,10 @@ _ABOUT: dict[type[Any], Callable[[Scope, Terms, Term], Iterator[Atom]]] = {
     BagType: _about_collection,
     SeqType: _about_collection,
 }
-"""What is said about a part of the state, by its type."""
+"""The atom generator for each type of state component."""
 
 
-# -- about two parts ------------------------------------------------------------------------------
+# -- atoms over two components -------------------------------------------------------------------
 
 
 def _compared(terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
@@ -194,8 +194,8 @@ def _compared(terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
         yield less(left, right, strict=True)
         yield equal(left, right)
     values = [part for part in parts if isinstance(part.type, SortType | UnionType | EnumType)]
-    alike = [(a, b) for a, b in combinations(values, 2) if _worth(a, b)]
-    for left, right in alike[:MOST_PAIRS]:
+    comparable = [(a, b) for a, b in combinations(values, 2) if _worth(a, b)]
+    for left, right in comparable[:MOST_PAIRS]:
         if fits(right.type, left.type):
             yield equal(left, right)
         elif fits(left.type, right.type):
@@ -203,37 +203,39 @@ def _compared(terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
 
 
 def _counted(parts: Sequence[Term]) -> Iterator[Atom]:
-    """How many there are, against the numbers of the state that may count such a thing."""
+    """Yield comparisons between collection lengths and the integer fields that could count their items."""
     numbers = [(part, part.type) for part in parts if isinstance(part.type, IntType) and part.type.low == 0]
     lengths = [(part, part.type) for part in parts if isinstance(part.type, SetType | SeqType)]
-    pairs = [(number, length_of(part)) for number, counts in numbers for part, kind in lengths
-             if number.uses == part.uses and (counts.high or 0) >= _most(kind)]  # fmt: skip
+    pairs = [(number, length_of(part)) for number, counts in numbers for part, type_ in lengths
+             if number.uses == part.uses and (counts.high or 0) >= _most(type_)]  # fmt: skip
     for left, right in pairs[:MOST_COUNTED]:
         yield equal(left, right)
         yield less(left, right)
         yield less(left, right, strict=True)
 
 
-def _most(kind: SetType | SeqType) -> int:
-    """How many there can be, as far as that is bounded."""
-    if isinstance(kind, SeqType):
-        return kind.limit or 0
+def _most(type_: SetType | SeqType) -> int:
+    """Return the maximum size of a collection type, or 0 if it is unbounded."""
+    if isinstance(type_, SeqType):
+        return type_.limit or 0
     try:
-        every = kind.item.count()
-    except OverflowError:  # without bounds
-        return kind.capacity or 0
-    return every if kind.capacity is None else min(every, kind.capacity)
+        universe = type_.item.count()
+    except OverflowError:  # unbounded type
+        return type_.capacity or 0
+    return universe if type_.capacity is None else min(universe, type_.capacity)
 
 
 def _optional(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
-    """What lies inside what may be missing, against what is alike: beside it, and in the state."""
+    """Yield guarded atoms that compare the contents of optional values with each other and with the rest of
+    the state.
+    """
     inside = list(terms.optional(parts))
     for part in inside:
         if isinstance(part.type, BoolType | EnumType | SortType):
             for atom in _ABOUT[type(part.type)](scope, terms, part):
                 yield from _guarded(part, atom)
-    beside = [(a, b) for a, b in combinations(inside, 2) if a.guard == b.guard]
-    pairs = [(a, b) for a, b in [*beside, *product(inside, parts)] if _worth(a, b) and a.type == b.type]
+    siblings = [(a, b) for a, b in combinations(inside, 2) if a.guard == b.guard]
+    pairs = [(a, b) for a, b in [*siblings, *product(inside, parts)] if _worth(a, b) and a.type == b.type]
     for left, right in pairs[:MOST_OPTIONAL]:
         if isinstance(left.type, IntType):
             yield from _guarded(left, equal(left, right))
@@ -247,7 +249,7 @@ def _guarded(part: Term, atom: Atom) -> Iterator[Atom]:
 
 
 def _worth(left: Term, right: Term) -> bool:
-    """Whether two terms may be compared: few variables, and ranges that meet."""
+    """True if two terms are worth comparing: they use at most two variables, and their ranges overlap."""
     if len(left.uses | right.uses) > 2:
         return False
     match left.type, right.type:
@@ -270,12 +272,12 @@ def _called(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]
         for choice in choices:
             total *= len(choice)
         if 0 < total <= MOST_CALLS:
-            for chosen in product(*choices):
-                yield truth(_call(function, method, chosen), may_raise=True)
+            for arguments in product(*choices):
+                yield truth(_call(function, method, arguments), may_raise=True)
 
 
 def _own_method(scope: Scope, function: Function) -> str | None:
-    """The name under which a lemma calls a function: a predicate that is a method of the model."""
+    """Return the method name by which a lemma can call the function, or None if it is not a predicate of the model."""
     owner, _, name = function.title.rpartition(".")
     first = next((cls for cls in scope.cls.__mro__ if name in vars(cls)), None)
     if first is None or first.__name__ != owner or not isinstance(function.body.type, BoolType):
@@ -283,13 +285,13 @@ def _own_method(scope: Scope, function: Function) -> str | None:
     return name if function.parameters and not name.startswith("__") else None
 
 
-def _arguments(scope: Scope, terms: Terms, parts: Sequence[Term], kind: FiniteType) -> list[Term]:
-    """What a function may be given for a parameter: the state, a variable, or a set in the state."""
-    if kind == scope.program.state:
+def _arguments(scope: Scope, terms: Terms, parts: Sequence[Term], type_: FiniteType) -> list[Term]:
+    """Return the possible arguments for a parameter: the state, a variable, or a state component of that type."""
+    if type_ == scope.program.state:
         return [scope.state]
-    if isinstance(kind, SortType | IntType):
-        return terms.numerals() if isinstance(kind, IntType) else terms.ranging(kind)
-    return [part for part in parts if part.type == kind]
+    if isinstance(type_, SortType | IntType):
+        return terms.numerals() if isinstance(type_, IntType) else terms.ranging(type_)
+    return [part for part in parts if part.type == type_]
 
 
 def _call(function: Function, method: str, arguments: Sequence[Term]) -> Term:

@@ -1,35 +1,38 @@
-"""Proofs for any size: models as first-order formulas, in which a sort has any number of members.
+"""Parameterised verification: encode a model in first-order logic, where a sort has any number of members.
 
-The sentence to hold on to: *every finite instance of a model satisfies every axiom, and there each formula means what
-the spec means*.  So a claim that Z3 refutes ("unsat") is proved for every size.  An answer "sat" says nothing.
+Soundness invariant: *every finite instance of a model satisfies every axiom, and in that instance each
+formula means what the spec means*. So an "unsat" answer proves a claim for every size, while "sat" is
+inconclusive.
 
-From a spec to formulas, over the plain IR of `checker.compiler` (its passes would compute with the constants):
+From a spec to formulas, using the unoptimised IR (the compiler's passes would fold the constants):
 
-    free_constants       which constants have no value, and what bounds say that name them
-    uniform              that the program is the same for every value of these
-    logic, signature     terms and formulas; symbols and the axioms about them
-    values, shapes       what an expression stands for; the parts of a value as terms
-    machine              the evaluator; its rows are in scalars, collections and ranging,
-                         with the help of numbers, counting and comparing
-    unknown              a state of which only the type is known
-    transition_formulas  what an action makes of that state
-    refinements          the same of the abstract model, in the state that a mapping gives
+    free_constants       which constants are left symbolic, and the bounds that refer to them
+    uniformity           checks that the program is the same for all values of those constants
+    logic, signature     terms and formulas; symbols and their axioms
+    values, shapes       symbolic values, and their decomposition into terms
+    evaluator            evaluates the IR, with handlers in scalars, collections and iteration,
+                           and helpers in numbers, cardinality and comparisons
+    fresh_values         an arbitrary state of a given type
+    transition_formulas  the steps of an action from that state
+    refinements          the steps of the abstract model, under the refinement mapping
 
 From formulas to a proof:
 
-    claims               what is to be shown of each conjunct and action, case by case
-    tidying, relations   the same with fewer constants, and without functions
-    conditions, smtlib   a claim as a question to a solver
-    efforts              how much is tried to refute a question
-    asking               several questions at once
-    induction            the largest part of the conjuncts that is proved
-    alternation          why a solver may not end
-    evidence             the questions as files, and cvc5's answers
+    claims               the proof obligations for each conjunct and action, split into cases
+    simplification       Skolemisation and elimination of constants
+    relations            replaces functions by relations
+    conditions, smtlib   a claim as a verification condition for a solver
+    efforts              the schedule of attempts at each query
+    query_scheduler      runs several queries in parallel
+    induction            finds the largest subset of the conjuncts that is provably inductive
+    alternation          the quantifier alternation graph, which explains why a solver may diverge
+    evidence             exports the verification conditions, and rechecks them with cvc5
 
-`written_out` has the formulas at a known size.  The tests compare them with `checker.proofs.theory`, which is where a
-row that means something else than the spec shows up.  `checker.proofs.any_size` makes a result of all this.
+The tests ground these formulas at a fixed size and compare them with `checker.proofs.theory`, which exposes
+any handler that disagrees with the spec. `checker.proofs.any_size` turns the proof into a result.
 
-To add a row: say in `machine`'s terms what the node means for sets of any size, and raise `Outside` where there is no
-formula.  A value must be exact, because the spec may negate it: only `Machine.stuck` and `shapes.may_exceed` may say too
-much, and they are only ever refuted.  Never add an axiom to `signature` that some finite instance does not satisfy.
+To add a handler, define the node's meaning for sets of any size, and raise `Unsupported` if it has no
+first-order encoding. Values must be exact, because the spec may negate them. Only `Evaluator.stuck` and
+`shapes.may_exceed` may over-approximate, since they are only ever refuted. Never add an axiom to `signature`
+that some finite instance violates.
 """

@@ -1,7 +1,7 @@
 """The quantifier alternation graph: "for each ballot there is a quorum" is an edge from ballots to quorums.
 
-Where such steps form a cycle, a solver may make new members for ever.  Where they form none, questions are in a
-fragment that solvers decide (EPR), and in practice soon.
+If the graph has a cycle, a solver may instantiate new terms forever. If it is acyclic, the queries are in a
+decidable fragment (EPR), and solvers answer them quickly in practice.
 """
 
 from __future__ import annotations
@@ -11,30 +11,30 @@ from collections.abc import Iterable
 from checker.proofs.first_order.logic import Formula, Junction, Quantified, Sort, opened
 
 Edges = frozenset[tuple[Sort, Sort]]
-"""Pairs of a sort, and one of which there is a member for each of its members."""
+"""Pairs (A, B) of sorts such that an existential over B depends on a universal over A."""
 
 
 def edges(formulas: Iterable[Formula]) -> Edges:
-    """The steps from sort to sort in some formulas that are assumed."""
-    found: set[tuple[Sort, Sort]] = set()
-    waiting: list[tuple[Formula, frozenset[object]]] = [(formula, frozenset()) for formula in formulas]
-    while waiting:
-        formula, each = waiting.pop()
+    """Return the edges of the quantifier alternation graph of the assumed formulas."""
+    graph: set[tuple[Sort, Sort]] = set()
+    stack: list[tuple[Formula, frozenset[object]]] = [(formula, frozenset()) for formula in formulas]
+    while stack:
+        formula, universals = stack.pop()
         if isinstance(formula, Junction):
-            waiting += [(part, each) for part in formula.parts]
+            stack += [(part, universals) for part in formula.parts]
         elif isinstance(formula, Quantified):
             variables, body = opened(formula)
             if formula.every:
-                waiting.append((body, each.union(variables)))
+                stack.append((body, universals.union(variables)))
                 continue
-            given = {one.sort for one in formula.free if one in each}
-            found |= {(sort, one.sort) for sort in given for one in variables}
-            waiting.append((body, each))
-    return frozenset(found)
+            outer_sorts = {variable.sort for variable in formula.free if variable in universals}
+            graph |= {(sort, variable.sort) for sort in outer_sorts for variable in variables}
+            stack.append((body, universals))
+    return frozenset(graph)
 
 
 def turns(formula: Formula, every: bool = True) -> int:
-    """How often a formula turns from "for each" to "there is" and back: the more, the harder it is to use."""
+    """Return the quantifier alternation depth of a formula. Deeper formulas are harder for a solver to use."""
     if isinstance(formula, Junction):
         return max((turns(part, every) for part in formula.parts), default=0)
     if isinstance(formula, Quantified):
@@ -42,20 +42,20 @@ def turns(formula: Formula, every: bool = True) -> int:
     return 0
 
 
-def cycle(steps: Edges) -> tuple[Sort, ...]:
-    """Sorts that lead from one to the next and back to the first; nothing where there are none."""
-    after: dict[Sort, list[Sort]] = {}
-    for one, other in sorted(steps, key=lambda pair: (pair[0].name, pair[1].name)):
-        after.setdefault(one, []).append(other)
-    for start in after:
+def cycle(graph: Edges) -> tuple[Sort, ...]:
+    """Return the sorts along a cycle in the graph, or an empty tuple if it is acyclic."""
+    successors: dict[Sort, list[Sort]] = {}
+    for source, target in sorted(graph, key=lambda pair: (pair[0].name, pair[1].name)):
+        successors.setdefault(source, []).append(target)
+    for start in successors:
         paths: list[tuple[Sort, ...]] = [(start,)]
         seen: set[Sort] = set()
         while paths:
             path = paths.pop(0)
-            for other in after.get(path[-1], ()):
-                if other == start:
+            for target in successors.get(path[-1], ()):
+                if target == start:
                     return path
-                if other not in seen:
-                    seen.add(other)
-                    paths.append((*path, other))
+                if target not in seen:
+                    seen.add(target)
+                    paths.append((*path, target))
     return ()

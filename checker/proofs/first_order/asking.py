@@ -1,8 +1,8 @@
-"""Asking Z3 about several claims at once, with the answers that one question after the other would have.
+"""Run Z3 on several claims in parallel, with the same results as a sequential run.
 
-The rule that it keeps: no clock decides anything.  Answers are taken in the order in which the questions were put, and
-only they decide which question is next.  So a claim is proved by the first of its attempts that refutes it, on any number
-of cores.  Formulas are made in the caller's thread alone, while Z3 works in others.
+Invariant: timing never affects the outcome. Answers are consumed in the order in which the queries started,
+and only those answers decide which query starts next. So each claim is proved by its first successful
+attempt, on any number of cores. Formulas are built only in the calling thread; Z3 runs in worker threads.
 """
 
 from __future__ import annotations
@@ -20,25 +20,26 @@ from checker.proofs.session import Session
 from checker.proofs.solvers.z3_first_order import Refuting
 
 AT_ONCE = 3
-"""So many questions are open at a time: one more than two cores work on, because answers are taken in order."""
+"""Maximum number of queries in flight: one more than two cores can run, because answers are consumed in order."""
 
 HARD = 2
-"""After so many attempts in vain, further ones at a claim begin without waiting for each other."""
+"""After this many failed attempts at a claim, further attempts run in parallel."""
 
 NO_PROOF = "Z3 finds no proof"
 
 Key = tuple[int, Encoding]
-"""The place of a condition, and how it is said."""
+"""The index of a verification condition, and its encoding."""
 
 
 def prove_each(
     session: Session, signature: Signature, claims: Iterable[Sequence[Condition]], efforts: Sequence[Effort]
 ) -> Generator[Proved | str, None, None]:
-    """For each claim in turn its proof by one of its conditions, the most likely one first; or why there is none.
+    """Yield a proof for each claim in order, or the reason why none was found.
 
-    Reads a few claims ahead.  A caller that does not need all answers closes the generator, which ends Z3's work.
+    Each claim is a list of alternative verification conditions, the most promising first. The generator reads
+    a few claims ahead; close it to stop Z3 if the remaining answers are not needed.
     """
-    new = (_Search(session, signature, conditions, efforts) for conditions in claims)
+    unstarted = (_Search(session, signature, conditions, efforts) for conditions in claims)
     searches: deque[_Search] = deque()
     running: deque[_Attempt] = deque()
     try:
@@ -46,42 +47,42 @@ def prove_each(
             while searches and (outcome := searches[0].outcome) is not None:
                 searches.popleft()
                 yield outcome
-            search = _next(searches, new) if len(running) < AT_ONCE else None
+            search = _next(searches, unstarted) if len(running) < AT_ONCE else None
             if search is not None:
                 running.extend(search.begin())
             elif running:
                 search = running[0].search
                 search.take(running[0])
                 running.popleft()
-                for needless in [one for one in running if one.search.outcome is not None]:
-                    needless.question.close()
+                for needless in [attempt for attempt in running if attempt.search.outcome is not None]:
+                    needless.query.close()
                     running.remove(needless)
             else:
                 return
     finally:
-        for one in running:
-            one.question.close()
+        for attempt in running:
+            attempt.query.close()
 
 
-def _next(searches: deque[_Search], new: Iterator[_Search]) -> _Search | None:
-    """Whose attempt is to begin.  Earlier claims go first: where one has no proof, later ones may not be wanted."""
-    search = next((one for one in searches if one.is_ready), None)
-    if search is None and (search := next(new, None)) is not None:
+def _next(searches: deque[_Search], unstarted: Iterator[_Search]) -> _Search | None:
+    """Pick the claim to attempt next. Earlier claims go first, because if one fails, later ones may not be needed."""
+    search = next((candidate for candidate in searches if candidate.is_ready), None)
+    if search is None and (search := next(unstarted, None)) is not None:
         searches.append(search)
     return search
 
 
 @frozen(eq=False)
 class _Attempt:
-    """A question that is open."""
+    """A query in flight."""
 
     search: _Search
     key: Key
-    question: Refuting
+    query: Refuting
 
 
 class _Search:
-    """The attempts at one claim.  A condition that can hold is not asked again: with other seeds it still can."""
+    """The attempts to prove one claim. A satisfiable query is not retried, since another seed cannot change that."""
 
     def __init__(
         self,
@@ -93,46 +94,46 @@ class _Search:
         self._session = session
         self._signature = signature
         self._conditions = conditions
-        self._left = deque(attempts(len(conditions), efforts))
+        self._schedule = deque(attempts(len(conditions), efforts))
         self._texts: dict[Key, str] = {}
-        self._possible: set[Key] = set()
-        self._begun = self._taken = 0
+        self._satisfiable: set[Key] = set()
+        self._started = self._finished = 0
         self._seconds = 0.0
         self._reason = NO_PROOF
         self._proved: Proved | None = None
 
     @property
     def outcome(self) -> Proved | str | None:
-        """The proof, or why there is none; None while that is open."""
+        """The proof, the reason why there is none, or None while the search is unfinished."""
         if self._proved is not None:
             return self._proved
-        if self._left or self._begun > self._taken:
+        if self._schedule or self._started > self._finished:
             return None
         return self._session.out_of_budget() or self._reason
 
     @property
     def is_ready(self) -> bool:
-        """Whether another attempt may begin."""
-        may = self._begun == self._taken or self._taken >= HARD
-        return may and bool(self._left) and self._proved is None
+        """True if another attempt can start."""
+        may_start = self._started == self._finished or self._finished >= HARD
+        return may_start and bool(self._schedule) and self._proved is None
 
     def begin(self) -> list[_Attempt]:
-        """The next attempt, unless it is of no use."""
+        """Start the next attempt and return it in a list, which is empty if the attempt is skipped."""
         session = self._session
         if reason := session.out_of_budget():
             self._reason = reason
-            self._left.clear()
+            self._schedule.clear()
             return []
-        effort, place = self._left.popleft()
+        effort, place = self._schedule.popleft()
         key, condition = (place, effort.encoding), self._conditions[place]
         if key not in self._texts:
             self._texts[key] = condition.text(self._signature, effort.encoding)
-        if key in self._possible or not self._texts[key]:
+        if key in self._satisfiable or not self._texts[key]:
             self._reason = NO_PROOF
             return []
         session.queries += 1
-        self._begun += 1
-        question = Refuting(
+        self._started += 1
+        query = Refuting(
             self._texts[key],
             condition.names,
             steps=effort.steps,
@@ -141,19 +142,19 @@ class _Search:
             timeout_s=session.left(session.query_timeout_s),
             stopped=session.stopped,
         )
-        return [_Attempt(self, key, question)]
+        return [_Attempt(self, key, query)]
 
     def take(self, attempt: _Attempt) -> None:
-        """Wait for the answer to the earliest of its attempts that is open."""
-        answer = attempt.question.answer()
-        self._taken += 1
+        """Wait for the answer to this claim's oldest attempt in flight, and record it."""
+        answer = attempt.query.answer()
+        self._finished += 1
         self._seconds += answer.seconds
         self._reason = answer.reason or NO_PROOF
         if answer.status == "sat":
-            self._possible.add(attempt.key)
+            self._satisfiable.add(attempt.key)
         elif answer.status == "unsat":
             place, encoding = attempt.key
             core = frozenset(name.removeprefix(ASSUMED) for name in answer.core)
             self._proved = Proved(
-                self._conditions[place].resting_on(core), encoding, self._taken, self._seconds
+                self._conditions[place].resting_on(core), encoding, self._finished, self._seconds
             )

@@ -1,8 +1,9 @@
-"""What is to be shown of a model for any size, each claim as formulas that cannot hold together.
+"""The proof obligations of a model of any size, each as a formula that must be unsatisfiable.
 
-A *conjunct* is a property or a lemma, by name.  As in `checker.proofs.theory`, two more are ours: `deadlock_freedom`,
-and `well_defined`, that no action and no predicate raises.  An action gives a claim for each way through it.  Where a
-step does not touch a conjunct, the formula before and after is the same, and there is nothing to show.
+A *conjunct* is a property or lemma, identified by name. As in `checker.proofs.theory`, two are built in:
+`deadlock_freedom`, and `well_defined`, which says that no action or predicate raises. An action gives one
+claim for each path through it. If a step does not affect a conjunct, the formulas before and after are
+identical, and no claim is needed.
 """
 
 from __future__ import annotations
@@ -23,14 +24,16 @@ from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import WELL_DEFINED
 
 BOUNDS = "bounds"
-"""In place of a conjunct: that an action keeps the bounds of the state's types."""
+"""The pseudo-conjunct for claims that an action stays within the bounds of the state's types."""
 
 
 @frozen
 class Claim:
-    """What must not hold in a state of the invariant: that a step is taken, and that it violates the conjunct.
+    """A proof obligation: `violation` (a step is taken and breaks the conjunct) is unsatisfiable under the
+    invariant.
 
-    A claim about a step that is no claim about the invariant has the state `after`, which satisfies the invariant too.
+    If the claim is not itself part of the induction step, as for a step property, `after` is the post-state,
+    and the invariant may be assumed there too.
     """
 
     conjunct: str
@@ -40,31 +43,31 @@ class Claim:
 
 
 class Claims:
-    """The claims about one model."""
+    """Generates the proof obligations of one model."""
 
     def __init__(
         self, model: FormulaModel, conjuncts: Sequence[Predicate], refinements: Sequence[Refined] = ()
     ) -> None:
         self.model = model
-        self.refinements = {one.name: one for one in refinements}
+        self.refinements = {entry.name: entry for entry in refinements}
         self.predicates: dict[str, Predicate] = {}
         self.outside: dict[str, Outside] = {}
-        """The conjuncts that no formula says, and why."""
+        """The conjuncts that have no first-order encoding, each with the reason."""
         self.here: dict[str, Question] = {}
-        """The conjuncts over states, asked of the state before a step."""
+        """Each state predicate, encoded in the pre-state."""
         self._steps: dict[str, Steps] = {}
         self._after: tuple[Record | None, dict[str, Formula]] = None, {}
-        for one in conjuncts:
-            self.add(one)
+        for entry in conjuncts:
+            self.add(entry)
 
     def add(self, conjunct: Predicate) -> None:
-        """One more conjunct."""
+        """Add a conjunct."""
         self.predicates[conjunct.name] = conjunct
         if conjunct.kind != "step":
             try:
                 self.here[conjunct.name] = self.model.ask(conjunct, self.model.state)
-            except Outside as outside:
-                self.outside[conjunct.name] = outside
+            except Outside as error:
+                self.outside[conjunct.name] = error
 
     @property
     def actions(self) -> tuple[str, ...]:
@@ -72,141 +75,150 @@ class Claims:
         return tuple(action.name for action in self.model.program.actions)
 
     def steps(self, action: str) -> Steps:
-        """What an action makes of a state.  Raises `Outside`."""
+        """Return the steps of an action from the pre-state. Raises `Unsupported`."""
         if action not in self._steps:
             transition = next(one for one in self.model.program.actions if one.name == action)
             self._steps[action] = self.model.steps(transition, self.model.state)
         return self._steps[action]
 
     def hypothesis(self, name: str, after: Record | None = None) -> Formula:
-        """What is assumed of a state that satisfies a conjunct, and of one after it."""
-        here = self.here[name].holds
+        """Return the assumption that a conjunct holds in the pre-state, and in `after` if that is given."""
+        before = self.here[name].holds
         if after is None:
-            return here
-        if self._after[0] is not after:  # several claims in a row are about one step
+            return before
+        if self._after[0] is not after:  # consecutive claims often share a post-state
             self._after = after, {}
-        known = self._after[1]
-        if name not in known:
-            known[name] = conj((here, self.model.ask(self.predicates[name], after).holds))
-        return known[name]
+        cache = self._after[1]
+        if name not in cache:
+            cache[name] = conj((before, self.model.ask(self.predicates[name], after).holds))
+        return cache[name]
 
     def violated(self, name: str) -> Claim:
-        """That a state does not violate a conjunct."""
+        """Return the claim that the pre-state satisfies a conjunct."""
         return Claim(name, EVERY_STATE, self.here[name].wrong)
 
     def violated_out_of_bounds(self, name: str) -> Iterator[tuple[Claim, Claim]]:
-        """For each step two claims, either of which shows that it does not violate a conjunct by exceeding a bound.
+        """Yield two alternative claims per step: it exceeds no bound, or the conjunct holds when it does.
 
-        `violated` assumes the bounds of the state's types, and a search also checks the successors that exceed them.
+        `holds_in_state` assumes the bounds of the state's types, but a search also checks successors that
+        exceed them.
         """
         for action in self.actions:
             for step in self.steps(action).steps:
                 exceeds = conj((step.taken, disj(self.model.overflows(step.successor).values())))
                 if exceeds != FALSE:
-                    wrong = self.model.ask(self.predicates[name], step.successor).wrong
+                    violation = self.model.ask(self.predicates[name], step.successor).wrong
                     yield (
                         Claim(name, action, exceeds),
-                        Claim(name, action, conj((exceeds, wrong)), step.successor),
+                        Claim(name, action, conj((exceeds, violation)), step.successor),
                     )
 
     def boundary(self) -> list[Formula]:
-        """That a state lies within the boundary, as far as there are formulas for it."""
-        found = []
+        """Return the constraints that the pre-state is within the boundary, omitting those that cannot be encoded."""
+        constraints = []
         for part in self.model.program.boundary:
             try:
-                found.append(self.model.ask(part, self.model.state).holds)
+                constraints.append(self.model.ask(part, self.model.state).holds)
             except Outside:
                 continue
-        return found
+        return constraints
 
     # -- the claims --
 
     def initially(self, name: str) -> Iterator[Claim]:
-        """That initial states satisfy a conjunct, and that making them raises nothing."""
+        """Yield the initiation claims for a conjunct. For `well_defined`, initial states must be valid and
+        must not raise.
+        """
         for source in self.model.program.initial:
-            made = self.model.steps(source, None)
+            initialiser = self.model.steps(source, None)
             if name == WELL_DEFINED:
-                outside = [conj((step.taken, neg(self.model.within(step.successor)))) for step in made.steps]
+                out_of_bounds = [
+                    conj((step.taken, neg(self.model.within(step.successor)))) for step in initialiser.steps
+                ]
                 raising = [
                     conj((step.taken, self.model.ask(part, step.successor).stuck))
                     for part in self.model.program.boundary
-                    for step in made.steps
+                    for step in initialiser.steps
                 ]
-                yield from _claim(name, INITIAL, TRUE, disj((made.stuck, *outside, *raising)))
+                yield from _claim(name, INITIAL, TRUE, disj((initialiser.stuck, *out_of_bounds, *raising)))
             elif name in self.refinements:
-                for step in made.steps:
-                    asked = self.refinements[name].begins(step.successor)
-                    yield from _claim(name, INITIAL, step.taken, asked.wrong)
+                for step in initialiser.steps:
+                    encoded = self.refinements[name].begins(step.successor)
+                    yield from _claim(name, INITIAL, step.taken, encoded.wrong)
             elif name in self.here:
-                for step in made.steps:
-                    asked = self.model.ask(self.predicates[name], step.successor)
-                    yield from _claim(name, INITIAL, step.taken, asked.wrong)
+                for step in initialiser.steps:
+                    encoded = self.model.ask(self.predicates[name], step.successor)
+                    yield from _claim(name, INITIAL, step.taken, encoded.wrong)
 
     def preserved(self, name: str, action: str) -> Iterator[Claim]:
-        """That an action preserves a conjunct, or that its steps satisfy one.  Raises `Outside`."""
-        made = self.steps(action)
+        """Yield the claims that an action preserves an invariant, or satisfies a step property. Raises
+        `Unsupported`.
+        """
+        transition = self.steps(action)
         if name == WELL_DEFINED:
-            yield from _claim(name, action, TRUE, made.stuck)
-            yield from self._boundary_raises(made)
+            yield from _claim(name, action, TRUE, transition.stuck)
+            yield from self._boundary_raises(transition)
             return
         if name in self.refinements:
-            for step in made.steps:
-                asked = self.refinements[name].allows(self.model.state, step.successor)
-                yield from _claim(name, action, step.taken, asked.wrong, step.successor)
+            for step in transition.steps:
+                encoded = self.refinements[name].allows(self.model.state, step.successor)
+                yield from _claim(name, action, step.taken, encoded.wrong, step.successor)
             return
         predicate = self.predicates[name]
-        for step in made.steps:
+        for step in transition.steps:
             if predicate.kind == "step":
-                asked = self.model.ask(predicate, self.model.state, step.successor)
+                encoded = self.model.ask(predicate, self.model.state, step.successor)
                 context = conj((step.taken, self._changes(step)))
-                yield from _claim(name, action, context, asked.wrong, step.successor)
+                yield from _claim(name, action, context, encoded.wrong, step.successor)
                 continue
-            asked = self.model.ask(predicate, step.successor)
-            if asked != self.here[name]:
-                yield from _claim(name, action, step.taken, _new(asked, self.here[name]))
+            encoded = self.model.ask(predicate, step.successor)
+            if encoded != self.here[name]:
+                yield from _claim(name, action, step.taken, _new(encoded, self.here[name]))
 
-    def _boundary_raises(self, made: Steps) -> Iterator[Claim]:
+    def _boundary_raises(self, transition: Steps) -> Iterator[Claim]:
         for part in self.model.program.boundary:
-            for step in made.steps:
+            for step in transition.steps:
                 stuck = self.model.ask(part, step.successor).stuck
-                yield from _claim(WELL_DEFINED, made.name, step.taken, stuck)
+                yield from _claim(WELL_DEFINED, transition.name, step.taken, stuck)
 
     def _changes(self, step: Step) -> Formula:
-        """That a step changes something, where there is a formula for that: one that changes nothing is no step."""
+        """Return the condition that a step is not stuttering, or TRUE if that cannot be encoded."""
         try:
             return neg(self.model.same(self.model.state, step.successor))
         except Outside:
             return TRUE
 
     def no_deadlock(self) -> Iterator[Claim]:
-        """That a state that is not final has a successor.  Raises `Outside`."""
+        """Yield the claims that every non-final state has a successor. Raises `Unsupported`."""
         program, state = self.model.program, self.model.state
         final: Formula = FALSE
-        for part in reversed(program.final):  # one that raises hides those after it
-            asked = self.model.ask(part, state)
-            final = conj((neg(asked.stuck), disj((asked.holds, final))))
-        ways_out = [self._enabled(action) for action in program.actions]
-        yield from _claim(DEADLOCK, EVERY_STATE, TRUE, conj(map(neg, (final, *ways_out))))
+        for part in reversed(program.final):  # a predicate that raises masks the later ones
+            encoded = self.model.ask(part, state)
+            final = conj((neg(encoded.stuck), disj((encoded.holds, final))))
+        enabled = [self._enabled(action) for action in program.actions]
+        yield from _claim(DEADLOCK, EVERY_STATE, TRUE, conj(map(neg, (final, *enabled))))
 
     def _enabled(self, action: Transition) -> Formula:
         try:
             return self.model.enabled(action, self.model.state)
         except Outside:
-            return FALSE  # a way out less: what is shown without it holds with it
+            return FALSE  # sound: ignoring an action only makes deadlock freedom harder to prove
 
     def leaves_bounds(self, action: str) -> Iterator[tuple[str, Claim]]:
-        """That an action stays within the boundary, and within the bounds of each field."""
+        """Yield the claims that an action stays within each field's bounds and the boundary, each with a
+        description.
+        """
         for step in self.steps(action).steps:
             leaves = {
-                f"the bounds of `{name}`": where
-                for name, where in self.model.overflows(step.successor).items()
+                f"the bounds of `{name}`": condition
+                for name, condition in self.model.overflows(step.successor).items()
             }
-            for what, where in {**leaves, "the boundary": self._beyond_boundary(step)}.items():
-                for claim in _claim(BOUNDS, action, step.taken, where):
-                    yield what, claim
+            for description, condition in {**leaves, "the boundary": self._beyond_boundary(step)}.items():
+                for claim in _claim(BOUNDS, action, step.taken, condition):
+                    yield description, claim
 
     def begins_beyond_boundary(self) -> Iterator[Claim]:
-        """That initial states lie within the boundary."""
+        """Yield the claims that the initial states lie within the boundary."""
         for source in self.model.program.initial:
             for step in self.model.steps(source, None).steps:
                 yield from _claim(BOUNDS, INITIAL, step.taken, self._beyond_boundary(step))
@@ -216,18 +228,18 @@ class Claims:
 
 
 def _new(after: Question, before: Question) -> Formula:
-    """Where a conjunct may be wrong after a step; the parts of it that the step does not touch are right."""
+    """Return the condition that a conjunct fails after a step, ignoring the parts that the step leaves unchanged."""
     old = set(parts(before.holds))
     return disj((neg(conj(part for part in parts(after.holds) if part not in old)), after.stuck))
 
 
 def _claim(
-    conjunct: str, action: str, context: Formula, wrong: Formula, after: Record | None = None
+    conjunct: str, action: str, context: Formula, violation: Formula, after: Record | None = None
 ) -> Iterator[Claim]:
-    """A claim for each way to be wrong that there is: solvers find several small refutations sooner than a large one."""
-    for way in cases(wrong):
-        if after is not None:  # what is known of that state names the choices of the step too
-            yield Claim(conjunct, action, conj((context, way)), after)
+    """Split a violation into one claim per case, because several small queries are faster than one large one."""
+    for alternative in cases(violation):
+        if after is not None:  # do not simplify: the post-state's hypotheses share the step's parameters
+            yield Claim(conjunct, action, conj((context, alternative)), after)
             continue
-        for case in split((context, way)):
+        for case in split((context, alternative)):
             yield Claim(conjunct, action, conj(case))

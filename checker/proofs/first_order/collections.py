@@ -1,6 +1,6 @@
-"""Rows of the evaluator for sequences, sets, maps and bags.
+"""First-order handlers for sequences, sets, maps and bags.
 
-A sequence has a formula where its length is known, or where nobody asks in which order its items come.
+A sequence can be encoded only if its length is known, or if the order of its items is never used.
 """
 
 from __future__ import annotations
@@ -44,11 +44,11 @@ from checker.proofs.first_order.values import (
     tagged,
 )
 
-# -- collections of all kinds -----------------------------------------------------------------------
+# -- all collections --------- -----------------------------------------------------------------------
 
 
 def ways_of(m: Machine, collection: Value) -> Sequence[Way]:
-    """What a loop over a collection visits."""
+    """Return the generators of the items that a loop over a collection visits."""
     match collection:
         case Items(items=items):
             return [Way((), TRUE, item) for item in items]
@@ -62,7 +62,7 @@ def ways_of(m: Machine, collection: Value) -> Sequence[Way]:
 def _has(m: Machine, collection: Value, item: Value) -> Formula:
     match collection:
         case Items(items=items):
-            return disj(equal(m, item, one) for one in items)
+            return disj(equal(m, item, element) for element in items)
         case Many():
             return collection.has(item)
         case Table(key=key):
@@ -71,7 +71,7 @@ def _has(m: Machine, collection: Value, item: Value) -> Formula:
 
 
 def listed(m: Machine, items: Sequence[Value]) -> Many:
-    """The set of some values."""
+    """Return the set of the given values."""
     return Many(
         lambda value: disj(equal(m, item, value) for item in items),
         lambda: [Way((), TRUE, item) for item in items],
@@ -79,7 +79,7 @@ def listed(m: Machine, items: Sequence[Value]) -> Many:
 
 
 def gathered(m: Machine, ways: Callable[[], Sequence[Way]], counted: Many | None = None) -> Many:
-    """The set, or with `counted` the sequence, of what some ways lead to."""
+    """Return the set of values that the generators produce, or the sequence of them if `counted` is given."""
 
     def has(value: Value) -> Formula:
         return disj(
@@ -90,21 +90,21 @@ def gathered(m: Machine, ways: Callable[[], Sequence[Way]], counted: Many | None
 
 
 def members_of(sort: Sort) -> Many:
-    """All members of a sort."""
+    """Return the set of all members of a sort."""
 
     def ways() -> list[Way]:
-        one = fresh(sort)
-        return [Way((one,), TRUE, member(one))]
+        variable = fresh(sort)
+        return [Way((variable,), TRUE, member(variable))]
 
     def has(value: Value) -> Formula:
-        """A value of a union may be something else, such as None."""
+        """Test membership. A union value may have another type, such as None."""
         return disj(condition for condition, _ in tagged(value, sort.of))
 
     return Many(has, ways, all_of=sort)
 
 
 def every_value(m: Machine, kind: FiniteType) -> Many:
-    """The set of all values of a type."""
+    """Return the set of all values of a type."""
     if isinstance(kind, SortType):
         return members_of(sort_of(kind))
     return Many(lambda value: within(m, kind, value), lambda: every(m, kind))
@@ -114,8 +114,8 @@ def _length(m: Machine, node: nodes.Length, env: Environment) -> Value:
     match m.value(node.collection, env):
         case Items(items=items):
             return number(None, len(items))
-        case Many() as some:
-            return Size(((1, some.counted or some),))
+        case Many() as collection:
+            return Size(((1, collection.counted or collection),))
         case Table(key=key):
             return Size(((1, every_value(m, key)),))
     raise Outside("the length of this collection")
@@ -136,10 +136,10 @@ def _items(value: Value) -> tuple[Value, ...]:
 
 
 def _place(value: Value) -> int:
-    found = known(value)
-    if found is None:
+    index = known(value)
+    if index is None:
         raise Outside("a place in a sequence that is not known")
-    return found
+    return index
 
 
 def _make_seq(m: Machine, node: nodes.MakeSeq, env: Environment) -> Value:
@@ -159,7 +159,7 @@ def _index(m: Machine, node: nodes.Index, env: Environment) -> Value:
 
 def _slice(m: Machine, node: nodes.Slice, env: Environment) -> Value:
     items = _items(m.value(node.sequence, env))
-    low, high = (None if one is None else _place(m.value(one, env)) for one in (node.low, node.high))
+    low, high = (None if bound is None else _place(m.value(bound, env)) for bound in (node.low, node.high))
     return Items(items[low:high])
 
 
@@ -191,7 +191,7 @@ def _zip(m: Machine, node: nodes.Zip, env: Environment) -> Value:
     parts = [_items(m.value(part, env)) for part in node.sequences]
     if node.strict and len(set(map(len, parts))) > 1:
         raise Nowhere
-    return Items(tuple(Items(together) for together in zip(*parts, strict=False)))
+    return Items(tuple(Items(items) for items in zip(*parts, strict=False)))
 
 
 def _enumerate(m: Machine, node: nodes.Enumerate, env: Environment) -> Value:
@@ -211,10 +211,10 @@ def _make_set(m: Machine, node: nodes.MakeSet, env: Environment) -> Value:
 
 
 def _narrowed(left: Many, keep: Any) -> Many:
-    """The members of a set for which a condition holds."""
+    """Return the subset of a set whose members satisfy `keep`."""
 
     def ways() -> list[Way]:
-        return [Way(one.variables, conj((one.condition, keep(one.value))), one.value) for one in left.ways()]
+        return [Way(way.variables, conj((way.condition, keep(way.value))), way.value) for way in left.ways()]
 
     return Many(lambda value: conj((left.has(value), keep(value))), ways)
 
@@ -226,19 +226,21 @@ def _set_operation(m: Machine, node: nodes.SetOperation, env: Environment) -> Va
     without = _narrowed(left, lambda value: neg(right.has(value)))
     if node.operator == "-":
         return without
-    other = right if node.operator == "|" else _narrowed(right, lambda value: neg(left.has(value)))
-    one = left if node.operator == "|" else without
-    return Many(lambda value: disj((one.has(value), other.has(value))), lambda: [*one.ways(), *other.ways()])
+    second = right if node.operator == "|" else _narrowed(right, lambda value: neg(left.has(value)))
+    first = left if node.operator == "|" else without
+    return Many(
+        lambda value: disj((first.has(value), second.has(value))), lambda: [*first.ways(), *second.ways()]
+    )
 
 
 def _subset(m: Machine, node: nodes.Subset, env: Environment) -> Value:
     left, right = expect(Many, m.value(node.left, env)), expect(Many, m.value(node.right, env))
-    found = included(left, right)
-    return conj((found, neg(included(right, left)))) if node.strict else found
+    is_subset = included(left, right)
+    return conj((is_subset, neg(included(right, left)))) if node.strict else is_subset
 
 
 def _subsets(m: Machine, node: nodes.Subsets, env: Environment) -> Value:
-    """The smallest majorities of a sort: its quorums."""
+    """Encode the minimal majorities of a sort as its quorums. No other family of subsets is supported."""
     base = expect(Many, m.value(node.base, env))
     size = None if node.size is None else m.value(node.size, env)
     match size:
@@ -250,16 +252,16 @@ def _subsets(m: Machine, node: nodes.Subsets, env: Environment) -> Value:
 
 
 def _quorums(m: Machine, sort: Sort) -> Many:
-    quorums, inside = m.signature.quorum(sort)
+    quorums, membership = m.signature.quorum(sort)
 
-    def of(quorum: Any) -> Many:
+    def members_in(quorum: Any) -> Many:
         def ways() -> list[Way]:
-            one = fresh(sort)
-            return [Way((one,), holds(inside, one, quorum), member(one))]
+            variable = fresh(sort)
+            return [Way((variable,), holds(membership, variable, quorum), member(variable))]
 
         def has(value: Value) -> Formula:
             return disj(
-                conj((is_member, condition, holds(inside, term, quorum)))
+                conj((is_member, condition, holds(membership, term, quorum)))
                 for is_member, held in tagged(value, sort.of)
                 for condition, term in expect(Member, held).cases
             )
@@ -268,7 +270,7 @@ def _quorums(m: Machine, sort: Sort) -> Many:
 
     def ways() -> list[Way]:
         quorum = fresh(quorums)
-        return [Way((quorum,), TRUE, of(quorum))]
+        return [Way((quorum,), TRUE, members_in(quorum))]
 
     return gathered(m, ways)
 
@@ -293,9 +295,9 @@ def _put(m: Machine, node: nodes.Put, env: Environment) -> Value:
     m.fail(neg(within(m, table.key, key)))
 
     def at(other: Value) -> Value:
-        here = equal(m, key, other)
-        return value if here == TRUE else table.at(other) if here == FALSE else chosen(
-            m, [(here, value), (neg(here), table.at(other))]
+        same_key = equal(m, key, other)
+        return value if same_key == TRUE else table.at(other) if same_key == FALSE else chosen(
+            m, [(same_key, value), (neg(same_key), table.at(other))]
         )  # fmt: skip
 
     return Table(table.key, at)

@@ -1,4 +1,4 @@
-"""Whether values are equal, and one of several values by conditions."""
+"""Equality, inclusion and conditional selection for first-order symbolic values."""
 
 from __future__ import annotations
 
@@ -40,11 +40,11 @@ from checker.proofs.first_order.values import (
 )
 
 Choice = tuple[Formula, Value]
-"""A condition, and the value where it holds."""
+"""A condition, and the value that is selected when it holds."""
 
 
 def equal(m: Machine, left: Value, right: Value) -> Formula:
-    """Whether two values are the same."""
+    """Return the formula that two values are equal."""
     if left is right:
         return TRUE
     if isinstance(left, Options) or isinstance(right, Options):
@@ -87,14 +87,14 @@ def equal(m: Machine, left: Value, right: Value) -> Formula:
 
 
 def included(left: Many, right: Many) -> Formula:
-    """Whether every member of a set belongs to another."""
+    """Return the formula that the left set is a subset of the right set."""
     if left is right:
         return TRUE
     return conj(forall(way.variables, implies(way.condition, right.has(way.value))) for way in left.ways())
 
 
 def chosen(m: Machine, choices: Sequence[Choice]) -> Value:
-    """The value whose condition holds, of conditions of which exactly one does."""
+    """Return the value whose condition holds. Exactly one of the conditions must hold."""
     choices = [(condition, value) for condition, value in choices if condition != FALSE]
     if not choices:
         raise Outside("a value that no case gives, such as that of a key that a map does not have")
@@ -114,7 +114,7 @@ def chosen(m: Machine, choices: Sequence[Choice]) -> Value:
 
 
 def _merges(value: Value) -> bool:
-    """Whether a value can be merged with others of its tag.  A sequence of unknown length stays a case of its own."""
+    """True if a value can be merged with others that have its tag. Unions and sequences of unknown length cannot."""
     return not isinstance(value, Options) and not (isinstance(value, Many) and value.counted is not None)
 
 
@@ -133,30 +133,34 @@ def _member(_: Machine, choices: Sequence[Choice]) -> Value:
 def _terms(
     choices: Sequence[tuple[Formula, tuple[tuple[Formula, Term], ...]]],
 ) -> tuple[tuple[Formula, Term], ...]:
-    found: dict[Term, list[Formula]] = {}
+    conditions_by_term: dict[Term, list[Formula]] = {}
     for condition, cases in choices:
         for inner, term in cases:
-            found.setdefault(term, []).append(conj((condition, inner)))
-    return tuple((either, term) for term, some in found.items() if (either := disj(some)) != FALSE)
+            conditions_by_term.setdefault(term, []).append(conj((condition, inner)))
+    return tuple(
+        (either, term)
+        for term, conditions in conditions_by_term.items()
+        if (either := disj(conditions)) != FALSE
+    )
 
 
 def _number(_: Machine, choices: Sequence[Choice]) -> Value:
-    found: dict[tuple[Term | None, int], list[Formula]] = {}
+    conditions_by_case: dict[tuple[Term | None, int], list[Formula]] = {}
     for condition, value in choices:
         if not isinstance(value, Number):
             raise Outside("a choice between a count and another number")
         for inner, term, added in value.cases:
-            found.setdefault((term, added), []).append(conj((condition, inner)))
-    merged = [(disj(some), *key) for key, some in found.items()]
+            conditions_by_case.setdefault((term, added), []).append(conj((condition, inner)))
+    merged = [(disj(conditions), *key) for key, conditions in conditions_by_case.items()]
     return Number(tuple(case for case in merged if case[0] != FALSE))
 
 
 def _named(_: Machine, choices: Sequence[Choice]) -> Value:
-    found: dict[Any, list[Formula]] = {}
+    conditions_by_member: dict[Any, list[Formula]] = {}
     for condition, value in choices:
-        for one, inner in cast(Named, value).cases:
-            found.setdefault(one, []).append(conj((condition, inner)))
-    merged = [(one, disj(some)) for one, some in found.items()]
+        for member, inner in cast(Named, value).cases:
+            conditions_by_member.setdefault(member, []).append(conj((condition, inner)))
+    merged = [(member, disj(conditions)) for member, conditions in conditions_by_member.items()]
     return Named(cast(Named, choices[0][1]).cls, tuple(case for case in merged if case[1] != FALSE))
 
 
@@ -174,36 +178,38 @@ def _record(m: Machine, choices: Sequence[Choice]) -> Value:
 
 
 def _items(m: Machine, choices: Sequence[Choice]) -> Value:
-    held = [(condition, cast(Items, value).items) for condition, value in choices]
-    if len({len(items) for _, items in held}) > 1:
+    tuples = [(condition, cast(Items, value).items) for condition, value in choices]
+    if len({len(items) for _, items in tuples}) > 1:
         return Options(tuple(choices))
-    places = range(len(held[0][1]))
+    indices = range(len(tuples[0][1]))
     return Items(
-        tuple(chosen(m, [(condition, items[place]) for condition, items in held]) for place in places)
+        tuple(chosen(m, [(condition, items[place]) for condition, items in tuples]) for place in indices)
     )
 
 
 def _many(_: Machine, choices: Sequence[Choice]) -> Value:
-    held = [(condition, cast(Many, value)) for condition, value in choices]
+    sets = [(condition, cast(Many, value)) for condition, value in choices]
 
     def ways() -> list[Way]:
-        found = []
-        for condition, some in held:
-            for way in some.ways():
+        generators = []
+        for condition, collection in sets:
+            for way in collection.ways():
                 both = conj((condition, way.condition))
                 if both != FALSE:
-                    found.append(Way(way.variables, both, way.value))
-        return found
+                    generators.append(Way(way.variables, both, way.value))
+        return generators
 
-    return Many(lambda value: disj(conj((condition, some.has(value))) for condition, some in held), ways)
+    return Many(
+        lambda value: disj(conj((condition, collection.has(value))) for condition, collection in sets), ways
+    )
 
 
 def _table(m: Machine, choices: Sequence[Choice]) -> Value:
-    held = [(condition, cast(Table, value)) for condition, value in choices]
-    for _, table in held[1:]:
-        require_same_keys(m, held[0][1].key, table.key)
+    tables = [(condition, cast(Table, value)) for condition, value in choices]
+    for _, table in tables[1:]:
+        require_same_keys(m, tables[0][1].key, table.key)
     return Table(
-        held[0][1].key, lambda key: chosen(m, [(condition, table.at(key)) for condition, table in held])
+        tables[0][1].key, lambda key: chosen(m, [(condition, table.at(key)) for condition, table in tables])
     )
 
 

@@ -1,6 +1,7 @@
-"""A claim as a question to a solver: formulas with names that cannot hold together, in one of two encodings.
+"""Verification conditions: a claim and its named assumptions, encoded as an SMT-LIB query.
 
-What is asked is what files hold.  The answer "unsat" proves the claim for every size.  No other answer says anything.
+The exported files contain the same formulas that Z3 was given. "unsat" proves the claim for every size; any
+other answer is inconclusive.
 """
 
 from __future__ import annotations
@@ -20,29 +21,30 @@ from checker.proofs.first_order.smtlib import ASSUMED, smtlib
 from checker.proofs.first_order.tidying import tidied
 
 Encoding = Literal["relations", "functions", "repeated"]
-"""How functions of the state are said, see `relations`; with "repeated" what occurs several times is a relation too."""
+"""How state functions are encoded (see `relations`). "repeated" also abstracts repeated subformulas into relations."""
 
 
 @frozen
 class Condition:
-    """One question: `assumed` are the conjuncts that hold before, by name."""
+    """A verification condition. `assumed` maps the names of the assumed conjuncts to their formulas."""
 
     claim: Claim
     assumed: Mapping[str, Formula]
     always: Sequence[Formula] = ()
-    """What holds of each state, without being part of the invariant."""
+    """Assumptions about the state that are not part of the invariant."""
     left_out: Sequence[Formula] = ()
-    """What was assumed, and is not needed: it still counts for what is repeated."""
+    """Assumptions outside the unsat core. They still count when looking for repeated subformulas."""
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The truth values that `text` gives to what is assumed."""
+        """The Boolean constants that guard the assumptions in `text`."""
         return tuple(f"{ASSUMED}{name}" for name in self.assumed)
 
     def text(self, signature: Signature, encoding: Encoding) -> str:
-        """The question in SMT-LIB 2, in which each assumption holds where the truth value of its name does.
+        """Return the query in SMT-LIB 2, with each assumption guarded by a Boolean constant so that Z3 can
+        report a core.
 
-        Empty where nothing is repeated that would be a relation.
+        The result is empty for the "repeated" encoding if no subformula is repeated.
         """
         assumed, others = self._formulas(signature, encoding)
         if not assumed and not others:
@@ -50,27 +52,27 @@ class Condition:
         return smtlib(dict(zip(self.assumed, assumed, strict=True)), others)
 
     def evidence(self, signature: Signature, encoding: Encoding, comments: Sequence[str]) -> str:
-        """The question as a file for others, in which every assumption holds."""
+        """Return the query as a standalone SMT-LIB 2 file, with the assumptions asserted directly."""
         assumed, others = self._formulas(signature, encoding)
         return smtlib({}, [*assumed, *others], comments)
 
     def _formulas(self, signature: Signature, encoding: Encoding) -> tuple[list[Formula], list[Formula]]:
-        """What is assumed, and all else."""
+        """Return the encoded assumptions, and the remaining formulas including the axioms."""
         formulas = [*self.assumed.values(), *self.always, self.claim.wrong]
-        if encoding == "repeated":  # before what exists gets a name, after which it is no longer repeated
+        if encoding == "repeated":  # must precede Skolemisation, which makes the occurrences differ
             formulas = with_relations(formulas, self.left_out) or []
-        number = len(self.assumed)
-        assumed, others = formulas[:number], formulas[number:]
-        named = frozenset().union(*(one.free for one in assumed))
-        formulas = [*assumed, *tidied(others, named)] if formulas else []
+        count = len(self.assumed)
+        assumed, others = formulas[:count], formulas[count:]
+        shared = frozenset().union(*(assumption.free for assumption in assumed))
+        formulas = [*assumed, *tidied(others, shared)] if formulas else []
         formulas = with_names(signature, formulas)
         formulas += signature.axioms(formulas)
         if encoding != "functions":
             formulas = as_relations(formulas)
-        return formulas[:number], [part for formula in formulas[number:] for part in parts(formula)]
+        return formulas[:count], [part for formula in formulas[count:] for part in parts(formula)]
 
     def resting_on(self, names: frozenset[str]) -> Condition:
-        """The same claim with fewer assumptions."""
+        """Return the same condition with only the named assumptions."""
         kept = {name: formula for name, formula in self.assumed.items() if name in names}
-        left_out = [formula for name, formula in self.assumed.items() if name not in names]
-        return Condition(self.claim, kept, self.always, (*self.left_out, *left_out))
+        unused = [formula for name, formula in self.assumed.items() if name not in names]
+        return Condition(self.claim, kept, self.always, (*self.left_out, *unused))

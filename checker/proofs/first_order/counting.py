@@ -1,8 +1,11 @@
-"""What formulas can say of how many members sets have.
+"""Encode comparisons of set cardinalities in first-order logic.
 
-Against a small number: that there are so many different members.  Against the size of a sort: that all belong to the
-set, or all but a few, or a majority of them, which is that some quorum lies in the set.  Against a constant that says how
-many make a quorum: that some such quorum lies in the set.  Nothing else has a formula.
+Only these comparisons are supported:
+
+- With a small constant: that many distinct members exist.
+- With the size of a sort: the set contains all members, all but a few, or a majority (some quorum is a
+  subset).
+- With a quorum-size constant: some quorum of that size is a subset.
 """
 
 from __future__ import annotations
@@ -30,13 +33,13 @@ from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.values import Many, Member, Size, Value, Way, known, member
 
 MOST = 8
-"""Formulas count up to so many members."""
+"""The largest constant that a cardinality can be compared with."""
 
 INSTEAD = "Say it member by member, or compare with the size of the sort: 2 * len(s.votes) > self.nodes."
 
 
 def as_size(value: Value) -> Size:
-    """A number as one that counts."""
+    """Convert a cardinality or a constant to a `Size`. Raises `Unsupported` for any other number."""
     if isinstance(value, Size):
         return value
     number = known(value)
@@ -46,7 +49,7 @@ def as_size(value: Value) -> Size:
 
 
 def combined(left: Size, right: Size, times: int = 1) -> Size:
-    """One number and so many times another."""
+    """Return `left + times * right`."""
     sets: dict[Many | Sort, tuple[int, Many]] = {}
     for factor, part in (*left.sets, *((times * factor, part) for factor, part in right.sets)):
         key = part.all_of or part
@@ -66,12 +69,12 @@ def combined(left: Size, right: Size, times: int = 1) -> Size:
 
 
 def scaled(size: Size, times: int) -> Size:
-    """So many times a number."""
+    """Return `times * size`."""
     return combined(Size(()), size, times)
 
 
 def halved(size: Size) -> Size:
-    """Half the size of a sort, rounded down."""
+    """Return `size // 2`, which is supported only for the size of a sort."""
     match size:
         case Size(sets=((1, Many(all_of=Sort() as sort)),), halves=(), constant=0, quorums=()):
             return Size((), ((1, sort),), 0)
@@ -79,45 +82,45 @@ def halved(size: Size) -> Size:
 
 
 def less_equal(m: Machine, left: Size, right: Size) -> Formula:
-    """Whether one number is less than another, or equal."""
+    """Return the formula `left <= right`."""
     return _at_least(m, combined(right, left, -1), 0)
 
 
 def _at_least(m: Machine, size: Size, least: int) -> Formula:
-    """Whether a number that counts is at least a known number."""
+    """Return the formula `size >= least`."""
     least -= size.constant
-    more = [(factor, part) for factor, part in size.sets if factor > 0]
-    less = [(-factor, part) for factor, part in size.sets if factor < 0]
+    positive = [(factor, part) for factor, part in size.sets if factor > 0]
+    negative = [(-factor, part) for factor, part in size.sets if factor < 0]
     if size.quorums:
-        match more, less, size.halves, size.quorums:
-            case [(1, some)], [], (), ((-1, name),) if least == 0:
-                return _as_many_as(m, some, name)
-            case [], [(1, some)], (), ((1, name),) if least == 1:
-                return neg(_as_many_as(m, some, name))
+        match positive, negative, size.halves, size.quorums:
+            case [(1, members)], [], (), ((-1, name),) if least == 0:
+                return _as_many_as(m, members, name)
+            case [], [(1, members)], (), ((1, name),) if least == 1:
+                return neg(_as_many_as(m, members, name))
         raise Outside("this comparison with how many make a quorum", INSTEAD)
     if not size.halves:
-        if not less and all(factor == 1 for factor, _ in more):
-            return at_least(m, [part for _, part in more], least)
-        if not more and all(factor == 1 for factor, _ in less):
-            return neg(at_least(m, [part for _, part in less], 1 - least))
-    match more, less, size.halves:
-        case [(2, some)], [(1, Many(all_of=Sort() as sort))], () if least == 1:
-            return _majority(m, some, sort)
-        case [(1, Many(all_of=Sort() as sort))], [(2, some)], () if least == 0:
-            return neg(_majority(m, some, sort))
-        case [(1, some)], [], ((-1, sort),) if least == 1:
-            return _majority(m, some, sort)
-        case [], [(1, some)], ((1, sort),) if least == 0:
-            return neg(_majority(m, some, sort))
-        case [(1, some)], [(1, Many(all_of=Sort() as sort))], ():
-            return neg(at_least(m, [_others(some, sort)], 1 - least))
-        case [(1, Many(all_of=Sort() as sort))], [(1, some)], ():
-            return at_least(m, [_others(some, sort)], least)
+        if not negative and all(factor == 1 for factor, _ in positive):
+            return at_least(m, [part for _, part in positive], least)
+        if not positive and all(factor == 1 for factor, _ in negative):
+            return neg(at_least(m, [part for _, part in negative], 1 - least))
+    match positive, negative, size.halves:
+        case [(2, members)], [(1, Many(all_of=Sort() as sort))], () if least == 1:
+            return _majority(m, members, sort)
+        case [(1, Many(all_of=Sort() as sort))], [(2, members)], () if least == 0:
+            return neg(_majority(m, members, sort))
+        case [(1, members)], [], ((-1, sort),) if least == 1:
+            return _majority(m, members, sort)
+        case [], [(1, members)], ((1, sort),) if least == 0:
+            return neg(_majority(m, members, sort))
+        case [(1, members)], [(1, Many(all_of=Sort() as sort))], ():
+            return neg(at_least(m, [_others(members, sort)], 1 - least))
+        case [(1, Many(all_of=Sort() as sort))], [(1, members)], ():
+            return at_least(m, [_others(members, sort)], least)
     raise Outside("this comparison of how many members sets have", INSTEAD)
 
 
 def at_least(m: Machine, sets: Sequence[Many], least: int) -> Formula:
-    """Whether some sets have at least so many members together."""
+    """Return the formula that the cardinalities of the sets add up to at least `least`."""
     if least <= 0:
         return TRUE
     if least > MOST:
@@ -126,64 +129,67 @@ def at_least(m: Machine, sets: Sequence[Many], least: int) -> Formula:
         return FALSE
     first, rest = sets[0], sets[1:]
     return disj(
-        conj((_different(m, first, number), at_least(m, rest, least - number)))
-        for number in (range(least + 1) if rest else (least,))
+        conj((_different(m, first, count), at_least(m, rest, least - count)))
+        for count in (range(least + 1) if rest else (least,))
     )
 
 
-def _different(m: Machine, some: Many, number: int) -> Formula:
-    """Whether a set has so many different members."""
-    if number == 0:
+def _different(m: Machine, members: Many, count: int) -> Formula:
+    """Return the formula that a set has at least `count` distinct members."""
+    if count == 0:
         return TRUE
-    kinds = len(some.ways())
-    return disj(_chosen(m, some, places) for places in combinations_with_replacement(range(kinds), number))
+    generator_count = len(members.ways())
+    return disj(
+        _chosen(m, members, indices)
+        for indices in combinations_with_replacement(range(generator_count), count)
+    )
 
 
-def _chosen(m: Machine, some: Many, places: Sequence[int]) -> Formula:
-    """Whether there are different members, one for each of these ways to get members."""
-    ways: list[Way] = [some.ways()[place] for place in places]
-    apart = [neg(equal(m, one.value, other.value)) for one, other in combinations(ways, 2)]
+def _chosen(m: Machine, members: Many, indices: Sequence[int]) -> Formula:
+    """Return the formula that the generators at the given indices produce distinct members."""
+    ways: list[Way] = [members.ways()[place] for place in indices]
+    distinct = [neg(equal(m, one.value, other.value)) for one, other in combinations(ways, 2)]
     variables = [variable for way in ways for variable in way.variables]
-    return exists(variables, conj([*(way.condition for way in ways), *apart]))
+    return exists(variables, conj([*(way.condition for way in ways), *distinct]))
 
 
-def _as_many_as(m: Machine, some: Many, name: str) -> Formula:
-    """Whether a set has at least as many members as a constant says: some quorum of that size lies in it."""
-    kind = m.free.quorums[name]
-    # Solvers take it that every sort has a member, also that of the quorums.
-    if not m.signature.quorum_sizes.exist(kind):
+def _as_many_as(m: Machine, members: Many, name: str) -> Formula:
+    """Return the formula that a set contains a quorum whose size is the constant `name`."""
+    quorums = m.free.quorums[name]
+    # SMT sorts are never empty, so the sort of quorums is sound only if a quorum always exists.
+    if not m.signature.quorum_sizes.exist(quorums):
         raise Outside(
             f"a quorum of `{name}` members, of which there may be fewer,",
-            f'Say so in the condition of the constant: Provided("{name} <= {kind.members} and ...").',
+            f'Say so in the condition of the constant: Provided("{name} <= {quorums.members} and ...").',
         )
-    cls = m.free.sizes[kind.members]
-    return _majority(m, some, Sort(cls.__name__, cls), name)
+    cls = m.free.sizes[quorums.members]
+    return _majority(m, members, Sort(cls.__name__, cls), name)
 
 
-def _majority(m: Machine, some: Many, sort: Sort, size: str = "") -> Formula:
-    """Whether more than half of the members of a sort, or as many as a constant says, belong to a set.
+def _majority(m: Machine, members: Many, sort: Sort, size: str = "") -> Formula:
+    """Return the formula that a set contains a quorum: a majority of the sort, or `size` members if that is given."""
+    _require_members(members, sort)
+    quorums, membership = m.signature.quorum(sort, size)
+    quorum, variable = fresh(quorums), fresh(sort)
+    return exists(
+        (quorum,),
+        forall((variable,), implies(holds(membership, variable, quorum), members.has(member(variable)))),
+    )
 
-    They do if and only if some quorum lies in it.
-    """
-    _require_members(some, sort)
-    quorums, within = m.signature.quorum(sort, size)
-    quorum, one = fresh(quorums), fresh(sort)
-    return exists((quorum,), forall((one,), implies(holds(within, one, quorum), some.has(member(one)))))
 
-
-def _others(some: Many, sort: Sort) -> Many:
-    """The members of a sort that do not belong to a set."""
-    _require_members(some, sort)
+def _others(members: Many, sort: Sort) -> Many:
+    """Return the complement of a set within a sort."""
+    _require_members(members, sort)
 
     def ways() -> Iterator[Way]:
-        one = fresh(sort)
-        yield Way((one,), neg(some.has(member(one))), member(one))
+        variable = fresh(sort)
+        yield Way((variable,), neg(members.has(member(variable))), member(variable))
 
-    return Many(lambda value: neg(some.has(value)), lambda: list(ways()))
+    return Many(lambda value: neg(members.has(value)), lambda: list(ways()))
 
 
-def _require_members(some: Many, sort: Sort) -> None:
-    for way in some.ways():
+def _require_members(members: Many, sort: Sort) -> None:
+    for way in members.ways():
         if not isinstance(way.value, Member) or any(term.sort != sort for _, term in way.value.cases):
             raise Outside(
                 f"comparing how many there are of something else with the size of `{sort.name}`", INSTEAD
@@ -191,6 +197,6 @@ def _require_members(some: Many, sort: Sort) -> None:
 
 
 def number_equal(m: Machine, left: Value, right: Value) -> Formula:
-    """Whether two numbers are the same, of which one counts."""
-    one, other = as_size(left), as_size(right)
-    return conj((less_equal(m, one, other), less_equal(m, other, one)))
+    """Return the formula that two numbers are equal, where at least one is a cardinality."""
+    left_size, right_size = as_size(left), as_size(right)
+    return conj((less_equal(m, left_size, right_size), less_equal(m, right_size, left_size)))

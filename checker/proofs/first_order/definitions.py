@@ -1,8 +1,8 @@
-"""Replaces a defined term, such as the maximum of a set, by a constant where the term denotes a single value.
+"""Replace each ground occurrence of a defined term, such as the maximum of a set, by a constant.
 
-`max(m.bal for m in heard)` is a function of what the set depends on.  Said of every argument, its definition makes a
-solver look for the greatest number of sets that nobody asks about.  Most questions are about one such set.  There the term
-gets a name, and the definition is said of that name alone: an instance of what holds of every argument.
+`max(m.bal for m in heard)` is a function of whatever the set depends on. A definition quantified over all
+arguments makes the solver consider the maxima of irrelevant sets, while most queries involve just one. So
+each ground term becomes a constant, and the definition is instantiated for that constant only.
 """
 
 from __future__ import annotations
@@ -35,20 +35,20 @@ from checker.proofs.first_order.signature import Signature
 
 @define
 class _Names:
-    """The names of defined terms, in the order in which they were met."""
+    """The constants that replace defined terms, in order of first occurrence."""
 
     signature: Signature
     given: dict[Apply, Variable] = field(factory=dict)
 
     def said(self, formula: Formula, bound: frozenset[Variable] = frozenset()) -> Formula:
-        """The formula with names in place of defined terms that have no bound variables."""
+        """Replace each defined term that has no bound variables by its constant."""
         match formula:
             case Atom(symbol=symbol, arguments=arguments, positive=positive):
-                terms = tuple(self._term(one, bound) for one in arguments)
+                terms = tuple(self._term(argument, bound) for argument in arguments)
                 if terms == arguments:
                     return formula
-                found = same(*terms) if symbol is None else Atom(symbol, terms)
-                return found if positive else neg(found)
+                atom = same(*terms) if symbol is None else Atom(symbol, terms)
+                return atom if positive else neg(atom)
             case Junction(every=every, parts=parts):
                 return (conj if every else disj)(self.said(part, bound) for part in parts)
             case Quantified(every=every):
@@ -64,21 +64,21 @@ class _Names:
             if term not in self.given:
                 self.given[term] = fresh(term.sort)
             return self.given[term]
-        return Apply(term.symbol, tuple(self._term(one, bound) for one in term.arguments))
+        return Apply(term.symbol, tuple(self._term(argument, bound) for argument in term.arguments))
 
 
 def with_names(signature: Signature, formulas: Iterable[Formula]) -> list[Formula]:
-    """The formulas with names for defined terms, followed by the definitions of these."""
-    found = list(formulas)
-    if not any(symbol in signature.definitions for symbol in symbols(found)):
-        return found
+    """Replace ground defined terms by constants, and append the instantiated definitions."""
+    result = list(formulas)
+    if not any(symbol in signature.definitions for symbol in symbols(result)):
+        return result
     names = _Names(signature)
-    found = [names.said(formula) for formula in found]
+    result = [names.said(formula) for formula in result]
     done = 0
-    while done < len(names.given):  # a definition may have defined terms in it
+    while done < len(names.given):  # a definition may contain further defined terms
         term = list(names.given)[done]
         variables, definition = signature.definitions[term.symbol]
         instance = substitute(definition, dict(zip(variables, term.arguments, strict=True)))
-        found.append(names.said(instance))
+        result.append(names.said(instance))
         done += 1
-    return found
+    return result

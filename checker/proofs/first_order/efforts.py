@@ -1,8 +1,8 @@
 """The schedule of attempts to refute one query: the encoding, step limit and seed of each attempt.
 
-Whether Z3 finds a refutation soon hangs on the order in which it tries things.  So it is asked several times for a short
-while, each time with another seed, before it is asked for longer.  Effort is counted in Z3's own steps: a slow machine
-takes longer, and has the same answers.
+Z3's run time depends heavily on its search order. So a query gets several short attempts with different seeds
+before any long one. Effort is measured in Z3's resource units (steps), so a slow machine takes longer but
+gives the same answers.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from checker.proofs.first_order.conditions import Condition, Encoding
 
 @frozen
 class Effort:
-    """One attempt at a question: how functions are said, how many steps Z3 may take, and what is added to the seed."""
+    """One attempt at a query: the encoding, Z3's step limit, and an offset to the seed."""
 
     encoding: Encoding
     steps: int
@@ -24,13 +24,13 @@ class Effort:
 
 
 SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
-"""Steps of Z3: a tenth of a second, less than half a second, one second, and four."""
+"""Step limits for Z3, worth about 0.1 s, 0.4 s, 1 s and 4 s."""
 
 QUICK = (Effort("repeated", SHORT), Effort("relations", SOON), Effort("relations", SOON, 1))
-"""What is tried where nothing hangs on the answer, and of the assumptions that are most likely to be enough."""
+"""The schedule for optional queries, and for the most promising set of assumptions."""
 
 FIRST = (*QUICK, Effort("functions", SOON), Effort("relations", LATER, 2), Effort("relations", LATER, 3))
-"""What is tried of everything.  The hardest claim of the library takes 200,000 to 750,000 steps, depending on the seed."""
+"""The default schedule. The hardest claim in the library takes 200,000 to 750,000 steps, depending on the seed."""
 
 MORE = (
     *FIRST,
@@ -38,24 +38,24 @@ MORE = (
     *(Effort("relations", LAST, seed) for seed in range(12, 14)),
     Effort("functions", LAST, 14),
 )
-"""What is tried where a goal is not proved by less.  Any refutation proves the claim."""
+"""The extended schedule, used when the default leaves a goal unproved. Any one refutation proves the claim."""
 
 
 @frozen
 class Proved:
-    """A claim that is proved, with what it rests on alone, and the encoding that Z3 refuted."""
+    """A proof of a claim: its condition restricted to the unsat core, and the encoding that Z3 refuted."""
 
     condition: Condition
     encoding: Encoding
     tried: int
-    """How many attempts it took."""
+    """The number of attempts that the proof took."""
     seconds: float
 
 
 def attempts(conditions: int, efforts: Sequence[Effort]) -> list[tuple[Effort, int]]:
-    """Each effort with the place of each of so many conditions, in the order in which they are tried.
+    """Return the (effort, condition index) pairs in the order in which to try them.
 
-    The first condition is the most likely one: it gets the quick efforts before the others get any.
+    The first condition is the most promising, so it gets all the quick attempts before the others get any.
     """
     several = conditions > 1 and len(efforts) > len(QUICK)
     first = [(effort, 0) for effort in efforts[: len(QUICK)]] if several else []

@@ -1,4 +1,4 @@
-"""Evidence that others can check: each condition of a proof for any size as a file, and a second solver's answers."""
+"""Export the verification conditions of a proof for any size, and recheck them with a second solver."""
 
 from __future__ import annotations
 
@@ -16,21 +16,21 @@ Place = tuple[str, str]
 
 
 def write(proofs: Sequence[Proved], signature: Signature, folder: Path, about: str) -> list[Path]:
-    """Write each condition into a file of its own, which claims that its assertions cannot hold together."""
+    """Write each verification condition to its own SMT-LIB file, which declares the status `unsat`."""
     folder.mkdir(parents=True, exist_ok=True)
     paths = []
-    for number, one in enumerate(proofs, 1):
-        claim = one.condition.claim
+    for number, proof in enumerate(proofs, 1):
+        claim = proof.condition.claim
         where = f"action {claim.action}" if claim.action else "initial states"
         comments = [
             about,
             f"claim: {claim.conjunct}, {where}",
-            f"The first {len(one.condition.assumed)} assertions are what is assumed: {', '.join(one.condition.assumed)}",
+            f"The first {len(proof.condition.assumed)} assertions are what is assumed: {', '.join(proof.condition.assumed)}",
             "The assertions cannot hold together, however many members the sorts have.",
         ]
         stem = re.sub(r"[^A-Za-z0-9_]+", "-", f"{claim.conjunct}-{claim.action or 'initial'}")[:80]
         path = folder / f"{number:0{len(str(len(proofs)))}}-{stem}.smt2"
-        path.write_text(one.condition.evidence(signature, one.encoding, comments))
+        path.write_text(proof.condition.evidence(signature, proof.encoding, comments))
         paths.append(path)
     return paths
 
@@ -44,15 +44,16 @@ def ask_again(
     timeout_s: float | None,
     stopped: Callable[[], bool],
 ) -> tuple[str, frozenset[Place]]:
-    """The second solver with its version, and the conjuncts and actions of which it proves every condition.
+    """Recheck the proofs with cvc5. Return its name and version, and the (conjunct, action) pairs that it
+    fully confirms.
 
-    Raises InternalError if it finds that a condition can hold, and CallError where it is not installed.
+    Raises InternalError if a condition is satisfiable, and CallError if cvc5 is not installed.
     """
     require_solver("cvc5")
-    name, missed = "", set()
+    name, unconfirmed = "", set()
     with tempfile.TemporaryDirectory() as scratch:
-        for one, path in zip(proofs, write(proofs, signature, folder or Path(scratch), about), strict=True):
-            claim = one.condition.claim
+        for proof, path in zip(proofs, write(proofs, signature, folder or Path(scratch), about), strict=True):
+            claim = proof.condition.claim
             answer = recheck(path, timeout_s=timeout_s, stopped=stopped)
             name = f"{answer.solver} {answer.version}"
             if answer.status == "sat":
@@ -60,6 +61,6 @@ def ask_again(
                     f"Z3 proves `{claim.conjunct}` for any size, and {name} has a counterexample"
                 )
             if answer.status == "unknown":
-                missed.add((claim.conjunct, claim.action))
-    places = {(one.condition.claim.conjunct, one.condition.claim.action) for one in proofs}
-    return name, frozenset(places - missed)
+                unconfirmed.add((claim.conjunct, claim.action))
+    keys = {(proof.condition.claim.conjunct, proof.condition.claim.action) for proof in proofs}
+    return name, frozenset(keys - unconfirmed)

@@ -1,9 +1,10 @@
-"""Which constants of a model a proof for any size leaves free, and what types that name them say.
+"""Decide which constants of a model are free (symbolic) in a proof for any size.
 
-The size of each sort is free.  So is a number that is the upper bound of a type, such as `max_ballot` in
-`Between(0, "max_ballot")`, unless a bound uses it in other ways, the condition of an action names it, or it is an assumption
-(`Relaxed`), which not every value satisfies.  A constant marked `Provided` is free too, and then a proof is about the
-values for which that condition holds.  All other constants keep their values, and the report names them.
+The size of each sort is free. So is an integer that is the upper bound of a type, such as `max_ballot` in
+`Between(0, "max_ballot")`, unless another bound uses it differently, an action's condition refers to it, or
+it is a `Relaxed` assumption, which not every value satisfies. A constant marked `Provided` is also free, and
+the proof then covers the values that satisfy its condition. All other constants keep their values, and the
+report lists them.
 """
 
 from __future__ import annotations
@@ -33,47 +34,47 @@ from checker.proofs.first_order.outside import CODE, Outside
 from checker.proofs.first_order.quorum_sizes import Quorums, QuorumSizes
 
 BoundOf = tuple[str, int]
-"""A constant, and what is added to it; without a name the number alone."""
+"""A bound as (constant name, offset). With an empty name, the bound is just the offset."""
 
 
 @frozen
 class FreeConstants:
-    """The constants without a value: sizes of sorts, numbers that are upper bounds, and sizes of quorums."""
+    """The symbolic constants of a model: sort sizes, upper bounds of types, and quorum sizes."""
 
     sizes: dict[str, type[Sort]]
     highest: dict[str, int | None]
-    """Each with the least value that its own type allows."""
+    """The free upper bounds, each with the minimum value that its own type allows."""
     quorums: dict[str, Quorums] = field(factory=dict)
-    """Numbers that say how many members make a quorum."""
+    """The constants that are quorum sizes."""
     conditions: tuple[str, ...] = ()
-    """What holds of the constants: a proof is about no other values."""
+    """The `Provided` conditions. The proof covers only values that satisfy them."""
     quorum_sizes: QuorumSizes = field(factory=QuorumSizes, eq=False)
     values: Mapping[str, Any] = field(factory=dict, eq=False)
-    """The values of all constants in the model as it was given."""
+    """The value of every constant in the given instance of the model."""
     unread: frozenset[str] = frozenset()
-    """Free bounds that cut nothing off: a behaviour that exceeds one is a behaviour of a larger instance."""
+    """Free bounds that prune no behaviour: a behaviour that exceeds one is a behaviour of a larger instance."""
 
     def __contains__(self, name: object) -> bool:
         return name in self.sizes or name in self.highest or name in self.quorums
 
     @property
     def names(self) -> tuple[str, ...]:
-        """All of them, sizes first."""
+        """The names of all free constants, with the sort sizes first."""
         return (*self.sizes, *self.quorums, *self.highest)
 
     def bounds(self, kind: IntType) -> tuple[BoundOf | None, BoundOf | None]:
-        """The bounds of an integer; None for a side without one.  Raises `Outside` for arithmetic with free constants."""
+        """Return the bounds of an integer type, None where it is unbounded. Raises `Unsupported` for complex bounds."""
         if not any(name in self for name in named_in(kind.text)):
             return (
                 None if kind.low is None else ("", kind.low),
                 None if kind.high is None else ("", kind.high),
             )
-        written = _written(kind.text)
-        if written is None or [self._value(one) for one in written] != [kind.low, kind.high]:
+        parsed = _written(kind.text)
+        if parsed is None or [self._value(bound) for bound in parsed] != [kind.low, kind.high]:
             raise Outside(
                 f"the bound `{kind}`", 'Write one bound that names one constant: Between(0, "max_ballot").'
             )
-        low, high = (one if one[0] in self else ("", self._value(one)) for one in written)
+        low, high = (bound if bound[0] in self else ("", self._value(bound)) for bound in parsed)
         return low, high
 
     def _value(self, bound: BoundOf) -> int:
@@ -82,9 +83,9 @@ class FreeConstants:
 
 
 def free_constants(declaration: Declaration) -> FreeConstants:
-    """The constants that a proof for any size leaves free.
+    """Return the constants that are free in a proof for any size.
 
-    Raises SpecError where which actions there are depends on them.
+    Raises SpecError if the set of actions depends on them.
     """
     cls = type(declaration.model)
     sizes = {
@@ -95,13 +96,13 @@ def free_constants(declaration: Declaration) -> FreeConstants:
     }
     kinds = {one.name: one.type for one in declaration.constants}
     used = [kind for kind in _types(declaration) if isinstance(kind, IntType) and kind.text]
-    asked = {name for _, role in marked_methods(cls).values() for name in named_in(role.when or "")}
+    in_conditions = {name for _, role in marked_methods(cls).values() for name in named_in(role.when or "")}
     conditions = _conditions(declaration.model)
     quorums = {name: _quorums(name, text, sizes) for name, text in conditions.items() if name not in sizes}
-    kept = {*sizes, *quorums, *asked, *relaxed_constants(cls)}
+    excluded = {*sizes, *quorums, *in_conditions, *relaxed_constants(cls)}
     highest: dict[str, int | None] = {}
     for name, kind in kinds.items():
-        if name not in kept and isinstance(kind, IntType) and _only_highest(name, used):
+        if name not in excluded and isinstance(kind, IntType) and _only_highest(name, used):
             highest[name] = _least(kind, kinds)
     texts = tuple(dict.fromkeys(conditions.values()))
     free = (*sizes, *quorums, *highest)
@@ -112,13 +113,13 @@ def free_constants(declaration: Declaration) -> FreeConstants:
     }
     values = {one.name: one.value for one in declaration.constants}
     fixed = {name: value for name, value in values.items() if name not in free}
-    found = FreeConstants(sizes, highest, quorums, texts, QuorumSizes(texts, lowest, fixed), values)
-    _require_same_actions(declaration, found)
-    return found
+    constants = FreeConstants(sizes, highest, quorums, texts, QuorumSizes(texts, lowest, fixed), values)
+    _require_same_actions(declaration, constants)
+    return constants
 
 
 def with_unread(free: FreeConstants, declaration: Declaration, program: Program) -> FreeConstants:
-    """The same constants, and which free bounds among them are only upper bounds of values in the state."""
+    """Return `free` with `unread` filled in: the bounds that only limit integers in the state and are never read."""
     if declaration.refinements:  # the abstract model gets the constants, and may read any of them
         return free
     transitions = (*program.initial, *program.actions)
@@ -138,24 +139,28 @@ def with_unread(free: FreeConstants, declaration: Declaration, program: Program)
 
 
 def _least(kind: IntType, constants: Container[str]) -> int | None:
-    """The least value of a type; None where that depends on constants, and is known for the model's own values alone."""
+    """Return the minimum of a type, or None if it depends on constants and so is known only for this instance."""
     return None if any(name in constants for name in named_in(kind.text)) else kind.low
 
 
 def _conditions(model: Model[Any]) -> dict[str, str]:
-    """The conditions of constants marked `Provided`; none where the model's own values do not satisfy them.
+    """Return the conditions of the `Provided` constants, or nothing if the model's own values violate any of them.
 
-    A class that gives another default need not mark the constant again.
+    A subclass that overrides a default inherits the condition.
     """
     cls = type(model)
-    found = {name: mark.condition for _, name, mark in marks_of_constants(cls, Provided)}
+    conditions = {name: mark.condition for _, name, mark in marks_of_constants(cls, Provided)}
     place = Place(f"a condition over the constants of `{cls.__name__}`", lambda: source.at_class(cls))
     values = constants_of(model)
-    return found if all(evaluate_condition(one, values, place) for one in found.values()) else {}
+    return (
+        conditions
+        if all(evaluate_condition(condition, values, place) for condition in conditions.values())
+        else {}
+    )
 
 
 def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> Quorums:
-    """The quorums that have as many members as a constant says: those of the sort that its condition names."""
+    """Return the quorum family whose size is the constant `name`, over the sort that its condition mentions."""
     named = sorted(named_in(condition) & set(sizes))
     if len(named) != 1:
         raise SpecError(
@@ -168,21 +173,23 @@ def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> Quor
 
 
 def _only_highest(name: str, used: Iterable[IntType]) -> bool:
-    """Whether a constant is the upper bound of a type, and nothing else of any."""
-    naming = [kind.text for kind in used if name in named_in(kind.text)]
-    plain = [_written(text) for text in naming]
-    return bool(naming) and all(
-        each is not None and each[0][0] == "" and each[1][0] == name for each in plain
+    """True if a constant is the upper bound of some type, and no bound uses it in any other way."""
+    texts = [kind.text for kind in used if name in named_in(kind.text)]
+    ranges = [_written(text) for text in texts]
+    return bool(texts) and all(
+        parsed is not None and parsed[0][0] == "" and parsed[1][0] == name for parsed in ranges
     )
 
 
 def named_in(text: str) -> set[str]:
-    """The identifiers in a bound or a condition, among them all constants that it names."""
+    """Return the identifiers in a bound or condition, which include every constant that it refers to."""
     return set(re.findall(r"[^\W\d]\w*", text))
 
 
 def _written(text: str) -> tuple[BoundOf, BoundOf] | None:
-    """The two bounds of a text such as "0 .. max_ballot + 1", where they are so simple."""
+    """Parse a range such as "0 .. max_ballot + 1". Return None unless each side is a number, a name or a name
+    with an offset.
+    """
     sides = text.split(" .. ")
     if len(sides) != 2:
         return None
@@ -210,36 +217,36 @@ def _simple(text: str) -> BoundOf | None:
 
 
 def _types(declaration: Declaration) -> Iterator[FiniteType]:
-    """All types inside the state and the parameters."""
+    """Yield all types that occur in the state and in action parameters."""
     actions = (*declaration.initial, *declaration.actions)
     return _inside([declaration.state, *(one.type for action in actions for one in action.parameters)])
 
 
 def contains(kind: FiniteType, *classes: type[Any]) -> bool:
-    """Whether a type is of one of some classes, or has such a type inside."""
-    return any(isinstance(one, classes) for one in _inside([kind]))
+    """True if the type, or any type nested in it, is an instance of one of the classes."""
+    return any(isinstance(nested, classes) for nested in _inside([kind]))
 
 
 def _inside(kinds: Iterable[FiniteType]) -> Iterator[FiniteType]:
-    """Some types, and all types inside them."""
-    waiting = list(kinds)
+    """Yield the given types and all types nested in them."""
+    stack = list(kinds)
     seen: set[int] = set()
-    while waiting:
-        kind = waiting.pop()
+    while stack:
+        kind = stack.pop()
         if id(kind) in seen:
             continue
         seen.add(id(kind))
         yield kind
-        waiting += parts_of(kind)
+        stack += parts_of(kind)
 
 
 def parts_of(kind: FiniteType) -> list[FiniteType]:
-    """The types that a type is made of."""
-    found: list[FiniteType] = []
+    """Return the types directly nested in a type."""
+    parts: list[FiniteType] = []
     for name in ("options", "items", "fields"):
         for part in getattr(kind, name, ()):
-            found.append(part[1] if name == "fields" else part)
-    return found + [getattr(kind, name) for name in ("item", "key", "value") if hasattr(kind, name)]
+            parts.append(part[1] if name == "fields" else part)
+    return parts + [getattr(kind, name) for name in ("item", "key", "value") if hasattr(kind, name)]
 
 
 def _require_same_actions(declaration: Declaration, free: FreeConstants) -> None:

@@ -1,14 +1,16 @@
-"""Induction for any size: the largest part of some conjuncts that is proved to be inductive.
+"""Induction for any size: find the largest subset of the conjuncts that is provably inductive.
 
-Begins with all of them.  A conjunct whose claim is not proved is given up, and what rested on it is asked again.  That a
-claim is not proved does not say that it is false: counterexamples come from the prover for one size alone.
+The search starts with all conjuncts. A conjunct with an unproved claim is dropped, and the proofs that
+depended on it are redone. An unproved claim is not necessarily false: counterexamples come only from the
+fixed-size prover.
 
-Three things keep questions small:
+These measures keep the queries small:
 
-- A property that *follows* from the others in any state needs no claim about steps, and is never assumed.
-- Of a step that has to satisfy something itself, both states are known to satisfy the invariant.
-- What says that something exists is assumed only where the rest is not enough.
-- What the same claim follows from at one size is tried first.
+- A property that the others imply in every state is *derived*. It needs no consecution proof, and is not used
+  as an induction hypothesis.
+- A claim about a step property may assume the invariant in both states.
+- Hypotheses with quantifier alternation are added only if the simpler ones are not enough.
+- The unsat core of the same claim at a fixed size is tried first.
 """
 
 from __future__ import annotations
@@ -33,39 +35,41 @@ from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import Obligation
 
 Place = tuple[str, str]
-"""A conjunct and an action."""
+"""A (conjunct, action) pair."""
 
 
 @define
 class Induction:
-    """What came of it: the conjuncts that are left, and why others are not."""
+    """The result of induction: the conjuncts of the inductive invariant, and why the others were dropped."""
 
     invariant: list[str]
     follows: dict[str, list[Proved]] = field(factory=dict)
-    """Conjuncts that follow from others in any state, and in any successor that exceeds a bound."""
+    """The conjuncts that the others imply in every state, including successors that exceed a bound."""
     tried: set[str] = field(factory=set)
-    """Conjuncts of which it was asked whether they follow."""
+    """The conjuncts that have been tested for being derived."""
     undecided: dict[str, str] = field(factory=dict)
-    """Conjuncts that were given up, with the action and the reason."""
+    """The dropped conjuncts, each with the action and the reason."""
     proved: dict[Place, list[Proved]] = field(factory=dict)
     obligations: tuple[Obligation, ...] = ()
     bounds: tuple[str, ...] = ()
-    """The bounds that the proof does not look beyond, in words."""
+    """Descriptions of the bounds beyond which the proof says nothing."""
     unneeded: tuple[str, ...] = ()
-    """Lemmas of which nothing is known, since no goal rests on them."""
+    """The lemmas that were not checked, because no goal depends on them."""
 
     @property
     def proofs(self) -> list[Proved]:
-        """Every proof that the invariant rests on."""
-        mine = [one for (name, _), some in self.proved.items() if name in self.invariant for one in some]
+        """All proofs that the invariant depends on."""
+        inductive = [
+            proof for (name, _), proofs in self.proved.items() if name in self.invariant for proof in proofs
+        ]
         return [
-            *(one for name, some in self.follows.items() if name in self.invariant for one in some),
-            *mine,
+            *(proof for name, proofs in self.follows.items() if name in self.invariant for proof in proofs),
+            *inductive,
         ]
 
 
 class Inductor:
-    """Looks for the largest part of some conjuncts that it can prove to be inductive, as far as goals rest on it."""
+    """Finds the largest provably inductive subset of the conjuncts that the goals depend on."""
 
     def __init__(
         self,
@@ -78,154 +82,169 @@ class Inductor:
         self.session = session
         self.efforts = efforts
         self.guesses = guesses or {}
-        """For each conjunct and action some conjuncts from which its claim may follow."""
-        self._trying = efforts[0]
+        """For each (conjunct, action) pair, a set of hypotheses that is likely to suffice."""
+        self._current_efforts = efforts[0]
         self._boundary = claims.boundary()
 
     def largest(self, names: Sequence[str], goals: Sequence[str]) -> Induction:
-        """The largest part that is proved, of what some goals rest on; without goals, of everything.
+        """Return the largest provably inductive subset of the conjuncts that the goals need (all of them,
+        without goals).
 
-        Only where a goal is not among it, more effort is spent.  `well_defined` and `deadlock_freedom` may be among the
-        names.
+        The next effort level is tried only if a goal remains unproved. `names` may include `well_defined` and
+        `deadlock_freedom`.
         """
         self.session.begin("induction for any size", names, (INITIAL, *self.claims.actions))
-        found = Induction([])
+        result = Induction([])
         for efforts in self.efforts:
-            self._trying = efforts
-            found = Induction(list(names), found.follows, proved=found.proved)
-            while self._round(found, goals or names):
+            self._current_efforts = efforts
+            result = Induction(list(names), result.follows, proved=result.proved)
+            while self._round(result, goals or names):
                 pass
-            if set(goals) <= set(found.invariant) or self.session.out_of_budget():
+            if set(goals) <= set(result.invariant) or self.session.out_of_budget():
                 break
-        reached = self._reached(found, goals or names)
-        found.unneeded = tuple(name for name in found.invariant if name not in reached)
-        found.invariant = [name for name in found.invariant if name in reached]
-        found.obligations = tuple(self.session.obligations)
-        return found
+        reached = self._reached(result, goals or names)
+        result.unneeded = tuple(name for name in result.invariant if name not in reached)
+        result.invariant = [name for name in result.invariant if name in reached]
+        result.obligations = tuple(self.session.obligations)
+        return result
 
     def blame(self, name: str) -> str:
-        """Why solvers may not end on a conjunct; empty where there is no such reason."""
+        """Describe the quantifier alternation cycle that may make solvers diverge on a conjunct; empty if
+        there is none.
+        """
         if name not in self.claims.here:
             return ""
         assumed = [self.claims.hypothesis(name)]
-        around = [
-            sort.name for sort in cycle(edges([*assumed, *self.claims.model.signature.axioms(assumed)]))
-        ]
-        if not around:
+        sorts = [sort.name for sort in cycle(edges([*assumed, *self.claims.model.signature.axioms(assumed)]))]
+        if not sorts:
             return ""
-        return f"it leads from {' to '.join([*around, around[0]])}, on which solvers may not end"
+        return f"it leads from {' to '.join([*sorts, sorts[0]])}, on which solvers may not end"
 
-    # -- what is left after giving up --
+    # -- the fixpoint --
 
-    def _round(self, found: Induction, goals: Sequence[str]) -> bool:
-        """Ask once what goals rest on, and is not known to follow; whether something was given up."""
-        before = list(found.invariant)
-        waiting = sorted(goals, key=lambda name: not self._may_follow(name))
-        seen = set(waiting)
-        while waiting:
-            name = waiting.pop(0)
-            if name not in found.invariant:
+    def _round(self, result: Induction, goals: Sequence[str]) -> bool:
+        """Check every conjunct that the goals depend on and that has no valid proof. Return True if one was dropped."""
+        before = list(result.invariant)
+        worklist = sorted(goals, key=lambda name: not self._may_follow(name))
+        seen = set(worklist)
+        while worklist:
+            name = worklist.pop(0)
+            if name not in result.invariant:
                 continue
-            self._asked(found, name)
-            further = [one for one in found.invariant if one in self._needed(found, name) - seen]
-            waiting += further
-            seen.update(further)
-        return found.invariant != before
+            self._asked(result, name)
+            dependencies = [other for other in result.invariant if other in self._needed(result, name) - seen]
+            worklist += dependencies
+            seen.update(dependencies)
+        return result.invariant != before
 
-    def _reached(self, found: Induction, goals: Sequence[str]) -> set[str]:
-        """The goals, what they rest on, and what that rests on."""
-        reached, waiting = set(goals), list(goals)
-        while waiting:
-            new = self._needed(found, waiting.pop()) - reached
+    def _reached(self, result: Induction, goals: Sequence[str]) -> set[str]:
+        """Return the goals and their transitive dependencies."""
+        reached, worklist = set(goals), list(goals)
+        while worklist:
+            new = self._needed(result, worklist.pop()) - reached
             reached |= new
-            waiting += new
+            worklist += new
         return reached
 
-    def _needed(self, found: Induction, name: str) -> set[str]:
-        """What the proofs of one conjunct assume."""
-        follows = found.follows.get(name, [])
-        proofs = [one for (mine, _), some in found.proved.items() if mine == name for one in some]
-        return {other for one in (*follows, *([] if follows else proofs)) for other in one.condition.assumed}
+    def _needed(self, result: Induction, name: str) -> set[str]:
+        """Return the conjuncts that the proofs of one conjunct assume."""
+        follows = result.follows.get(name, [])
+        proofs = [
+            proof for (conjunct, _), group in result.proved.items() if conjunct == name for proof in group
+        ]
+        return {
+            other for proof in (*follows, *([] if follows else proofs)) for other in proof.condition.assumed
+        }
 
     def _may_follow(self, name: str) -> bool:
         return name in self.claims.here and self.claims.predicates[name].kind == "always"
 
-    def _asked(self, found: Induction, name: str) -> None:
-        """Ask whether a conjunct follows from others, or else whether all actions preserve it."""
-        if name in found.follows and not self._stands(found, found.follows[name]):
-            del found.follows[name]
-            found.tried.discard(name)
-        if name not in found.follows and name not in found.tried and self._may_follow(name):
-            found.tried.add(name)
-            self._follow(found, name)
+    def _asked(self, result: Induction, name: str) -> None:
+        """Prove that a conjunct is derived from the others, or else that it is inductive."""
+        if name in result.follows and not self._stands(result, result.follows[name]):
+            del result.follows[name]
+            result.tried.discard(name)
+        if name not in result.follows and name not in result.tried and self._may_follow(name):
+            result.tried.add(name)
+            self._follow(result, name)
         actions = (EVERY_STATE,) if name == DEADLOCK else (INITIAL, *self.claims.actions)
-        if name not in found.follows:
-            known = {action: found.proved.get((name, action)) for action in actions}
+        if name not in result.follows:
+            existing = {action: result.proved.get((name, action)) for action in actions}
             self._settle(
-                found, name, [one for one, by in known.items() if by is None or not self._stands(found, by)]
+                result,
+                name,
+                [
+                    action_name
+                    for action_name, proofs in existing.items()
+                    if proofs is None or not self._stands(result, proofs)
+                ],
             )
 
     @staticmethod
-    def _stands(found: Induction, proved: Iterable[Proved]) -> bool:
-        """Whether nothing that proofs rest on was given up."""
-        return all(set(one.condition.assumed) <= set(found.invariant) for one in proved)
+    def _stands(result: Induction, proved: Iterable[Proved]) -> bool:
+        """True if none of the proofs depends on a dropped conjunct."""
+        return all(set(proof.condition.assumed) <= set(result.invariant) for proof in proved)
 
-    def _follow(self, found: Induction, name: str) -> None:
-        """Find out whether a conjunct follows from others, none of which was found to follow itself."""
-        conditions = partial(self._conditions, found, without=name)
+    def _follow(self, result: Induction, name: str) -> None:
+        """Try to derive a conjunct from the conjuncts that are not themselves derived."""
+        conditions = partial(self._conditions, result, without=name)
         in_bounds = [conditions(self.claims.violated(name))]
         out_of_bounds = (
             [*conditions(exceeds), *conditions(violates)]
             for exceeds, violates in self.claims.violated_out_of_bounds(name)
         )
         proofs = []
-        for questions in (in_bounds, out_of_bounds):
+        for queries in (in_bounds, out_of_bounds):
             try:
-                with closing(self._answers(questions, QUICK)) as answers:
+                with closing(self._answers(queries, QUICK)) as answers:
                     for answer in answers:
                         if isinstance(answer, str):
                             return
                         proofs.append(answer)
             except Outside:
                 return
-        found.follows[name] = proofs
-        seconds = sum(one.seconds for one in proofs)
+        result.follows[name] = proofs
+        seconds = sum(proof.seconds for proof in proofs)
         self.session.settle(Obligation(name, EVERY_STATE, "proved", seconds, ("z3",)))
 
     # -- one conjunct --
 
-    def _settle(self, found: Induction, name: str, actions: Sequence[str]) -> None:
-        """Prove all claims of a conjunct about some actions; give it up at the first that is not proved."""
-        asked = cache(partial(self._questions, found, name))
+    def _settle(self, result: Induction, name: str, actions: Sequence[str]) -> None:
+        """Prove all claims of a conjunct for the given actions, and drop the conjunct at the first failure."""
+        queries_for = cache(partial(self._questions, result, name))
         with closing(
-            self._answers((one for action in actions for one in asked(action)[0]), self._trying)
+            self._answers(
+                (entry for action in actions for entry in queries_for(action)[0]), self._current_efforts
+            )
         ) as answers:
             for action in actions:
-                began, proved = self.session.seconds, []
-                questions, reason = asked(action)
-                for answer in islice(answers, len(questions)):
+                started, proved = self.session.seconds, []
+                queries, reason = queries_for(action)
+                for answer in islice(answers, len(queries)):
                     if isinstance(answer, str):
                         reason = answer
                         break
                     proved.append(answer)
-                if reason or len(proved) != len(questions):
-                    self._give_up(found, name, action, reason, self.session.seconds - began)
+                if reason or len(proved) != len(queries):
+                    self._give_up(result, name, action, reason, self.session.seconds - started)
                     return
-                found.proved[name, action] = proved
-                seconds = sum(one.seconds for one in proved)
+                result.proved[name, action] = proved
+                seconds = sum(entry.seconds for entry in proved)
                 self.session.settle(Obligation(name, action, "proved", seconds, ("z3",) if proved else ()))
 
-    def _give_up(self, found: Induction, name: str, action: str, reason: str, seconds: float) -> None:
-        found.invariant.remove(name)
-        found.undecided[name] = f"{action or 'the initial states'}: {reason}"
+    def _give_up(self, result: Induction, name: str, action: str, reason: str, seconds: float) -> None:
+        result.invariant.remove(name)
+        result.undecided[name] = f"{action or 'the initial states'}: {reason}"
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
-    def _questions(self, found: Induction, name: str, action: str) -> tuple[list[list[Condition]], str]:
-        """The conditions for each claim of a conjunct about an action; or none, and why."""
+    def _questions(self, result: Induction, name: str, action: str) -> tuple[list[list[Condition]], str]:
+        """Return the alternative conditions for each claim of a conjunct and action, or the reason why there
+        are none.
+        """
         try:
-            return [self._conditions(found, claim) for claim in self._claims(name, action)], ""
-        except Outside as outside:
-            return [], f"{outside} has no formula for any size"
+            return [self._conditions(result, claim) for claim in self._claims(name, action)], ""
+        except Outside as error:
+            return [], f"{error} has no formula for any size"
 
     def _answers(
         self, claims: Iterable[Sequence[Condition]], efforts: Sequence[Effort]
@@ -237,54 +256,56 @@ class Inductor:
             return self.claims.initially(name)
         return self.claims.no_deadlock() if name == DEADLOCK else self.claims.preserved(name, action)
 
-    def _conditions(self, found: Induction, claim: Claim, without: str = "") -> list[Condition]:
-        """The conditions, any of which proves a claim, the most likely one first.
+    def _conditions(self, result: Induction, claim: Claim, without: str = "") -> list[Condition]:
+        """Return alternative verification conditions for a claim, the most promising first. Any one of them
+        proves it.
 
-        To show that the conjunct `without` follows, no other that follows is assumed: the argument could be circular.
+        When deriving the conjunct `without`, no other derived conjunct is assumed, since that could be
+        circular.
         """
         if claim.action == INITIAL:
             return [Condition(claim, {})]
         uses_derived = claim.after is not None and not without
         assumed = {
             name: self.claims.hypothesis(name, claim.after)
-            for name in found.invariant
-            if name in self.claims.here and (uses_derived or name not in found.follows) and name != without
+            for name in result.invariant
+            if name in self.claims.here and (uses_derived or name not in result.follows) and name != without
         }
-        # No step leaves a state beyond the boundary, but it is judged.
-        is_judged_alone = claim.action == EVERY_STATE and claim.conjunct != DEADLOCK
-        inside = [] if is_judged_alone else self._boundary
+        # A state beyond the boundary has no successors, but its invariants are still checked.
+        is_state_claim = claim.action == EVERY_STATE and claim.conjunct != DEADLOCK
+        boundary = [] if is_state_claim else self._boundary
         conditions = []
         guess = self.guesses.get((claim.conjunct, claim.action))
         if guess is not None and claim.after is None and not without:
-            some = {name: self.claims.hypothesis(name) for name in guess if name in found.invariant}
-            conditions = [Condition(claim, some, inside)]
-        if uses_derived:  # what follows says most in the fewest words
-            some = {name: one for name, one in assumed.items() if name in found.follows}
-            conditions = [Condition(claim, some, inside)]
-        for most in sorted({0, *(turns(one) for one in assumed.values())}):
-            some = {name: one for name, one in assumed.items() if turns(one) <= most}
-            if not conditions or some != conditions[-1].assumed:
-                conditions.append(Condition(claim, some, inside))
+            hypotheses = {name: self.claims.hypothesis(name) for name in guess if name in result.invariant}
+            conditions = [Condition(claim, hypotheses, boundary)]
+        if uses_derived:  # derived properties are the most concise hypotheses
+            hypotheses = {name: formula for name, formula in assumed.items() if name in result.follows}
+            conditions = [Condition(claim, hypotheses, boundary)]
+        for max_depth in sorted({0, *(turns(formula) for formula in assumed.values())}):
+            hypotheses = {name: formula for name, formula in assumed.items() if turns(formula) <= max_depth}
+            if not conditions or hypotheses != conditions[-1].assumed:
+                conditions.append(Condition(claim, hypotheses, boundary))
         return conditions
 
-    def bounds_left(self, found: Induction) -> tuple[str, ...]:
-        """The bounds that initial states and actions are not proved to stay within, in words."""
-        left: dict[str, None] = {}
-        asked: deque[str] = deque()
+    def bounds_left(self, result: Induction) -> tuple[str, ...]:
+        """Describe the bounds that initial states and actions are not proved to stay within."""
+        exceeded: dict[str, None] = {}
+        pending: deque[str] = deque()
 
-        def questions() -> Iterator[list[Condition]]:
+        def queries() -> Iterator[list[Condition]]:
             for claim in self.claims.begins_beyond_boundary():
-                asked.append("an initial state may lie beyond the boundary")
-                yield self._conditions(found, claim)
+                pending.append("an initial state may lie beyond the boundary")
+                yield self._conditions(result, claim)
             for action in self.claims.actions:
-                for what, claim in self.claims.leaves_bounds(action):
-                    text = f"`{action}` may leave {what}"
-                    if text not in left:
-                        asked.append(text)
-                        yield self._conditions(found, claim)
+                for bound, claim in self.claims.leaves_bounds(action):
+                    text = f"`{action}` may leave {bound}"
+                    if text not in exceeded:
+                        pending.append(text)
+                        yield self._conditions(result, claim)
 
-        for answer in self._answers(questions(), QUICK):
-            text = asked.popleft()
+        for answer in self._answers(queries(), QUICK):
+            text = pending.popleft()
             if isinstance(answer, str):
-                left[text] = None
-        return tuple(left)
+                exceeded[text] = None
+        return tuple(exceeded)

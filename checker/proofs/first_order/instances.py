@@ -1,8 +1,8 @@
-"""Instances of a model with other values of its free constants.
+"""Instances of a model with other values for its free constants.
 
-Small instances are searched for counterexamples to what is not proved for any size.  They have equally many members of
-each sort, from 1 to 4, and 1 of some sorts and 2 of others: a property can be false for one run with two results, and
-true for two runs.  Larger instances cross-check what is proved.
+Small instances are searched for counterexamples to properties that were not proved for any size. Their sorts
+either all have the same size, from 1 to 4, or have a mix of sizes 1 and 2: a property can fail with one run
+and two results, yet hold with two runs. Larger instances cross-check the proved properties.
 """
 
 from __future__ import annotations
@@ -21,33 +21,33 @@ from checker.proofs.first_order.free_constants import FreeConstants
 from checker.temporal.refinement.abstract import abstracts_of
 
 SIZES = (1, 2, 3, 4)
-"""Numbers of members of each sort in small instances."""
+"""The sort sizes of the small instances."""
 
 MOST_SORTS = 3
-"""With more sorts than these, all have equally many members."""
+"""Mixed sizes are tried only for models with at most this many sorts."""
 
 MOST_GROWTH = 6
 """Maximum amount by which a constant of a larger instance exceeds that of the model."""
 
 MOST_TRIES = 64
-"""Maximum number of ways to grow that are tried for each amount."""
+"""Maximum number of combinations of increments that are tried for each amount of growth."""
 
 _PLACE = Place("a condition over constants", lambda: None)
 
 
 @frozen
 class SmallInstance:
-    """An instance; `size` is how many members each sort has, None where they differ."""
+    """A small instance. `size` is the common size of its sorts, or None if their sizes differ."""
 
     size: int | None
     declaration: Declaration
 
 
 def small_instances(declaration: Declaration, free: FreeConstants) -> Iterator[SmallInstance]:
-    """The small instances that the model allows, smaller ones first.  Free bounds keep their values."""
+    """Yield the small instances that the model accepts, smallest first. Free bounds keep their values."""
     equal = [(size,) * len(free.sizes) for size in SIZES]
     mixed = product((1, 2), repeat=len(free.sizes)) if len(free.sizes) <= MOST_SORTS else ()
-    for sizes in sorted({*equal, *mixed}, key=lambda one: (max(one, default=0), one)):
+    for sizes in sorted({*equal, *mixed}, key=lambda candidate: (max(candidate, default=0), candidate)):
         for instance in _with_each_quorum(declaration, free, dict(zip(free.sizes, sizes, strict=True))):
             yield SmallInstance(sizes[0] if len(set(sizes)) == 1 else None, instance)
 
@@ -55,20 +55,20 @@ def small_instances(declaration: Declaration, free: FreeConstants) -> Iterator[S
 def larger_instances(
     declaration: Declaration, free: FreeConstants, *, refined: bool
 ) -> Iterator[Declaration]:
-    """Ever larger instances: all sizes and free bounds grow by 1, by 2 and so on, as far as the model allows.
+    """Yield ever larger instances, growing the sizes and free bounds by 1, 2 and so on where the model accepts that.
 
-    With `refined`, the abstract models of its refinements must allow the constants too.
+    With `refined`, the abstract models of its refinements must accept the constants too.
     """
     names = (*free.sizes, *free.highest)
-    for most in range(1, MOST_GROWTH + 1):
-        growths = (growth for growth in product(range(most, -1, -1), repeat=len(names)) if most in growth)
+    for amount in range(1, MOST_GROWTH + 1):
+        growths = (growth for growth in product(range(amount, -1, -1), repeat=len(names)) if amount in growth)
         instances = (
             instance
             for growth in islice(growths, MOST_TRIES)
             for instance in _with_each_quorum(
                 declaration,
                 free,
-                {name: free.values[name] + more for name, more in zip(names, growth, strict=True)},
+                {name: free.values[name] + increment for name, increment in zip(names, growth, strict=True)},
             )
             if not refined or _has_abstract_models(instance)
         )
@@ -78,12 +78,14 @@ def larger_instances(
 def _with_each_quorum(
     declaration: Declaration, free: FreeConstants, changes: Mapping[str, int]
 ) -> Iterator[Declaration]:
-    """The model with some constants changed, for each admissible size of its quorums from 0 to the size of their sort."""
+    """Yield the model with the changed constants, once for each admissible combination of quorum sizes."""
     values = {**free.values, **changes}
-    for sizes in product(*(_quorum_sizes(values[kind.members]) for kind in free.quorums.values())):
+    for sizes in product(*(_quorum_sizes(values[family.members]) for family in free.quorums.values())):
         quorums = dict(zip(free.quorums, sizes, strict=True))
         try:
-            if not all(evaluate_condition(one, {**values, **quorums}, _PLACE) for one in free.conditions):
+            if not all(
+                evaluate_condition(condition, {**values, **quorums}, _PLACE) for condition in free.conditions
+            ):
                 continue
             instance = declare(evolve(cast(Any, declaration.model), **changes, **quorums))
         except (QuorateError, ValueError):  # outside the type of a constant, or refused by a validator
@@ -92,7 +94,7 @@ def _with_each_quorum(
 
 
 def _quorum_sizes(members: int) -> list[int]:
-    """All sizes of a subset, those nearest to a majority first: they are the typical ones."""
+    """Return all subset sizes, starting with those closest to a majority, which are the most typical."""
     return sorted(range(members + 1), key=lambda size: abs(size - members // 2 - 1))
 
 

@@ -1,13 +1,11 @@
-"""Many-sorted first-order logic: terms and formulas as immutable values, in negation normal form.
+"""Many-sorted first-order logic: immutable terms and formulas in negation normal form.
 
-The rules that it keeps:
+Invariants:
 
-- Formulas are made by `conj`, `disj`, `neg`, `exists` and `forall` alone.  These simplify; nothing else does.
-- Negation stands in front of atoms only.
-- The variables of a quantifier are named after its height, so two formulas that differ in the names of bound
-  variables are equal.  A variable that is not bound has a name of its own (`Variables`), and is never captured.
-
-Nothing here knows specs, their types, or solvers.
+- Compound formulas are built only by `conj`, `disj`, `neg`, `exists` and `forall`, which also simplify them.
+- Only atoms are negated.
+- Bound variables are named after the height of their quantifier, so alpha-equivalent formulas are equal. Free
+  variables have unique names (see `fresh`), so they are never captured.
 """
 
 from __future__ import annotations
@@ -23,7 +21,7 @@ from checker.lang.errors import InternalError
 
 @frozen
 class Sort:
-    """What a term may stand for; `of` is the Python class of its members, which tells sorts of one name apart."""
+    """A sort. `of` is the Python class of its members, which distinguishes sorts that have the same name."""
 
     name: str
     of: Any
@@ -31,9 +29,9 @@ class Sort:
 
 @frozen(cache_hash=True)
 class Symbol:
-    """A function, or with `result` None a relation.  Without arguments it is a constant.
+    """A function symbol, or a relation symbol if `result` is None. A function without arguments is a constant.
 
-    `label` tells symbols apart that have one name to show.
+    `label` distinguishes symbols that have the same display name.
     """
 
     name: str
@@ -51,7 +49,7 @@ class Variable:
 
     @property
     def free(self) -> frozenset[Variable]:
-        """The variables in a term."""
+        """The free variables of the term: just this variable."""
         return frozenset((self,))
 
 
@@ -68,7 +66,7 @@ class Apply:
 
     @property
     def sort(self) -> Sort:
-        """The sort of the value."""
+        """The sort of the term."""
         assert self.symbol.result is not None
         return self.symbol.result
 
@@ -77,7 +75,7 @@ Term = Variable | Apply
 
 
 class Formula:
-    """What all formulas have: their free variables, and how deep their quantifiers are nested."""
+    """Base class of formulas. `free` holds the free variables, and `height` is the quantifier nesting depth."""
 
     __slots__ = ()
     free: frozenset[Variable]
@@ -86,7 +84,7 @@ class Formula:
 
 @frozen(cache_hash=True)
 class Atom(Formula):
-    """A relation between terms; `equality` where `symbol` is None, and then there are two terms."""
+    """A possibly negated relation between terms. If `symbol` is None, it is an equality of two terms."""
 
     symbol: Symbol | None
     arguments: tuple[Term, ...]
@@ -100,7 +98,7 @@ class Atom(Formula):
 
 @frozen(cache_hash=True)
 class Junction(Formula):
-    """All of some formulas (`every`), or one of them; TRUE and FALSE are those without parts."""
+    """A conjunction (if `every`) or a disjunction. TRUE and FALSE are the empty ones."""
 
     every: bool
     parts: tuple[Formula, ...]
@@ -114,7 +112,7 @@ class Junction(Formula):
 
 @frozen(cache_hash=True)
 class Quantified(Formula):
-    """For all values of some variables (`every`), or for some of them."""
+    """A universally (if `every`) or existentially quantified formula."""
 
     every: bool
     variables: tuple[Variable, ...]
@@ -137,16 +135,16 @@ TRUE = Junction(True, ())
 FALSE = Junction(False, ())
 
 
-# -- truth values ---------------------------------------------------------------------------------
+# -- connectives - ---------------------------------------------------------------------------------
 
 
 def conj(parts: Iterable[Formula]) -> Formula:
-    """That all of them hold."""
+    """Return the simplified conjunction of the formulas."""
     return _joined(True, parts)
 
 
 def disj(parts: Iterable[Formula]) -> Formula:
-    """That one of them holds."""
+    """Return the simplified disjunction of the formulas."""
     return _joined(False, parts)
 
 
@@ -155,29 +153,33 @@ _Unsigned = tuple[Symbol | None, tuple[Term, ...]]
 
 
 def _joined(every: bool, parts: Iterable[Formula]) -> Formula:
-    found: dict[Formula, None] = {}
+    operands: dict[Formula, None] = {}
     signs: dict[_Unsigned, bool] = {}
     for part in parts:
         inner = part.parts if isinstance(part, Junction) and part.every == every else (part,)
-        for one in inner:
-            if isinstance(one, Junction) and not one.parts:  # the other constant, which decides
-                return one
+        for operand in inner:
+            if isinstance(operand, Junction) and not operand.parts:  # the absorbing constant
+                return operand
             if (
-                isinstance(one, Atom)
-                and signs.setdefault((one.symbol, one.arguments), one.positive) != one.positive
+                isinstance(operand, Atom)
+                and signs.setdefault((operand.symbol, operand.arguments), operand.positive)
+                != operand.positive
             ):
                 return FALSE if every else TRUE
-            found[one] = None
-    if signs and len(signs) < len(found):
-        shorter = [_given(one, signs) for one in found]
-        if any(one is None or one not in found for one in shorter):
-            return _joined(every, (one for one in shorter if one is not None))
-    kept = tuple(found)
+            operands[operand] = None
+    if signs and len(signs) < len(operands):
+        simplified = [_given(operand, signs) for operand in operands]
+        if any(operand is None or operand not in operands for operand in simplified):
+            return _joined(every, (operand for operand in simplified if operand is not None))
+    kept = tuple(operands)
     return kept[0] if len(kept) == 1 else Junction(every, kept)
 
 
 def _given(formula: Formula, signs: Mapping[_Unsigned, bool]) -> Formula | None:
-    """A part of a junction, where others are atoms: `p and (q or not p)` is `p and q`, `p and (q or p)` is `p`."""
+    """Simplify a nested junction using its sibling atoms; return None if they absorb it.
+
+    For example, `p and (q or not p)` becomes `p and q`, and `p and (q or p)` becomes `p`.
+    """
     if not isinstance(formula, Junction):
         return formula
     kept = []
@@ -194,7 +196,7 @@ def _given(formula: Formula, signs: Mapping[_Unsigned, bool]) -> Formula | None:
 
 
 def neg(formula: Formula) -> Formula:
-    """That it does not hold."""
+    """Return the negation of a formula, pushed down to the atoms."""
     match formula:
         case Atom():
             return Atom(formula.symbol, formula.arguments, not formula.positive)
@@ -206,34 +208,34 @@ def neg(formula: Formula) -> Formula:
 
 
 def parts(formula: Formula) -> tuple[Formula, ...]:
-    """The formulas that all have to hold where one does."""
+    """Return the top-level conjuncts of a formula."""
     return formula.parts if isinstance(formula, Junction) and formula.every else (formula,)
 
 
 def alternatives(formula: Formula) -> tuple[Formula, ...]:
-    """The formulas of which one has to hold where it does."""
+    """Return the top-level disjuncts of a formula."""
     return formula.parts if isinstance(formula, Junction) and not formula.every else (formula,)
 
 
-def implies(given: Formula, then: Formula) -> Formula:
-    """That one holds where the other does."""
-    return disj((neg(given), then))
+def implies(premise: Formula, conclusion: Formula) -> Formula:
+    """Return the formula that `premise` implies `conclusion`."""
+    return disj((neg(premise), conclusion))
 
 
 def iff(left: Formula, right: Formula) -> Formula:
-    """That both hold or neither does."""
+    """Return the formula that `left` and `right` are equivalent."""
     if left == right:
         return TRUE
     return conj((implies(left, right), implies(right, left)))
 
 
 def same(left: Term, right: Term) -> Formula:
-    """That two terms stand for the same."""
+    """Return the formula that two terms are equal."""
     return TRUE if left == right else Atom(None, (left, right))
 
 
 def holds(symbol: Symbol, *arguments: Term) -> Formula:
-    """That a relation holds."""
+    """Return the atom that applies a relation to the arguments."""
     return Atom(symbol, arguments)
 
 
@@ -241,56 +243,57 @@ def holds(symbol: Symbol, *arguments: Term) -> Formula:
 
 
 def forall(variables: Iterable[Variable], body: Formula) -> Formula:
-    """That it holds for all values of some variables."""
+    """Return the universal quantification of `body`, simplified like `exists`."""
     return neg(exists(variables, neg(body)))
 
 
 def exists(variables: Iterable[Variable], body: Formula) -> Formula:
-    """That it holds for some values of some variables.
+    """Return the existential quantification of `body`.
 
-    A variable that must equal a term gives way to the term.  What does not depend on variables stands outside.
+    A variable that must equal a term is replaced by that term (the one-point rule), and subformulas that do
+    not use a variable are moved out of its scope (miniscoping).
     """
-    wanted = [one for one in variables if one in body.free]
-    if not wanted:
+    used = [entry for entry in variables if entry in body.free]
+    if not used:
         return body
     if isinstance(body, Junction) and not body.every:
-        return disj(exists(wanted, part) for part in body.parts)
+        return disj(exists(used, part) for part in body.parts)
     parts = body.parts if isinstance(body, Junction) else (body,)
     for place, part in enumerate(parts):
-        point = _point(part, wanted)
+        point = _point(part, used)
         if point is not None:
-            rest = conj(substitute(one, dict([point])) for one in (*parts[:place], *parts[place + 1 :]))
-            return exists([one for one in wanted if one != point[0]], rest)
-    return conj(_bound(group, conj(held)) for group, held in _groups(wanted, parts))
+            rest = conj(substitute(entry, dict([point])) for entry in (*parts[:place], *parts[place + 1 :]))
+            return exists([entry for entry in used if entry != point[0]], rest)
+    return conj(_bound(group, conj(conjuncts)) for group, conjuncts in _groups(used, parts))
 
 
-def _point(part: Formula, wanted: Sequence[Variable]) -> tuple[Variable, Term] | None:
-    """A variable and the term that it must equal."""
+def _point(part: Formula, variables: Sequence[Variable]) -> tuple[Variable, Term] | None:
+    """If the formula equates one of the variables with a term that does not contain it, return both."""
     if not isinstance(part, Atom) or part.symbol is not None or not part.positive:
         return None
     left, right = part.arguments
-    for one, other in ((left, right), (right, left)):
-        if isinstance(one, Variable) and one in wanted and one not in other.free:
-            return one, other
+    for variable, term in ((left, right), (right, left)):
+        if isinstance(variable, Variable) and variable in variables and variable not in term.free:
+            return variable, term
     return None
 
 
 def _groups(
     wanted: Sequence[Variable], parts: Sequence[Formula]
 ) -> Iterator[tuple[list[Variable], list[Formula]]]:
-    """Parts that share no variable with each other, each group with its variables."""
+    """Partition the conjuncts into groups that share no quantified variable. Yield each group with its variables."""
     groups: list[tuple[set[Variable], list[Formula]]] = []
     for part in parts:
         own = part.free.intersection(wanted)
         joined: tuple[set[Variable], list[Formula]] = (set(own), [])
-        for group in [one for one in groups if one[0] & own]:
+        for group in [entry for entry in groups if entry[0] & own]:
             groups.remove(group)
             joined[0].update(group[0])
             joined[1].extend(group[1])
         joined[1].append(part)
         groups.append(joined)
-    for variables, held in groups:
-        yield [one for one in wanted if one in variables], held
+    for variables, conjuncts in groups:
+        yield [entry for entry in wanted if entry in variables], conjuncts
 
 
 def _bound(variables: Sequence[Variable], body: Formula) -> Formula:
@@ -302,23 +305,25 @@ def _bound(variables: Sequence[Variable], body: Formula) -> Formula:
         more, inner = opened(body)
         return exists((*variables, *more), inner)
     height = body.height + 1
-    named = {one: Variable(f"{height}.{place}", one.sort) for place, one in enumerate(variables)}
-    found = Quantified(False, tuple(named.values()), substitute(body, named))
-    if found.height != height:  # then a quantifier further out could have the same names
-        raise InternalError(f"a formula has changed its height by other names: {body}")
-    return found
+    renaming = {
+        variable: Variable(f"{height}.{place}", variable.sort) for place, variable in enumerate(variables)
+    }
+    quantified = Quantified(False, tuple(renaming.values()), substitute(body, renaming))
+    if quantified.height != height:  # an enclosing quantifier could then reuse the same names
+        raise InternalError(f"renaming bound variables changed the height of a formula: {body}")
+    return quantified
 
 
 def substitute(formula: Formula, values: Mapping[Variable, Term]) -> Formula:
-    """The formula with terms in place of free variables."""
+    """Replace free variables in a formula by terms."""
     if formula.free.isdisjoint(values):
         return formula
     match formula:
         case Atom(symbol=None):
-            left, right = (replaced(one, values) for one in formula.arguments)
+            left, right = (replaced(argument, values) for argument in formula.arguments)
             return same(left, right) if formula.positive else neg(same(left, right))
         case Atom():
-            terms = tuple(replaced(one, values) for one in formula.arguments)
+            terms = tuple(replaced(argument, values) for argument in formula.arguments)
             return Atom(formula.symbol, terms, formula.positive)
         case Junction():
             return _joined(formula.every, (substitute(part, values) for part in formula.parts))
@@ -328,72 +333,72 @@ def substitute(formula: Formula, values: Mapping[Variable, Term]) -> Formula:
 
 
 def _requantified(formula: Quantified, body: Formula) -> Formula:
-    """The quantifier with another body, which may have become simpler."""
+    """Rebuild a quantifier around a new body, simplifying it again."""
     if body == formula.body:
         return formula
-    named = {one: fresh(one.sort) for one in formula.variables}
+    renaming = {variable: fresh(variable.sort) for variable in formula.variables}
     join = forall if formula.every else exists
-    return join(named.values(), substitute(body, named))
+    return join(renaming.values(), substitute(body, renaming))
 
 
 def replaced(term: Term, values: Mapping[Variable, Term]) -> Term:
-    """The term with terms in place of variables."""
+    """Replace variables in a term by terms."""
     if isinstance(term, Variable):
         return values.get(term, term)
     if term.free.isdisjoint(values):
         return term
-    return Apply(term.symbol, tuple(replaced(one, values) for one in term.arguments))
+    return Apply(term.symbol, tuple(replaced(argument, values) for argument in term.arguments))
 
 
 def opened(formula: Quantified) -> tuple[tuple[Variable, ...], Formula]:
-    """The variables of a quantifier under names of their own, and its body."""
-    named = {one: fresh(one.sort) for one in formula.variables}
-    return tuple(named.values()), substitute(formula.body, named)
+    """Open a quantifier: return fresh variables for its bound ones, and its body in terms of them."""
+    renaming = {variable: fresh(variable.sort) for variable in formula.variables}
+    return tuple(renaming.values()), substitute(formula.body, renaming)
 
 
 _numbers = count(1)
 
 
 def fresh(sort: Sort) -> Variable:
-    """A variable that no formula has."""
+    """Return a variable that occurs in no existing formula."""
     return Variable(f"?{next(_numbers)}", sort)
 
 
-# -- looking through formulas -------------------------------------------------------------------------
+# -- traversal --------------- -------------------------------------------------------------------------
 
 
 def symbols(formulas: Iterable[Formula]) -> dict[Symbol, None]:
-    """The symbols in some formulas, in the order in which they come."""
-    found: dict[Symbol, None] = {}
+    """Return the symbols in the formulas, in order of first occurrence."""
+    used: dict[Symbol, None] = {}
     seen: set[Formula] = set()
-    waiting = list(formulas)[::-1]
-    while waiting:
-        one = waiting.pop()
-        if one in seen:
+    stack = list(formulas)[::-1]
+    while stack:
+        formula = stack.pop()
+        if formula in seen:
             continue
-        seen.add(one)
-        match one:
+        seen.add(formula)
+        match formula:
             case Atom():
-                if one.symbol is not None:
-                    found[one.symbol] = None
-                for term in one.arguments:
-                    found.update(_in_term(term))
+                if formula.symbol is not None:
+                    used[formula.symbol] = None
+                for term in formula.arguments:
+                    used.update(_in_term(term))
             case Junction():
-                waiting.extend(reversed(one.parts))
+                stack.extend(reversed(formula.parts))
             case Quantified():
-                waiting.append(one.body)
-    return found
+                stack.append(formula.body)
+    return used
 
 
 def _in_term(term: Term) -> dict[Symbol, None]:
     if isinstance(term, Variable):
         return {}
-    found: dict[Symbol, None] = {term.symbol: None}
-    for one in term.arguments:
-        found.update(_in_term(one))
-    return found
+    used: dict[Symbol, None] = {term.symbol: None}
+    for argument in term.arguments:
+        used.update(_in_term(argument))
+    return used
 
 
 def in_order(variables: Iterable[Variable]) -> list[Variable]:
-    """Variables in an order that is the same in every run: that in which they were made."""
-    return sorted(variables, key=lambda one: (len(one.name), one.name))
+    """Sort variables in order of creation, which is deterministic."""
+    return sorted(variables, key=lambda variable: (len(variable.name), variable.name))

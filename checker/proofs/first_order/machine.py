@@ -1,10 +1,11 @@
-"""The evaluator: what each node of the IR means for a model of any size.
+"""The first-order evaluator: gives each IR expression a meaning in a model of any size.
 
-`Machine.value` gives the value of an expression whose variables have values.  Where evaluating it is stuck, the
-formula for that is gathered in `Machine.stuck`, and what the value says there means nothing.  Of quantifiers that
-stop early, `stuck` takes in what a later round would do: so it may say too much, and never too little.
+`Evaluator.value` returns the symbolic value of an expression. Evaluation is *stuck* where the Python code
+would raise. `Evaluator.stuck` accumulates the formula for that, and the value is unspecified under it. It
+ignores short-circuiting in quantifiers, so it may over-approximate, but never under-approximates.
 
-The rows are in `scalars`, `collections` and `ranging`; a test fails while one is missing.
+The handlers for the node classes are in `scalars`, `collections` and `iteration`; a test checks that none is
+missing.
 """
 
 from __future__ import annotations
@@ -29,47 +30,49 @@ T = TypeVar("T")
 
 
 def expect(cls: type[T], value: Value) -> T:
-    """A value in the representation that a rule needs.  Raises `Outside` for any other, so that no rule guesses."""
+    """Return the value if it has the representation that a handler needs; otherwise raise `Unsupported`."""
     if not isinstance(value, cls):
         raise Outside("this use of a value that may be of several types or lengths")
     return value
 
 
 class Machine:
-    """Evaluates the expressions of one program."""
+    """Evaluates the expressions of one program into first-order formulas."""
 
     def __init__(
-        self, program: Program, free: FreeConstants, signature: Signature, rows: dict[type[Any], Row]
+        self, program: Program, free: FreeConstants, signature: Signature, handlers: dict[type[Any], Row]
     ) -> None:
         self.free = free
         self.signature = signature
         self.constants = {name: (kind, value) for name, kind, value in program.constants}
         self.functions = {function.name: function for function in program.functions}
         self.stuck: Formula = FALSE
-        self._rows = rows
+        self._handlers = handlers
 
     def value(self, node: Expr, env: Environment) -> Value:
-        """The value of an expression.  Raises `Nowhere` where it has none, and `Outside` where there is no formula."""
+        """Return the value of an expression. Raises `AlwaysStuck` if it has none, and `Unsupported` if it has
+        no encoding.
+        """
         try:
-            return self._rows[type(node)](self, node, env)
-        except Outside as outside:
-            outside.at = outside.at or node.at
+            return self._handlers[type(node)](self, node, env)
+        except Outside as error:
+            error.at = error.at or node.at
             raise
 
     def truth(self, node: Expr, env: Environment) -> Formula:
-        """The condition under which an expression holds."""
+        """Return the formula for a Boolean expression."""
         return expect(Formula, self.value(node, env))
 
     def fail(self, condition: Formula) -> None:
-        """Note that evaluation is stuck where the condition holds."""
+        """Record that evaluation is stuck when `condition` holds."""
         self.stuck = disj((self.stuck, condition))
 
     def under(
         self, condition: Formula, node: Expr, env: Environment, variables: Sequence[Variable] = ()
     ) -> Value | None:
-        """The value of an expression that is evaluated only where the condition holds, for each value of the variables.
+        """Evaluate an expression under a path condition, for all values of `variables`.
 
-        None where nothing evaluates it, or it is stuck for certain.
+        Returns None if the condition is false or the expression is always stuck.
         """
         if condition == FALSE:
             return None
@@ -83,9 +86,9 @@ class Machine:
     def truth_under(
         self, condition: Formula, node: Expr, env: Environment, variables: Sequence[Variable] = ()
     ) -> Formula:
-        """Whether an expression holds that is evaluated only where the condition holds; false where it has no value."""
-        found = self.under(condition, node, env, variables)
-        return FALSE if found is None else expect(Formula, found)
+        """Evaluate a Boolean expression under a path condition. Returns FALSE if it has no value."""
+        result = self.under(condition, node, env, variables)
+        return FALSE if result is None else expect(Formula, result)
 
     @contextmanager
     def _gathering(self, condition: Formula, variables: Sequence[Variable]) -> Iterator[None]:
@@ -100,7 +103,9 @@ class Machine:
 
     @contextmanager
     def again(self) -> Iterator[None]:
-        """Where an expression is evaluated a second time, what is stuck has been noted."""
+        """Discard the stuck conditions of the block, which re-evaluates an expression whose conditions are
+        already recorded.
+        """
         before = self.stuck
         try:
             yield

@@ -1,6 +1,6 @@
-"""Comparing and adding integers, of which formulas know the order alone.
+"""Compare and add integers, which the encoding treats as an uninterpreted total order.
 
-A number is a term and what is added to it, so that `b + 1 <= c` is `b < c` and needs no sum.
+A number is a term plus a constant offset, so `b + 1 <= c` becomes `b < c` and needs no arithmetic.
 """
 
 from __future__ import annotations
@@ -13,89 +13,99 @@ from checker.proofs.first_order.signature import NEXT, PRIOR, Signature, at_most
 from checker.proofs.first_order.values import Number
 
 FAR = 4
-"""Numbers further apart than this have no formula."""
+"""The largest constant offset from a term that can be encoded."""
 
 Compare = Callable[[Signature, Term | None, int, Term | None, int], Formula]
 
 
 def less_equal(signature: Signature, left: Number, right: Number) -> Formula:
-    """Whether one number is less than another, or equal."""
+    """Return the formula `left <= right`."""
     return _by_cases(signature, left, right, _less_equal)
 
 
 def equal(signature: Signature, left: Number, right: Number) -> Formula:
-    """Whether two numbers are the same."""
+    """Return the formula `left == right`."""
     return _by_cases(signature, left, right, _equal)
 
 
-def plus(left: Number, added: int) -> Number:
-    """The number with a known number added."""
-    return Number(tuple((condition, term, more + added) for condition, term, more in left.cases))
+def plus(left: Number, addend: int) -> Number:
+    """Add a constant to a number."""
+    return Number(tuple((condition, term, offset + addend) for condition, term, offset in left.cases))
 
 
 def total(left: Number, right: Number, sign: int = 1) -> Number:
-    """The sum of two numbers, or with -1 their difference, of which one is known case by case."""
+    """Return `left + sign * right`. One operand (the right one, for subtraction) must be constant in each of
+    its cases.
+    """
     if any(term is not None for _, term, _ in right.cases):
         if sign == -1 or any(term is not None for _, term, _ in left.cases):
             raise Outside("the sum of two numbers of the state")
         left, right = right, left
     return Number(
         tuple(
-            (both, term, more + sign * further)
-            for here, term, more in left.cases
-            for there, _, further in right.cases
-            if (both := conj((here, there))) != FALSE
+            (both, term, left_offset + sign * right_offset)
+            for left_condition, term, left_offset in left.cases
+            for right_condition, _, right_offset in right.cases
+            if (both := conj((left_condition, right_condition))) != FALSE
         )
     )
 
 
-def term_of(signature: Signature, term: Term | None, added: int) -> Term:
-    """One term for a number."""
+def term_of(signature: Signature, term: Term | None, offset: int) -> Term:
+    """Return a single term for `term + offset`, using the successor and predecessor functions."""
     if term is None:
-        return signature.numeral(added)
-    if abs(added) > FAR:
-        raise Outside(f"a number that is {abs(added)} away from another")
-    for _ in range(abs(added)):
-        term = Apply(NEXT if added > 0 else PRIOR, (term,))
+        return signature.numeral(offset)
+    if abs(offset) > FAR:
+        raise Outside(f"a number that is {abs(offset)} away from another")
+    for _ in range(abs(offset)):
+        term = Apply(NEXT if offset > 0 else PRIOR, (term,))
     return term
 
 
 def _by_cases(signature: Signature, left: Number, right: Number, compare: Compare) -> Formula:
     return disj(
-        conj((here, there, compare(signature, one, more, other, further)))
-        for here, one, more in left.cases
-        for there, other, further in right.cases
+        conj(
+            (
+                left_condition,
+                right_condition,
+                compare(signature, left_term, left_offset, right_term, right_offset),
+            )
+        )
+        for left_condition, left_term, left_offset in left.cases
+        for right_condition, right_term, right_offset in right.cases
     )
 
 
 def _less_equal(
-    signature: Signature, left: Term | None, more: int, right: Term | None, further: int
+    signature: Signature, left: Term | None, left_offset: int, right: Term | None, right_offset: int
 ) -> Formula:
     if left == right:
-        return TRUE if more <= further else FALSE
+        return TRUE if left_offset <= right_offset else FALSE
     if left is None:
-        return at_most(signature.numeral(more - further), _some(right))
+        return at_most(signature.numeral(left_offset - right_offset), _some(right))
     if right is None:
-        return at_most(left, signature.numeral(further - more))
-    if more == further + 1:
+        return at_most(left, signature.numeral(right_offset - left_offset))
+    if left_offset == right_offset + 1:
         return neg(at_most(right, left))
-    ahead = more - further
-    if ahead > 0:
-        return at_most(term_of(signature, left, ahead), right)
-    return at_most(left, term_of(signature, right, -ahead))
+    difference = left_offset - right_offset
+    if difference > 0:
+        return at_most(term_of(signature, left, difference), right)
+    return at_most(left, term_of(signature, right, -difference))
 
 
-def _equal(signature: Signature, left: Term | None, more: int, right: Term | None, further: int) -> Formula:
+def _equal(
+    signature: Signature, left: Term | None, left_offset: int, right: Term | None, right_offset: int
+) -> Formula:
     if left == right:
-        return TRUE if more == further else FALSE
+        return TRUE if left_offset == right_offset else FALSE
     if left is None:
-        return same(_some(right), signature.numeral(more - further))
+        return same(_some(right), signature.numeral(left_offset - right_offset))
     if right is None:
-        return same(left, signature.numeral(further - more))
-    ahead = more - further
-    if ahead > 0:
-        return same(right, term_of(signature, left, ahead))
-    return same(left, term_of(signature, right, -ahead))
+        return same(left, signature.numeral(right_offset - left_offset))
+    difference = left_offset - right_offset
+    if difference > 0:
+        return same(right, term_of(signature, left, difference))
+    return same(left, term_of(signature, right, -difference))
 
 
 def _some(term: Term | None) -> Term:

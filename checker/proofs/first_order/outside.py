@@ -1,4 +1,4 @@
-"""Errors for expressions that have no first-order translation, with the location and what to write instead."""
+"""Exceptions for expressions that have no first-order encoding, or no value."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ INSTEAD = "Leave out --any-size, which proves it for the sizes that the constant
 
 
 class Outside(Exception):
-    """Raised for an expression that has no formula for any size; `at` is known once an expression is."""
+    """Raised for an expression that has no first-order encoding. The evaluator fills in the location `at`."""
 
     def __init__(self, what: str, instead: str = INSTEAD, at: Location | None = None) -> None:
         super().__init__(what)
@@ -19,7 +19,7 @@ class Outside(Exception):
         self.at = at
 
     def error(self, about: str) -> SpecError:
-        """As a mistake to show; `about` names what the expression is a part of."""
+        """Convert to a user-facing error. `about` names the action or property that contains the expression."""
         return SpecError(
             CODE,
             f"{self.what} has no formula for any size",
@@ -30,4 +30,4 @@ class Outside(Exception):
 
 
 class Nowhere(Exception):
-    """Raised where evaluating an expression is stuck whatever its variables are."""
+    """Raised when evaluating an expression is stuck for all values of its variables."""

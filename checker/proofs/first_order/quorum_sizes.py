@@ -1,9 +1,9 @@
-"""What the constants of a model say of its quorums: which kinds meet, and how many members each has at least.
+"""Derive facts about quorums from a model's constants: which families intersect, and their minimum sizes.
 
-A quorum is a smallest majority of a sort, or a set of as many members as a constant says.  Two kinds of quorum meet if
-their sizes add up to more than there are members.  Z3 is asked whether that follows from the conditions that the model
-declares (`Provided`), for all integers.  So an axiom that rests on it holds in every instance that satisfies the
-conditions, and a proof is about no others.
+A quorum is a minimal majority of a sort, or a subset whose size is a constant. Two families intersect if
+their sizes add up to more than the size of the sort. Z3 checks that this follows, for all integers, from the
+model's `Provided` conditions. So the resulting axioms hold in every instance that satisfies those conditions,
+and the proof covers only such instances.
 """
 
 from __future__ import annotations
@@ -19,54 +19,57 @@ from checker.proofs.first_order.outside import CODE
 from checker.proofs.solvers.z3_first_order import Refuting
 
 STEPS = 200_000
-"""Steps of Z3 for one question; those that are of use take a few hundred."""
+"""Z3's step limit for one query. Queries that succeed take a few hundred steps."""
 
 MOST_MEMBERS = 8
-"""So many members at most are said to be in each quorum."""
+"""The largest lower bound on a quorum's size that an axiom states."""
 
 
 @frozen
 class Quorums:
-    """A kind of quorum: the constant that is the number of members, or none for the smallest majorities."""
+    """A family of quorums. `size` names the constant that is their size, and is empty for minimal majorities."""
 
     members: str
-    """The constant that is the size of the sort."""
+    """The name of the constant that is the size of the sort."""
     size: str = ""
 
 
 @define(eq=False)
 class QuorumSizes:
-    """What follows for the sizes of quorums from conditions over the constants.
+    """Proves facts about quorum sizes from the conditions on the constants.
 
-    `lowest` has the free constants, each with its least value; `fixed` the values of all others.
+    `lowest` maps each free constant to its minimum value, and `fixed` holds the values of the other
+    constants.
     """
 
     conditions: Sequence[str] = ()
     lowest: Mapping[str, int | None] = field(factory=dict)
     fixed: Mapping[str, Any] = field(factory=dict)
-    _known: dict[str, bool] = field(factory=dict)
+    _cache: dict[str, bool] = field(factory=dict)
 
-    def meet(self, one: Quorums, other: Quorums) -> bool:
-        """Whether any two quorums of these kinds have a member in common."""
-        if one == other == Quorums(one.members):
+    def meet(self, first: Quorums, second: Quorums) -> bool:
+        """True if every quorum of the first family provably intersects every quorum of the second."""
+        if first == second == Quorums(first.members):
             return True
-        return self._follows(f"(> (+ {_size(one)} {_size(other)}) |{one.members}|)")
+        return self._follows(f"(> (+ {_size(first)} {_size(second)}) |{first.members}|)")
 
     def exist(self, quorums: Quorums) -> bool:
-        """Whether there are always enough members for a quorum."""
+        """True if the sort provably has enough members for a quorum."""
         return not quorums.size or self._follows(f"(<= {_size(quorums)} |{quorums.members}|)")
 
     def least(self, quorums: Quorums) -> int:
-        """How many members each quorum has at least, as far as it is of use: a majority has one in any case."""
+        """Return a proved lower bound on the size of a quorum, up to `MAX_MEMBERS`. A majority has at least
+        one member.
+        """
         if not self.conditions:
             return 1
-        found = 0
-        while found < MOST_MEMBERS and self._follows(f"(>= {_size(quorums)} {found + 1})"):
-            found += 1
-        return found
+        bound = 0
+        while bound < MOST_MEMBERS and self._follows(f"(>= {_size(quorums)} {bound + 1})"):
+            bound += 1
+        return bound
 
     def _follows(self, claim: str) -> bool:
-        if claim not in self._known:
+        if claim not in self._cache:
             lines = [f"(declare-const |{name}| Int)" for name in self.lowest]
             lines += [
                 f"(assert (>= |{name}| {_number(least)}))"
@@ -74,15 +77,16 @@ class QuorumSizes:
                 if least is not None
             ]
             for name in self.lowest:  # a smallest majority of n has n // 2 + 1 members
-                most = _size(Quorums(name))
-                lines += [f"(declare-const {most} Int)", f"(assert (< |{name}| (* 2 {most})))"]
-                lines.append(f"(assert (<= (* 2 {most}) (+ |{name}| 2)))")
+                majority = _size(Quorums(name))
+                lines += [f"(declare-const {majority} Int)", f"(assert (< |{name}| (* 2 {majority})))"]
+                lines.append(f"(assert (<= (* 2 {majority}) (+ |{name}| 2)))")
             lines += [
-                f"(assert {_said(ast.parse(one, mode='eval').body, self.fixed)})" for one in self.conditions
+                f"(assert {_said(ast.parse(condition, mode='eval').body, self.fixed)})"
+                for condition in self.conditions
             ]
             answer = Refuting("\n".join([*lines, f"(assert (not {claim}))"]), steps=STEPS).answer()
-            self._known[claim] = answer.status == "unsat"
-        return self._known[claim]
+            self._cache[claim] = answer.status == "unsat"
+        return self._cache[claim]
 
 
 def _size(quorums: Quorums) -> str:
@@ -101,7 +105,7 @@ _OPERATORS: dict[type[ast.AST], str] = {
 
 
 def _said(node: ast.expr, fixed: Mapping[str, Any]) -> str:
-    """A condition over constants in SMT-LIB 2."""
+    """Translate a condition over constants to SMT-LIB 2."""
     match node:
         case ast.Constant(value=bool() as value):
             return "true" if value else "false"

@@ -1,4 +1,4 @@
-"""Rows of the evaluator for quantifiers, comprehensions, aggregates and loops."""
+"""First-order handlers for quantifiers, comprehensions, aggregates and loops."""
 
 from __future__ import annotations
 
@@ -37,10 +37,11 @@ from checker.proofs.first_order.values import Items, Many, Number, Size, Table, 
 
 @frozen
 class Chosen:
-    """One way through qualifiers: for all values of the variables for which the condition holds.
+    """One symbolic binding of a list of qualifiers, for all values of `variables` that satisfy `condition`.
 
-    `told_apart` are the values that tell choices apart; None where a sequence may hold an item twice.
-    `ordered` says of each `for` whether it ranges over a sequence of known length.  Then the index tells its choices apart.
+    `identity` holds the values that distinguish one iteration from another; it is None if a sequence may
+    contain duplicates. `ordered` says for each `for` whether it ranges over a sequence of known length, in
+    which case the index identifies the iteration.
     """
 
     variables: tuple[Variable, ...]
@@ -51,32 +52,37 @@ class Chosen:
 
 
 def ranging(m: Machine, qualifiers: Sequence[Qualifier], env: Environment) -> list[Chosen]:
-    """All ways through qualifiers."""
-    ways = [Chosen((), TRUE, env)]
+    """Return all symbolic bindings of the qualifiers."""
+    bindings = [Chosen((), TRUE, env)]
     for qualifier in qualifiers:
-        ways = [longer for way in ways for longer in _further(m, qualifier, way) if longer.condition != FALSE]
-    if len({way.ordered for way in ways}) > 1:  # an index and an item would be compared as if they were alike
-        return [evolve(way, told_apart=None) for way in ways]
-    return ways
+        bindings = [
+            extended
+            for binding in bindings
+            for extended in _further(m, qualifier, binding)
+            if extended.condition != FALSE
+        ]
+    if len({binding.ordered for binding in bindings}) > 1:  # avoid comparing an index with an item
+        return [evolve(binding, told_apart=None) for binding in bindings]
+    return bindings
 
 
-def _further(m: Machine, qualifier: Qualifier, way: Chosen) -> list[Chosen]:
+def _further(m: Machine, qualifier: Qualifier, binding: Chosen) -> list[Chosen]:
     if isinstance(qualifier, Where):
-        test = m.truth_under(way.condition, qualifier.test, way.env, way.variables)
-        return [evolve(way, condition=conj((way.condition, test)))]
+        test = m.truth_under(binding.condition, qualifier.test, binding.env, binding.variables)
+        return [evolve(binding, condition=conj((binding.condition, test)))]
     node = qualifier.domain if isinstance(qualifier, For) else qualifier.value
-    value = m.under(way.condition, node, way.env, way.variables)
+    value = m.under(binding.condition, node, binding.env, binding.variables)
     if value is None:
         return []
     if not isinstance(qualifier, For):
-        return [evolve(way, env={**way.env, qualifier.name: value})]
+        return [evolve(binding, env={**binding.env, qualifier.name: value})]
     return [
         Chosen(
-            (*way.variables, *item.variables),
-            conj((way.condition, item.condition)),
-            {**way.env, qualifier.name: item.value},
-            _apart(way.told_apart, value, place, item.value),
-            (*way.ordered, isinstance(value, Items)),
+            (*binding.variables, *item.variables),
+            conj((binding.condition, item.condition)),
+            {**binding.env, qualifier.name: item.value},
+            _apart(binding.told_apart, value, place, item.value),
+            (*binding.ordered, isinstance(value, Items)),
         )
         for place, item in enumerate(ways_of(m, value))
     ]
@@ -93,72 +99,75 @@ def _apart(
 
 
 def _quantifier(m: Machine, node: nodes.Quantifier, env: Environment) -> Value:
-    found = []
-    for way in ranging(m, node.qualifiers, env):
-        body = m.truth_under(way.condition, node.body, way.env, way.variables)
+    formulas = []
+    for binding in ranging(m, node.qualifiers, env):
+        body = m.truth_under(binding.condition, node.body, binding.env, binding.variables)
         if node.kind == "any":
-            found.append(exists(way.variables, conj((way.condition, body))))
+            formulas.append(exists(binding.variables, conj((binding.condition, body))))
         else:
-            found.append(forall(way.variables, implies(way.condition, body)))
-    return disj(found) if node.kind == "any" else conj(found)
+            formulas.append(forall(binding.variables, implies(binding.condition, body)))
+    return disj(formulas) if node.kind == "any" else conj(formulas)
 
 
 def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> Value:
     if isinstance(node.type, BagType):
         raise Outside("a bag")
-    made = _elements(m, node, env)  # once now, for what may be stuck, and again whenever the set is asked for
+    elements = _elements(m, node, env)  # evaluated now to record stuck conditions, and again on each use
 
     def ways() -> list[Way]:
         with m.again():
-            return [Way(way.variables, way.condition, element) for way, element in _elements(m, node, env)]
+            return [
+                Way(binding.variables, binding.condition, element)
+                for binding, element in _elements(m, node, env)
+            ]
 
     def choices() -> list[Way]:
         with m.again():
-            return [_one_choice(way) for way, _ in _elements(m, node, env)]
+            return [_one_choice(binding) for binding, _ in _elements(m, node, env)]
 
     if isinstance(node.type, SetType):
         return gathered(m, ways)
-    # The members of a set come in no known order, and two of its ways may lead to the same member.
-    certain = all(not way.variables and way.condition == TRUE for way, _ in made)
-    if certain and (len(made) < 2 or all(all(way.ordered) for way, _ in made)):
-        return Items(tuple(element for _, element in made))
+    # A set has no known order, and two of its generators may produce the same member.
+    unconditional = all(not binding.variables and binding.condition == TRUE for binding, _ in elements)
+    if unconditional and (len(elements) < 2 or all(all(binding.ordered) for binding, _ in elements)):
+        return Items(tuple(element for _, element in elements))
     return gathered(m, ways, counted=gathered(m, choices))
 
 
 def _elements(m: Machine, node: nodes.Comprehension, env: Environment) -> list[tuple[Chosen, Value]]:
-    found = []
-    for way in ranging(m, node.qualifiers, env):
-        element = m.under(way.condition, node.element, way.env, way.variables)
+    elements = []
+    for binding in ranging(m, node.qualifiers, env):
+        element = m.under(binding.condition, node.element, binding.env, binding.variables)
         if element is not None:
-            found.append((way, element))
-    return found
+            elements.append((binding, element))
+    return elements
 
 
-def _one_choice(way: Chosen) -> Way:
-    """A way to a choice in place of its element, so that equal elements count as often as they come."""
-    apart = way.told_apart
-    if apart is None:
+def _one_choice(binding: Chosen) -> Way:
+    """Return a generator of iterations instead of elements, so that equal elements are counted separately."""
+    identity = binding.told_apart
+    if identity is None:
         raise Outside("counting the items of a sequence that may hold one twice")
-    return Way(way.variables, way.condition, apart[0] if len(apart) == 1 else Items(apart))
+    return Way(binding.variables, binding.condition, identity[0] if len(identity) == 1 else Items(identity))
 
 
 def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environment) -> Value:
-    """A map with a value for each key of its type, in any order."""
+    """Encode a map comprehension whose loop ranges over all keys of the map's type, in any order."""
     kind = cast(MapType, node.type)
     match node.qualifiers, node.key:
         case [For(name=name, domain=domain)], nodes.Local(name=key) if key == name:
-            there = m.value(domain, env)
+            keys = m.value(domain, env)
         case _:
             raise Outside(
                 "a map whose keys are computed", "Write Map({key: ... for key in self.every(Node)})."
             )
-    for way in ways_of(m, there):
+    for way in ways_of(m, keys):
         m.fail(exists(way.variables, conj((way.condition, neg(within(m, kind.key, way.value))))))
     for way in every(m, kind.key):
         missing = neg(
             disj(
                 exists(w.variables, conj((w.condition, equal(m, w.value, way.value))))
-                for w in ways_of(m, there)
+                for w in ways_of(m, keys)
             )
         )
         m.fail(exists(way.variables, conj((way.condition, missing))))
@@ -168,7 +177,7 @@ def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environmen
         try:
             with m.again():
                 return m.value(node.value, {**env, name: key})
-        except Nowhere:  # the caller may be no expression, and have no way to note it
+        except Nowhere:  # the caller may be outside any expression, where this cannot be recorded
             raise Outside("a map with a value that always raises", at=node.at) from None
 
     return Table(kind.key, at)
@@ -189,7 +198,7 @@ def _aggregate(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
 
     def choices() -> list[Way]:
         with m.again():
-            return [_one_choice(way) for way in ranging(m, node.qualifiers, env)]
+            return [_one_choice(binding) for binding in ranging(m, node.qualifiers, env)]
 
     return Size(((1, gathered(m, choices)),))
 
@@ -198,60 +207,62 @@ PROBE = Variable("value", INTEGER)
 
 
 def _best(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
-    """The least or greatest of some numbers: a new symbol, with that as its definition."""
+    """Encode `min` or `max` over integers as a fresh symbol with a defining axiom."""
     assert node.body is not None
-    some, there = [], []
-    for way in ranging(m, node.qualifiers, env):
-        value = m.under(way.condition, node.body, way.env, way.variables)
+    is_value, non_empty = [], []
+    for binding in ranging(m, node.qualifiers, env):
+        value = m.under(binding.condition, node.body, binding.env, binding.variables)
         if not isinstance(value, Number):
             raise Outside(f"the {node.which} of something other than numbers")
-        some.append(exists(way.variables, conj((way.condition, equal(m, value, number(PROBE))))))
-        there.append(exists(way.variables, way.condition))
-    found = number(_extreme_of(m, node.which, disj(some)))
+        is_value.append(exists(binding.variables, conj((binding.condition, equal(m, value, number(PROBE))))))
+        non_empty.append(exists(binding.variables, binding.condition))
+    extreme = number(_extreme_of(m, node.which, disj(is_value)))
     if node.default is None:
-        m.fail(neg(disj(there)))
-        return found
+        m.fail(neg(disj(non_empty)))
+        return extreme
     default = m.value(node.default, env)
-    return chosen(m, [(disj(there), found), (neg(disj(there)), default)])
+    return chosen(m, [(disj(non_empty), extreme), (neg(disj(non_empty)), default)])
 
 
-def _extreme_of(m: Machine, which: str, some: Formula) -> Apply:
-    """The least or greatest number for which a formula holds of `PROBE`, wherever it holds of any."""
-    given = sorted(some.free - {PROBE}, key=lambda one: (len(one.name), one.name))
-    named = {one: Variable(f"given.{place}", one.sort) for place, one in enumerate(given)}
-    definition = substitute(some, named)
-    symbol = Symbol(which, tuple(one.sort for one in given), INTEGER, (definition,))
+def _extreme_of(m: Machine, which: str, is_value: Formula) -> Apply:
+    """Return a term for the least or greatest value of `PROBE` that satisfies a formula, if any value does."""
+    parameters = sorted(is_value.free - {PROBE}, key=lambda variable: (len(variable.name), variable.name))
+    renaming = {
+        variable: Variable(f"given.{place}", variable.sort) for place, variable in enumerate(parameters)
+    }
+    definition = substitute(is_value, renaming)
+    symbol = Symbol(which, tuple(variable.sort for variable in parameters), INTEGER, (definition,))
     if symbol not in m.signature.known:
-        best = Apply(symbol, tuple(named.values()))
+        best = Apply(symbol, tuple(renaming.values()))
         order = (number(PROBE), number(best)) if which == "max" else (number(best), number(PROBE))
         extreme = forall((PROBE,), implies(definition, less_equal(m, *order)))
         axiom = implies(exists((PROBE,), definition), conj((substitute(definition, {PROBE: best}), extreme)))
-        m.signature.define(symbol, tuple(named.values()), axiom)
-    return Apply(symbol, tuple(given))
+        m.signature.define(symbol, tuple(renaming.values()), axiom)
+    return Apply(symbol, tuple(parameters))
 
 
 # -- loops ------------------------------------------------------------------------------------------------
 
 
 def _fold(m: Machine, node: nodes.Fold, env: Environment) -> Value:
-    """A loop over items whose number is known, round by round."""
-    held: tuple[Value, ...] = tuple(m.value(value, env) for value in node.initial)
+    """Unroll a loop over a sequence of known length."""
+    accumulators: tuple[Value, ...] = tuple(m.value(value, env) for value in node.initial)
     domain = m.value(node.domain, env)
     if not isinstance(domain, Items):
         raise Outside(
             "a loop that assigns, over a collection of any size",
             "Write it with all(...), any(...) or a comprehension.",
         )
-    going: Formula = TRUE
+    running: Formula = TRUE
     for item in domain.items:
-        here = {**env, **dict(zip(node.accumulators, held, strict=True)), node.name: item}
+        scope = {**env, **dict(zip(node.accumulators, accumulators, strict=True)), node.name: item}
         if node.until is not None:
-            going = conj((going, neg(m.truth_under(going, node.until, here))))
-        after = m.under(going, node.body, here)
+            running = conj((running, neg(m.truth_under(running, node.until, scope))))
+        after = m.under(running, node.body, scope)
         if after is not None:
-            both = zip(expect(Items, after).items, held, strict=True)
-            held = tuple(chosen(m, [(going, new), (neg(going), old)]) for new, old in both)
-    return Items(held)
+            both = zip(expect(Items, after).items, accumulators, strict=True)
+            accumulators = tuple(chosen(m, [(running, new), (neg(running), old)]) for new, old in both)
+    return Items(accumulators)
 
 
 RANGING: dict[type[Expr], Row] = {

@@ -1,7 +1,7 @@
-"""A refinement for any size: each step is a step of the abstract model, or changes nothing there.
+"""Refinement for any size: each concrete step maps to an abstract step or to stuttering.
 
-The abstract model is evaluated in the state that the mapping gives, with the symbols of the concrete one.  A free
-constant of the abstract model has the value of the concrete one of the same name.
+The abstract model is evaluated on the mapped state, using the concrete model's symbols. A free constant of
+the abstract model has the value of the concrete constant with the same name.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ from checker.temporal.refinement.abstract import abstract_of
 
 
 class Refined:
-    """The formulas of one refinement; `model` is that of the concrete model."""
+    """Encodes one refinement. `model` is the encoding of the concrete model."""
 
     def __init__(self, declaration: Declaration, refinement: Refinement, model: FormulaModel) -> None:
         self.name = refinement.name
@@ -45,7 +45,9 @@ class Refined:
         self._machine = machine(program, model.machine.free, model.signature)
 
     def _shared(self, abstract: FreeConstants, concrete: FreeConstants) -> FreeConstants:
-        """The free constants of the abstract model; others have the values that the concrete model gives."""
+        """Return the free constants of the abstract model. Its other constants take their values from the
+        concrete model.
+        """
         given = dict(self._refinement.given)
         for name, value in given.items():
             sort = abstract.sizes.get(name)
@@ -58,19 +60,21 @@ class Refined:
             for name in abstract.highest
             if name in concrete.highest and name not in given
         }
-        for one in self._abstract.constants:
-            sort = abstract.sizes.get(one.name)
-            is_same_size = sort is not None and concrete.sizes.get(one.name) is sort
-            if one.name in concrete and one.name not in highest and not is_same_size:
-                raise Outside(f"`{one.name}` of the abstract model, which has any value in the concrete one")
-            if sort in concrete.sizes.values() and not is_same_size and one.name not in given:
+        for constant in self._abstract.constants:
+            sort = abstract.sizes.get(constant.name)
+            is_same_size = sort is not None and concrete.sizes.get(constant.name) is sort
+            if constant.name in concrete and constant.name not in highest and not is_same_size:
                 raise Outside(
-                    f"`{one.name}` of the abstract model, which keeps its value while the sort grows"
+                    f"`{constant.name}` of the abstract model, which has any value in the concrete one"
+                )
+            if sort in concrete.sizes.values() and not is_same_size and constant.name not in given:
+                raise Outside(
+                    f"`{constant.name}` of the abstract model, which keeps its value while the sort grows"
                 )
         return FreeConstants(abstract.sizes, highest, values=abstract.values)
 
     def _require_uniform(self) -> None:
-        """Raise `Outside` where the abstract model does something else for other values of its free constants."""
+        """Raise `Unsupported` if the abstract program depends on the values of its free constants."""
         try:
             require_uniform(self._abstract, compile_model(self._abstract), self._free)
         except SpecError as error:
@@ -82,43 +86,51 @@ class Refined:
         return FormulaModel(compile_model(kept), self._free, self._model.signature, is_abstract=True)
 
     def _mapped(self, state: Value) -> tuple[Record, Formula]:
-        """What a state is mapped to, and where that raises or leaves the abstract types."""
+        """Return the abstract state for a concrete state, and the condition that the mapping raises or
+        exceeds its types.
+        """
         m = self._machine
         m.stuck = disj(())
         mapped = m.under(TRUE, self._mapping.body, {self._mapping.parameters[0].name: state})
         if mapped is None:
             raise Outside("a mapping that always raises")
-        found = expect(Record, mapped)
-        return found, disj((m.stuck, neg(self._steps.within(found))))
+        record = expect(Record, mapped)
+        return record, disj((m.stuck, neg(self._steps.within(record))))
 
     def begins(self, state: Value) -> Question:
-        """Whether a state is mapped to an initial state."""
-        here, stuck = self._mapped(state)
+        """Encode the predicate that a state maps to an abstract initial state."""
+        mapped, stuck = self._mapped(state)
         return self._led(
-            lambda: [self._steps.steps(one, None) for one in self._steps.program.initial], here, stuck
+            lambda: [self._steps.steps(initialiser, None) for initialiser in self._steps.program.initial],
+            mapped,
+            stuck,
         )
 
     def allows(self, before: Value, after: Value) -> Question:
-        """Whether a step is mapped to a step, or to none."""
-        (here, one), (there, other) = self._mapped(before), self._mapped(after)
+        """Encode the predicate that a concrete step maps to an abstract step or to stuttering."""
+        (source, source_stuck), (target, target_stuck) = self._mapped(before), self._mapped(after)
         actions = self._steps.program.actions
-        found = self._led(
-            lambda: [self._steps.steps(action, here) for action in actions], there, disj((one, other))
+        encoded = self._led(
+            lambda: [self._steps.steps(action, source) for action in actions],
+            target,
+            disj((source_stuck, target_stuck)),
         )
-        return Question(disj((self._steps.same(here, there), found.holds)), found.stuck)
+        return Question(disj((self._steps.same(source, target), encoded.holds)), encoded.stuck)
 
-    def _led(self, made: Callable[[], list[Steps]], there: Record, stuck: Formula) -> Question:
-        """Whether one of some abstract steps leads to a state, for some choice of its parameters."""
-        known = fresh(INTEGER)
+    def _led(self, make_steps: Callable[[], list[Steps]], target: Record, stuck: Formula) -> Question:
+        """Encode the predicate that one of the abstract steps leads to `target`, for some values of its parameters."""
+        marker = fresh(INTEGER)
         matched = []
-        for action in made():
-            stuck = disj((stuck, _for_some(known, action.stuck)))
+        for action in make_steps():
+            stuck = disj((stuck, _for_some(marker, action.stuck)))
             for step in action.steps:
-                matched.append(_for_some(known, conj((step.taken, self._steps.same(step.successor, there)))))
+                matched.append(
+                    _for_some(marker, conj((step.taken, self._steps.same(step.successor, target))))
+                )
         return Question(disj(matched), stuck)
 
 
-def _for_some(known: Variable, formula: Formula) -> Formula:
-    """That a formula holds for some values of the variables that were made later than one that is known."""
-    number = int(known.name[1:])
-    return exists(in_order(one for one in formula.free if int(one.name[1:]) > number), formula)
+def _for_some(marker: Variable, formula: Formula) -> Formula:
+    """Existentially quantify the free variables of a formula that were created after `marker`."""
+    number = int(marker.name[1:])
+    return exists(in_order(variable for variable in formula.free if int(variable.name[1:]) > number), formula)

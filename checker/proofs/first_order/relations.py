@@ -1,11 +1,12 @@
-"""Functions of the state as relations, so that solvers come to an end.
+"""Replace state functions by relations, so that solvers terminate.
 
-A function leads from members of its arguments' sorts to a member of another.  Where such steps form a cycle (from an
-acceptor to its ballot, from a ballot to a quorum, to its acceptors), a solver may go round for ever.  So `f(a)` is said
-by relations: of a number, which numbers are at most `f(a)`, and which are less; of anything else, what equals it.
+A function adds edges from its argument sorts to its result sort in the quantifier alternation graph. If they
+form a cycle (acceptor to ballot, ballot to quorum, quorum to acceptor), a solver may instantiate terms
+forever. So an integer `f(a)` is encoded by the relations `n <= f(a)` and `n < f(a)`, and any other by the
+relation `x == f(a)`.
 
-That `f(a)` has a value at all is what leads on from sort to sort.  It is said only of terms without bound variables.
-So less is known than before, all of it true of every instance: what is refuted stays refuted.
+The totality of `f` is what creates the edges, so it is asserted only for ground terms. The result is weaker
+than the original and true in every instance, so a refutation remains sound.
 """
 
 from __future__ import annotations
@@ -38,26 +39,28 @@ from checker.proofs.first_order.signature import INTEGER, LESS_EQUAL, at_most
 
 
 def as_relations(formulas: Iterable[Formula]) -> list[Formula]:
-    """Formulas that have to hold together without functions, followed by what is known of the relations."""
-    found: list[Formula] = []
+    """Rewrite a conjunction of formulas without functions, and append the axioms for the new relations."""
+    result: list[Formula] = []
     functions: dict[Symbol, None] = {}
     values: dict[Apply, None] = {}
     for formula in formulas:
-        one = _rewritten(formula)
-        found.append(one.formula)
-        functions.update(one.functions)
-        values.update(one.values)
-    known = []
+        rewritten = _rewritten(formula)
+        result.append(rewritten.formula)
+        functions.update(rewritten.functions)
+        values.update(rewritten.values)
+    totality = []
     for term in values:
-        one = _valued(term)
-        known.append(one.formula)
-        functions.update(one.functions)
-    return [*found, *known, *(axiom for symbol in functions for axiom in _axioms(symbol))]
+        rewritten = _valued(term)
+        totality.append(rewritten.formula)
+        functions.update(rewritten.functions)
+    return [*result, *totality, *(axiom for symbol in functions for axiom in _axioms(symbol))]
 
 
 @frozen
 class _Rewritten:
-    """A formula without functions, those that it had, and the terms that are said to have a value."""
+    """A formula without functions, the functions that it used, and the ground terms that are asserted to have
+    a value.
+    """
 
     formula: Formula
     functions: dict[Symbol, None]
@@ -65,19 +68,19 @@ class _Rewritten:
 
 
 MOST_KEPT = 20_000
-"""So many formulas are kept as relations: the same ones are assumed in question after question."""
+"""Size of the rewrite caches. The same hypotheses recur in many queries."""
 
 
 @lru_cache(MOST_KEPT)
 def _rewritten(formula: Formula) -> _Rewritten:
     relations = _Relations()
-    found = relations.of(formula, frozenset())
-    return _Rewritten(found, relations.functions, relations.values)
+    result = relations.of(formula, frozenset())
+    return _Rewritten(result, relations.functions, relations.values)
 
 
 @lru_cache(MOST_KEPT)
 def _valued(term: Apply) -> _Rewritten:
-    """That a term has a value."""
+    """Return the totality axiom for one ground term."""
     relations, value = _Relations(), fresh(term.sort)
     equals = relations.of(Atom(None, (term, value)), frozenset())
     return _Rewritten(exists((value,), equals), relations.functions, {})
@@ -85,14 +88,14 @@ def _valued(term: Apply) -> _Rewritten:
 
 @define
 class _Relations:
-    """Rewrites one formula."""
+    """Rewrites one formula, collecting its functions and ground terms."""
 
     functions: dict[Symbol, None] = field(factory=dict)
     values: dict[Apply, None] = field(factory=dict)
-    """The terms that are said to have a value."""
+    """The ground terms that need a totality axiom."""
 
     def of(self, formula: Formula, bound: frozenset[Term]) -> Formula:
-        """The formula, in which these variables are bound."""
+        """Rewrite a formula in which the variables `bound` are bound."""
         match formula:
             case Atom():
                 return self._atom(formula, bound)
@@ -120,7 +123,7 @@ class _Relations:
         return forall((value,), implies(equals, self._atom(rest, bound.union((value,)))))
 
     def _compared(self, atom: Atom, bound: frozenset[Term]) -> Formula:
-        """An equality, or an order, with a function on one side or both."""
+        """Rewrite an equality or inequality that has a function application on at least one side."""
         left, right = atom.arguments
         for place, term in enumerate((left, right)):
             if is_function(term) and any(map(is_function, term.arguments)):  # type: ignore[union-attr]
@@ -128,26 +131,26 @@ class _Relations:
         if is_function(left) and is_function(right):
             return self._both(atom, left, right)
         if is_function(left):
-            found = neg(self._less(right, left)) if atom.symbol else self._equals(left, right)
+            formula = neg(self._less(right, left)) if atom.symbol else self._equals(left, right)
         else:
-            found = self._at_most(left, right) if atom.symbol else self._equals(right, left)
-        return found if atom.positive else neg(found)
+            formula = self._at_most(left, right) if atom.symbol else self._equals(right, left)
+        return formula if atom.positive else neg(formula)
 
     def _flattened(self, atom: Atom, place: int, bound: frozenset[Term]) -> Formula:
-        """The argument of a function that is a function itself gets a name."""
+        """Flatten a nested function application by introducing a variable for the inner one."""
         outer = atom.arguments[place]
         assert isinstance(outer, Apply)
-        at = next(at for at, term in enumerate(outer.arguments) if is_function(term))
-        value = fresh(outer.arguments[at].sort)
-        term = Apply(outer.symbol, _with(outer.arguments, at, value))
+        inner = next(inner for inner, term in enumerate(outer.arguments) if is_function(term))
+        value = fresh(outer.arguments[inner].sort)
+        term = Apply(outer.symbol, _with(outer.arguments, inner, value))
         rest = Atom(atom.symbol, _with(atom.arguments, place, term), atom.positive)
-        equals = self._atom(Atom(None, (outer.arguments[at], value)), bound)
-        if bound.isdisjoint(outer.arguments[at].free):
-            self.values[outer.arguments[at]] = None  # type: ignore[index]
+        equals = self._atom(Atom(None, (outer.arguments[inner], value)), bound)
+        if bound.isdisjoint(outer.arguments[inner].free):
+            self.values[outer.arguments[inner]] = None  # type: ignore[index]
         return forall((value,), implies(equals, self._atom(rest, bound.union((value,)))))
 
     def _both(self, atom: Atom, left: Term, right: Term) -> Formula:
-        """Two functions are compared by what is at most, or equal to, each."""
+        """Compare two function applications through the values that are at most, or equal to, each of them."""
         other = fresh(left.sort)
         if left.sort == INTEGER:
             below, above = self._at_most(other, left), self._at_most(other, right)
@@ -156,8 +159,8 @@ class _Relations:
         if atom.symbol is None and atom.positive:
             return forall((other,), conj((implies(below, above), implies(above, below))))
         if atom.symbol is None:
-            apart = disj((conj((below, neg(above))), conj((above, neg(below)))))
-            return exists((other,), apart)
+            differ = disj((conj((below, neg(above))), conj((above, neg(below)))))
+            return exists((other,), differ)
         included = forall((other,), implies(below, above))
         return included if atom.positive else neg(included)
 
@@ -181,7 +184,7 @@ class _Relations:
 
 
 def is_function(term: Term) -> bool:
-    """Whether a term is a function of others, and no constant."""
+    """True if the term applies a function to at least one argument."""
     return isinstance(term, Apply) and bool(term.arguments)
 
 
@@ -196,7 +199,7 @@ def _relation(function: Symbol, name: str) -> Symbol:
 
 @lru_cache(MOST_KEPT)
 def _axioms(function: Symbol) -> Sequence[Formula]:
-    """What holds of the relations because the function has one value."""
+    """Return the axioms that make the relations describe a single-valued function."""
     keys = tuple(map(fresh, function.arguments))
     assert function.result is not None
     one, other = fresh(function.result), fresh(function.result)
@@ -204,9 +207,9 @@ def _axioms(function: Symbol) -> Sequence[Formula]:
         equals = _relation(function, ".is")
         both = conj((holds(equals, *keys, one), holds(equals, *keys, other)))
         return [forall((*keys, one, other), implies(both, same(one, other)))]
-    most, less = _relation(function, ".from"), _relation(function, ".above")
-    further = conj((holds(most, *keys, one), neg(at_most(one, other))))
+    at_most_relation, less_relation = _relation(function, ".from"), _relation(function, ".above")
+    below_bound = conj((holds(at_most_relation, *keys, one), neg(at_most(one, other))))
     return [
-        forall((*keys, one), implies(holds(less, *keys, one), holds(most, *keys, one))),
-        forall((*keys, one, other), implies(further, holds(less, *keys, other))),
+        forall((*keys, one), implies(holds(less_relation, *keys, one), holds(at_most_relation, *keys, one))),
+        forall((*keys, one, other), implies(below_bound, holds(less_relation, *keys, other))),
     ]

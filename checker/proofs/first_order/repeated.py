@@ -1,11 +1,11 @@
-"""Abstracts subformulas that occur several times into uninterpreted relations.
+"""Abstract repeated subformulas into uninterpreted relations.
 
-`is_chosen(s, rm, value)` says that there are a ballot and a majority, all of whose members voted.  Where one formula says
-that a value is chosen and another that not two are, no solver needs to look at ballots.  So what says that something exists
-for all of others, and is said more than once, becomes a relation between the things that it is about.
+`is_chosen(s, rm, value)` says that there is a ballot and a majority whose members all voted. If one formula
+says that a value is chosen and another that no two values are, the solver need not reason about ballots. So a
+subformula with nested quantifiers that occurs more than once becomes a relation over its free variables.
 
-Whatever satisfies the formulas satisfies them with these relations too: each holds where its formula does.  So what is
-refuted here is refuted.  That the relations can hold together says nothing.
+Every model of the original formulas extends to a model of the abstraction, by interpreting each relation as
+its subformula. So "unsat" carries over to the original, while "sat" is inconclusive.
 """
 
 from __future__ import annotations
@@ -33,23 +33,32 @@ from checker.proofs.first_order.logic import (
 )
 
 NESTED = 2
-"""So many quantifiers inside each other make a formula worth a relation."""
+"""Minimum quantifier nesting depth of a subformula that is abstracted."""
 
 MOST_KEPT = 20_000
 
 Shape = tuple[Formula, tuple[Variable, ...], bool]
-"""A formula about variables of its own, those that it is about here, and whether it holds or does not."""
+"""A subformula with canonical variable names, its actual free variables, and its polarity."""
 
 
 def with_relations(formulas: Sequence[Formula], others: Sequence[Formula] = ()) -> list[Formula] | None:
-    """The formulas with relations for what occurs several times, in others too; None where nothing does."""
-    times = Counter(_shape(one)[0] for formula in (*formulas, *others) for one in _nested(formula))
-    names = {formula: f"said.{place}" for place, formula in enumerate(one for one in times if times[one] > 1)}
+    """Replace repeated subformulas by relations, counting occurrences in `others` too. Return None if there
+    are none.
+    """
+    occurrences = Counter(
+        _shape(subformula)[0] for formula in (*formulas, *others) for subformula in _nested(formula)
+    )
+    names = {
+        formula: f"said.{place}"
+        for place, formula in enumerate(
+            subformula for subformula in occurrences if occurrences[subformula] > 1
+        )
+    }
     return [_said(formula, names) for formula in formulas] if names else None
 
 
 def _nested(formula: Formula) -> Iterator[Quantified]:
-    """The parts of a formula that say enough, and of something."""
+    """Yield the subformulas that are nested deeply enough to abstract and have free variables."""
     if isinstance(formula, Junction):
         for part in formula.parts:
             yield from _nested(part)
@@ -61,14 +70,18 @@ def _nested(formula: Formula) -> Iterator[Quantified]:
 
 @lru_cache(MOST_KEPT)
 def _shape(formula: Quantified) -> Shape:
-    about = tuple(dict.fromkeys(one for one in _variables(formula) if one in formula.free))
+    parameters = tuple(
+        dict.fromkeys(variable for variable in _variables(formula) if variable in formula.free)
+    )
     positive = neg(formula) if formula.every else formula
-    named = {one: Variable(f"about.{place}", one.sort) for place, one in enumerate(about)}
-    return substitute(positive, named), about, not formula.every
+    renaming = {
+        variable: Variable(f"about.{place}", variable.sort) for place, variable in enumerate(parameters)
+    }
+    return substitute(positive, renaming), parameters, not formula.every
 
 
 def _variables(formula: Formula) -> Iterator[Variable]:
-    """The variables in the order in which they occur."""
+    """Yield the variables of a formula in order of occurrence."""
     match formula:
         case Atom(arguments=arguments):
             for term in arguments:
@@ -82,8 +95,8 @@ def _variables(formula: Formula) -> Iterator[Variable]:
 
 def _in_term(term: Term) -> Iterator[Variable]:
     if isinstance(term, Apply):
-        for one in term.arguments:
-            yield from _in_term(one)
+        for argument in term.arguments:
+            yield from _in_term(argument)
     else:
         yield term
 
@@ -93,10 +106,10 @@ def _said(formula: Formula, names: dict[Formula, str]) -> Formula:
         case Junction(every=every, parts=parts):
             return (conj if every else disj)(_said(part, names) for part in parts)
         case Quantified(every=every) if formula.height >= NESTED:
-            shape, about, positive = _shape(formula)
+            shape, arguments, positive = _shape(formula)
             if formula.free and shape in names:
-                symbol = Symbol(names[shape], tuple(one.sort for one in about), None, (shape,))
-                return Atom(symbol, about, positive)
+                symbol = Symbol(names[shape], tuple(variable.sort for variable in arguments), None, (shape,))
+                return Atom(symbol, arguments, positive)
             variables, body = opened(formula)
             return (forall if every else exists)(variables, _said(body, names))
     return formula

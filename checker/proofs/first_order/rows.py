@@ -1,4 +1,4 @@
-"""The table of the evaluator: one row for each class of expression."""
+"""The dispatch table of the first-order evaluator: one handler for each class of IR expression."""
 
 from __future__ import annotations
 
@@ -15,5 +15,5 @@ ROWS: dict[type[Expr], Row] = {**SCALARS, **COLLECTIONS, **RANGING}
 
 
 def machine(program: Program, free: FreeConstants, signature: Signature) -> Machine:
-    """The evaluator of a program's expressions."""
+    """Create the first-order evaluator for a program."""
     return Machine(program, free, signature, ROWS)

@@ -1,4 +1,4 @@
-"""Rows of the evaluator for atoms, control, truth values, integers, records, unions and tuples."""
+"""First-order handlers for literals, variables, control flow, Booleans, integers, records, unions and tuples."""
 
 from __future__ import annotations
 
@@ -43,11 +43,11 @@ from checker.proofs.first_order.values import (
     tagged,
 )
 
-# -- atoms and control ----------------------------------------------------------------------------
+# -- literals, names and control flow -------------------------------------------------------------
 
 
 def lifted(m: Machine, kind: FiniteType, value: Any) -> Value:
-    """A known value."""
+    """Return the symbolic constant for a Python value."""
     match kind:
         case BoolType():
             return TRUE if value else FALSE
@@ -62,14 +62,14 @@ def lifted(m: Machine, kind: FiniteType, value: Any) -> Value:
         case RecordType(cls=cls, fields=fields):
             return Record(cls, tuple((name, lifted(m, part, getattr(value, name))) for name, part in fields))
         case TupleType(items=parts):
-            return Items(tuple(lifted(m, part, one) for part, one in zip(parts, value, strict=True)))
+            return Items(tuple(lifted(m, part, element) for part, element in zip(parts, value, strict=True)))
         case SeqType(item=item):
-            return Items(tuple(lifted(m, item, one) for one in value))
+            return Items(tuple(lifted(m, item, element) for element in value))
         case SetType(item=item):
-            return listed(m, [lifted(m, item, one) for one in value])
+            return listed(m, [lifted(m, item, element) for element in value])
         case MapType(key=key, value=held):
-            pairs = [(lifted(m, key, one), lifted(m, held, value[one])) for one in value]
-            return Table(key, lambda at: chosen(m, [(equal(m, one, at), to) for one, to in pairs]))
+            pairs = [(lifted(m, key, element), lifted(m, held, value[element])) for element in value]
+            return Table(key, lambda at: chosen(m, [(equal(m, element, at), to) for element, to in pairs]))
     raise Outside(f"a known value of the type `{kind}`")
 
 
@@ -116,7 +116,7 @@ def _call(m: Machine, node: nodes.Call, env: Environment) -> Value:
     return m.value(function.body, dict(zip(names, values, strict=True)))
 
 
-# -- truth values -----------------------------------------------------------------------------------
+# -- Booleans ---- -----------------------------------------------------------------------------------
 
 
 def _not(m: Machine, node: nodes.Not, env: Environment) -> Value:
@@ -124,17 +124,17 @@ def _not(m: Machine, node: nodes.Not, env: Environment) -> Value:
 
 
 def _and(m: Machine, node: nodes.And, env: Environment) -> Value:
-    found: list[Formula] = []
+    conjuncts: list[Formula] = []
     for operand in node.operands:
-        found.append(m.truth_under(conj(found), operand, env))
-    return conj(found)
+        conjuncts.append(m.truth_under(conj(conjuncts), operand, env))
+    return conj(conjuncts)
 
 
 def _or(m: Machine, node: nodes.Or, env: Environment) -> Value:
-    found: list[Formula] = []
+    disjuncts: list[Formula] = []
     for operand in node.operands:
-        found.append(m.truth_under(neg(disj(found)), operand, env))
-    return disj(found)
+        disjuncts.append(m.truth_under(neg(disj(disjuncts)), operand, env))
+    return disj(disjuncts)
 
 
 def _equal(m: Machine, node: nodes.Equal, env: Environment) -> Value:
@@ -147,7 +147,7 @@ def _equal(m: Machine, node: nodes.Equal, env: Environment) -> Value:
 
 
 def _alike(m: Machine, left: Value, right: Value) -> tuple[Value, Value]:
-    """Two numbers either both as counts, or both as numbers: the size of a sort is both."""
+    """Convert two numbers to the same representation, `Size` or `Number`. The size of a sort can be either."""
     if isinstance(left, Number) and known(left) is None:
         return left, _plain(m, right)
     if isinstance(right, Number) and known(right) is None:
@@ -157,16 +157,16 @@ def _alike(m: Machine, left: Value, right: Value) -> tuple[Value, Value]:
 
 def _plain(m: Machine, value: Value) -> Value:
     match value:
-        case Size(sets=((1, Many(all_of=sort)),), halves=(), constant=added, quorums=()) if sort is not None:
+        case Size(sets=((1, Many(all_of=sort)),), halves=(), constant=offset, quorums=()) if sort is not None:
             name = next(name for name, of in m.free.sizes.items() if of is sort.of)
-            return number(constant(m, name), added)
+            return number(constant(m, name), offset)
         case Size():
             raise Outside("comparing how many members a set has with a number of the state", counting.INSTEAD)
     return value
 
 
 def less_equal(m: Machine, left: Value, right: Value) -> Formula:
-    """Whether a value is less than another, or equal: numbers, or tuples of them."""
+    """Return the formula `left <= right`, for numbers or (lexicographically) tuples of numbers."""
     if isinstance(left, Items) and isinstance(right, Items):
         return _ordered(m, left.items, right.items)
     if isinstance(left, Size) or isinstance(right, Size):
@@ -193,24 +193,24 @@ def _less(m: Machine, node: nodes.Less, env: Environment) -> Value:
 
 def _arithmetic(m: Machine, node: nodes.Arithmetic, env: Environment) -> Value:
     left, right = m.value(node.left, env), m.value(node.right, env)
-    one, other = known(left), known(right)
-    if one is not None and other is not None:
-        return number(None, _computed(node.operator, one, other))
+    left_constant, right_constant = known(left), known(right)
+    if left_constant is not None and right_constant is not None:
+        return number(None, _computed(node.operator, left_constant, right_constant))
     if node.operator in ("+", "-"):
         sign = 1 if node.operator == "+" else -1
-        if isinstance(left, Number) and other is not None:
-            return numbers.plus(left, sign * other)
-        if isinstance(right, Number) and one is not None and sign == 1:
-            return numbers.plus(right, one)
+        if isinstance(left, Number) and right_constant is not None:
+            return numbers.plus(left, sign * right_constant)
+        if isinstance(right, Number) and left_constant is not None and sign == 1:
+            return numbers.plus(right, left_constant)
         if isinstance(left, Number) and isinstance(right, Number):
             return numbers.total(left, right, sign)
         if isinstance(left, Size) or isinstance(right, Size):
             return counting.combined(counting.as_size(left), counting.as_size(right), sign)
-    if node.operator == "*" and isinstance(right, Size) and one is not None:
-        return counting.scaled(right, one)
-    if node.operator == "*" and isinstance(left, Size) and other is not None:
-        return counting.scaled(left, other)
-    if node.operator == "//" and isinstance(left, Size) and other == 2:
+    if node.operator == "*" and isinstance(right, Size) and left_constant is not None:
+        return counting.scaled(right, left_constant)
+    if node.operator == "*" and isinstance(left, Size) and right_constant is not None:
+        return counting.scaled(left, right_constant)
+    if node.operator == "//" and isinstance(left, Size) and right_constant == 2:
         return counting.halved(left)
     raise Outside(f"arithmetic with `{node.operator}`")
 
@@ -258,7 +258,7 @@ def _update(m: Machine, node: nodes.Update, env: Environment) -> Value:
 
 
 def _cases_of(m: Machine, union: Expr, option: FiniteType, env: Environment) -> list[tuple[Formula, Value]]:
-    """The cases in which a value of a union belongs to one of its options."""
+    """Return the cases in which a union value has the given option."""
     wanted = tag_of(option)
     if sum(tag_of(each) == wanted for each in options(union.type)) > 1:
         raise Outside(f"which option of `{union.type}` a value is")
@@ -270,15 +270,15 @@ def _is(m: Machine, node: nodes.Is, env: Environment) -> Value:
 
 
 def _as(m: Machine, node: nodes.As, env: Environment) -> Value:
-    found = _cases_of(m, node.value, node.type, env)
-    m.fail(neg(disj(condition for condition, _ in found)))
-    if not found:
+    cases = _cases_of(m, node.value, node.type, env)
+    m.fail(neg(disj(condition for condition, _ in cases)))
+    if not cases:
         raise Nowhere
-    return chosen(m, found)
+    return chosen(m, cases)
 
 
 def _coerce(m: Machine, node: nodes.Coerce, env: Environment) -> Value:
-    """Values know what they are, so a union needs no conversion."""
+    """Return the value unchanged: values carry their own tags, so a union needs no conversion."""
     return m.value(node.value, env)
 
 

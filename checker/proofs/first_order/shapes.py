@@ -1,8 +1,8 @@
-"""The shapes that values of a type come in, and their parts as terms.
+"""Enumerate the shapes of a type's values, check bounds, and decompose values into terms.
 
-A set of messages is a relation for each kind of message, and a map from pairs a function of two arguments.  So a value
-that is a member or a key is taken apart: into a *label*, which says the kinds of its parts and every part that is known
-once its kind is, and terms for the rest.
+A set of messages is encoded as one relation per message class, and a map with pair keys as a binary function.
+So a member or key is decomposed into a *label* and terms. The label records its structure and its concrete
+parts (Booleans, Enum members, None); the terms represent the rest.
 """
 
 from __future__ import annotations
@@ -69,7 +69,7 @@ from checker.proofs.first_order.values import (
 
 
 def sort_of(kind: SortType) -> Sort:
-    """The sort of a type of identities."""
+    """Return the first-order sort for a sort type."""
     return Sort(kind.cls.__name__, kind.cls)
 
 
@@ -77,32 +77,34 @@ def sort_of(kind: SortType) -> Sort:
 
 
 def every(m: Machine, kind: FiniteType) -> list[Way]:
-    """All values of a type, with a way for each shape."""
+    """Return generators for all values of a type, one per shape."""
     match kind:
         case SortType():
-            one = fresh(sort_of(kind))
-            return [Way((one,), TRUE, member(one))]
+            element = fresh(sort_of(kind))
+            return [Way((element,), TRUE, member(element))]
         case IntType():
-            whole = fresh(INTEGER)
-            return [Way((whole,), within(m, kind, number(whole)), number(whole))]
+            integer = fresh(INTEGER)
+            return [Way((integer,), within(m, kind, number(integer)), number(integer))]
         case BoolType():
             return [Way((), TRUE, FALSE), Way((), TRUE, TRUE)]
         case NoneType():
             return [Way((), TRUE, NOTHING)]
         case EnumType(cls=cls):
-            return [Way((), TRUE, Named(cls, ((one, TRUE),))) for one in cls]
+            return [Way((), TRUE, Named(cls, ((element, TRUE),))) for element in cls]
         case UnionType(options=parts):
             return [way for part in parts for way in every(m, part)]
         case RecordType(cls=cls, fields=fields):
             names = [name for name, _ in fields]
             return [
-                _together(chosen, Record(cls, tuple(zip(names, [way.value for way in chosen], strict=True))))
-                for chosen in product(*(every(m, part) for _, part in fields))
+                _together(
+                    generators, Record(cls, tuple(zip(names, [way.value for way in generators], strict=True)))
+                )
+                for generators in product(*(every(m, part) for _, part in fields))
             ]
         case TupleType(items=parts):
             return [
-                _together(chosen, Items(tuple(way.value for way in chosen)))
-                for chosen in product(*(every(m, part) for part in parts))
+                _together(generators, Items(tuple(way.value for way in generators)))
+                for generators in product(*(every(m, part) for part in parts))
             ]
     raise Outside(f"any value of the type `{kind}`")
 
@@ -112,11 +114,11 @@ def _together(ways: tuple[Way, ...], value: Value) -> Way:
     return Way(variables, conj(way.condition for way in ways), value)
 
 
-# -- whether a value is of its type -----------------------------------------------------------------
+# -- type and bounds checks -------- -----------------------------------------------------------------
 
 
 def constant(m: Machine, name: str) -> Term:
-    """The value of a free constant as a number."""
+    """Return the integer term for a free constant, registering its lower bound as an axiom."""
     symbol = Symbol(name, (), INTEGER)
     if symbol not in m.signature.known:
         least = 1 if name in m.free.sizes else m.free.highest.get(name)
@@ -127,14 +129,15 @@ def constant(m: Machine, name: str) -> Term:
 
 
 def _bound(m: Machine, bound: BoundOf) -> Number:
-    name, added = bound
-    return number(constant(m, name) if name else None, added)
+    name, offset = bound
+    return number(constant(m, name) if name else None, offset)
 
 
 def within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
-    """Whether a value is of a type and within its bounds, except for bounds that name an `ignored` constant.
+    """Return the formula that a value has a type and is within its bounds, except bounds that use an
+    `ignored` constant.
 
-    The formula is exact, so it may be negated.  Raises `Outside` where there is no exact one.
+    The formula is exact, so it may be negated. Raises `Unsupported` if there is no exact formula.
     """
     return disj(
         conj((condition, _within(m, option, held, ignored)))
@@ -144,13 +147,15 @@ def within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str] =
 
 
 def _within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str]) -> Formula:
-    """`within` for a type that is no union, and a value that has its tag."""
+    """Implement `within` for a non-union type and a value with the matching tag."""
     inside = partial(within, m, ignored=ignored)
     match kind, value:
         case ((BoolType() | EnumType() | SortType() | NoneType() | IntType(low=None, high=None)), _):
             return TRUE
         case IntType(), Number():
-            low, high = (None if one is None or one[0] in ignored else one for one in m.free.bounds(kind))
+            low, high = (
+                None if bound is None or bound[0] in ignored else bound for bound in m.free.bounds(kind)
+            )
             return conj((
                 TRUE if low is None else numbers.less_equal(m.signature, _bound(m, low), value),
                 TRUE if high is None else numbers.less_equal(m.signature, value, _bound(m, high)),
@@ -175,9 +180,9 @@ def _within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str])
 
 
 def may_exceed(m: Machine, kind: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
-    """Where a value may exceed the bounds of its type: everywhere, if no formula says where.
+    """Return a condition under which a value may exceed the bounds of its type; TRUE if there is no exact formula.
 
-    This is an over-approximation.  It may be refuted, but never negated or assumed.
+    This is an over-approximation. It may be refuted, but never negated or assumed.
     """
     try:
         return neg(within(m, kind, value, ignored))
@@ -186,9 +191,9 @@ def may_exceed(m: Machine, kind: FiniteType, value: Value, ignored: Container[st
 
 
 def require_same_keys(m: Machine, left: FiniteType, right: FiniteType) -> None:
-    """Raise `Outside` unless two types of keys have the same values for all values of the free constants.
+    """Raise `Unsupported` unless two key types have the same values for all values of the free constants.
 
-    The compiler takes `Between(0, 3)` and `Between(0, "top")` for one type while `top` is 3.
+    The compiler treats `Between(0, 3)` and `Between(0, "top")` as the same type when `top` is 3.
     """
     if domain_of(m, left) != domain_of(m, right):
         raise Outside(
@@ -198,7 +203,7 @@ def require_same_keys(m: Machine, left: FiniteType, right: FiniteType) -> None:
 
 
 def domain_of(m: Machine, kind: FiniteType) -> Any:
-    """A key that two types share only if formulas give them the same values, whatever the free constants are."""
+    """Return a key that two types share only if they have the same values for all values of the free constants."""
     if isinstance(kind, IntType):
         return m.free.bounds(kind)
     parts = [domain_of(m, part) for part in parts_of(kind)]
@@ -206,7 +211,9 @@ def domain_of(m: Machine, kind: FiniteType) -> Any:
 
 
 def require_keys(m: Machine, kind: FiniteType, value: Value) -> None:
-    """Raise `Outside` unless each map in a value has the keys of its type: a missing key is an error, not a bound."""
+    """Raise `Unsupported` unless each map in a value has the keys of its type: a missing key is an error, not
+    a bound.
+    """
     for option in kind.options if isinstance(kind, UnionType) else (kind,):
         for _, held in tagged(value, tag_of(option)) if contains(option, MapType) else ():
             match option, held:
@@ -227,13 +234,13 @@ def require_keys(m: Machine, kind: FiniteType, value: Value) -> None:
 # -- values as terms ------------------------------------------------------------------------------
 
 Label = tuple[Any, ...]
-"""The kinds of a value's parts, in their order; `HOLE` where there is a term."""
+"""The structure and concrete parts of a value, in order, with `HOLE` in the position of each term."""
 
 HOLE: Label = (...,)
 
 
 def shown(label: Label) -> str:
-    """A label as a part of a symbol's name."""
+    """Format a label as the suffix of a symbol name."""
     words = [
         getattr(part, "name", None) or getattr(part, "__name__", str(part))
         for part in label
@@ -244,7 +251,7 @@ def shown(label: Label) -> str:
 
 @frozen
 class Taken:
-    """A value taken apart: where the condition holds, it has this label and these terms."""
+    """One case of a decomposed value: when `condition` holds, the value has this label and these terms."""
 
     condition: Formula
     label: Label
@@ -252,8 +259,8 @@ class Taken:
 
 
 def taken_apart(m: Machine, value: Value) -> list[Taken]:
-    """The shapes that a value may have, of which exactly one applies."""
-    return [one for one in _apart(m, value) if one.condition != FALSE]
+    """Decompose a value into its possible shapes. Exactly one of their conditions holds."""
+    return [case for case in _apart(m, value) if case.condition != FALSE]
 
 
 def _apart(m: Machine, value: Value) -> Iterator[Taken]:
@@ -264,15 +271,15 @@ def _apart(m: Machine, value: Value) -> Iterator[Taken]:
         case Member(cases=cases):
             yield from (Taken(condition, HOLE, (term,)) for condition, term in cases)
         case Number(cases=numbered):
-            for condition, term, added in numbered:
-                yield Taken(condition, HOLE, (numbers.term_of(m.signature, term, added),))
+            for condition, term, offset in numbered:
+                yield Taken(condition, HOLE, (numbers.term_of(m.signature, term, offset),))
         case Named(cases=named):
-            yield from (Taken(condition, (one,), ()) for one, condition in named)
+            yield from (Taken(condition, (part,), ()) for part, condition in named)
         case Nothing():
             yield Taken(TRUE, (None,), ())
-        case Options(cases=several):
-            for condition, held in several:
-                yield from (_also(condition, one) for one in _apart(m, held))
+        case Options(cases=options):
+            for condition, held in options:
+                yield from (_also(condition, part) for part in _apart(m, held))
         case Record(cls=cls, fields=fields):
             yield from _parts(m, (cls,), tuple(held for _, held in fields))
         case Items(items=items):
@@ -283,19 +290,21 @@ def _apart(m: Machine, value: Value) -> Iterator[Taken]:
 
 
 def _parts(m: Machine, label: Label, values: tuple[Value, ...]) -> Iterator[Taken]:
-    for chosen in product(*(taken_apart(m, held) for held in values)):
-        condition = conj(one.condition for one in chosen)
+    for combination in product(*(taken_apart(m, held) for held in values)):
+        condition = conj(case.condition for case in combination)
         if condition != FALSE:
-            labels = tuple(part for one in chosen for part in one.label)
-            yield Taken(condition, (*label, *labels), tuple(term for one in chosen for term in one.terms))
+            labels = tuple(part for case in combination for part in case.label)
+            yield Taken(
+                condition, (*label, *labels), tuple(term for case in combination for term in case.terms)
+            )
 
 
-def _also(condition: Formula, taken: Taken) -> Taken:
-    return Taken(conj((condition, taken.condition)), taken.label, taken.terms)
+def _also(condition: Formula, case: Taken) -> Taken:
+    return Taken(conj((condition, case.condition)), case.label, case.terms)
 
 
 def as_number(value: Value) -> Number:
-    """A value that is known to be a number of the state, and no count."""
+    """Return the value as a `Number`. Raises `Unsupported` for a cardinality or any other value."""
     if isinstance(value, Size):
         raise Outside("a count where a number of the state belongs")
     return expect(Number, value)

@@ -1,14 +1,14 @@
-"""The symbols that stand for parts of a model of any size, and the axioms about them.
+"""The first-order signature of a model of any size: its symbols and their axioms.
 
-The rule that all of soundness rests on: *every finite instance satisfies every axiom*, where
+Soundness invariant: *every finite instance satisfies every axiom*, under this interpretation:
 
-- a sort is the set of its members, of any number but none;
-- integers are the integers, `LESS_EQUAL` is their order, and a numeral is its number;
-- a quorum is one of the smallest majorities of the members of a sort, or a set of as many as a constant says;
-- a constant of the model is its value.
+- A sort is the non-empty set of its members.
+- `INTEGER` is the integers, `LESS_EQUAL` is their order, and a numeral is its number.
+- A quorum is a minimal majority of a sort, or a subset whose size is a given constant.
+- A constant of the model is its value.
 
-Axioms may be left out freely, and none is added that does not hold of every instance.  So what the axioms refute
-cannot be in any instance.  That they have no model says something, that they have one says nothing.
+Omitting an axiom is always safe, but adding one that some instance violates is not. A formula that is
+unsatisfiable under the axioms holds in no instance; a satisfiable one is inconclusive.
 """
 
 from __future__ import annotations
@@ -41,125 +41,136 @@ from checker.proofs.first_order.logic import (
 from checker.proofs.first_order.quorum_sizes import Quorums, QuorumSizes
 
 INTEGER = Sort("Integer", int)
-"""The integers.  Formulas know no more of them than their order, and which number follows another."""
+"""The sort of integers. Only their order, successor and predecessor are axiomatised."""
 
 LESS_EQUAL = Symbol("le", (INTEGER, INTEGER), None)
 
 NEXT = Symbol("next", (INTEGER,), INTEGER)
-"""The number after another."""
+"""The successor function."""
 
 PRIOR = Symbol("prior", (INTEGER,), INTEGER)
-"""The number before another."""
+"""The predecessor function."""
 
 
 def at_most(left: Term, right: Term) -> Formula:
-    """Whether one integer is less than another, or equal."""
+    """Return the formula `left <= right` for integer terms."""
     return holds(LESS_EQUAL, left, right)
 
 
 @define
 class Signature:
-    """The symbols of one model, with what is known of each."""
+    """The symbols of one model, with their axioms."""
 
     numerals: dict[Symbol, int] = field(factory=dict)
     quorums: dict[Symbol, Quorums] = field(factory=dict)
-    """For each relation between members and quorums, which quorums they are."""
+    """The quorum family of each membership relation."""
     quorum_sizes: QuorumSizes = field(factory=QuorumSizes)
     counted: dict[Any, str] = field(factory=dict)
-    """For the class of each sort, the constant that is its size."""
+    """Maps the class of each sort to the name of the constant that is its size."""
     known: dict[Symbol, list[Formula]] = field(factory=dict)
-    """Axioms about a symbol: what its type says, or what defines it."""
+    """The axioms about each symbol, which come from its type or its definition."""
     definitions: dict[Symbol, tuple[tuple[Variable, ...], Formula]] = field(factory=dict)
-    """What defines a symbol, said of these variables as its arguments."""
+    """The parameters and the defining formula of each defined symbol."""
 
     def numeral(self, number: int) -> Term:
-        """A known number."""
+        """Return the term for an integer constant."""
         symbol = Symbol(str(number), (), INTEGER)
         self.numerals[symbol] = number
         return Apply(symbol)
 
     def quorum(self, members: Sort, size: str = "") -> tuple[Sort, Symbol]:
-        """The sort of the quorums of a sort, and the relation between a member and a quorum that it is in.
+        """Return the sort of quorums over a sort, and the membership relation between the two.
 
-        Quorums are the smallest majorities, or the sets of as many members as the constant `size` says.
+        Quorums are the minimal majorities, or the subsets whose size is the constant named by `size`.
         """
         quorums = Sort(f"Quorum.{size or members.name}", (members.of, size))
-        within = Symbol(f"in.{quorums.name}", (members, quorums), None)
-        self.quorums[within] = Quorums(self.counted.get(members.of, members.name), size)
-        return quorums, within
+        membership = Symbol(f"in.{quorums.name}", (members, quorums), None)
+        self.quorums[membership] = Quorums(self.counted.get(members.of, members.name), size)
+        return quorums, membership
 
     def learn(self, symbol: Symbol, axiom: Formula) -> None:
-        """Add an axiom that holds of a symbol in every finite instance."""
+        """Add an axiom about a symbol. It must hold in every finite instance."""
         self.known.setdefault(symbol, []).append(axiom)
 
     def define(self, symbol: Symbol, variables: Iterable[Variable], definition: Formula) -> None:
-        """Say what a symbol is, with variables as its arguments; there is such a thing in every finite instance."""
+        """Define a symbol by a formula over its parameters. Every finite instance must have such a function."""
         self.definitions[symbol] = tuple(variables), definition
         self.learn(symbol, forall(variables, definition))
 
     def axioms(self, formulas: Iterable[Formula]) -> list[Formula]:
-        """What is known of the symbols in some formulas, and of the symbols in that."""
+        """Return the axioms for the symbols in the formulas, and transitively for the symbols in those axioms."""
         used: dict[Symbol, None] = {}
-        found: list[Formula] = []
-        waiting = list(formulas)
-        while waiting:
-            new = [one for one in symbols(waiting) if one not in used]
-            if any(INTEGER in (*one.arguments, one.result) for one in new) and LESS_EQUAL not in used:
-                new = [LESS_EQUAL, *(one for one in new if one != LESS_EQUAL)]
+        axioms: list[Formula] = []
+        pending = list(formulas)
+        while pending:
+            new = [symbol for symbol in symbols(pending) if symbol not in used]
+            if (
+                any(INTEGER in (*symbol.arguments, symbol.result) for symbol in new)
+                and LESS_EQUAL not in used
+            ):
+                new = [LESS_EQUAL, *(symbol for symbol in new if symbol != LESS_EQUAL)]
             used.update(dict.fromkeys(new))
-            waiting = [axiom for one in new for axiom in self._about(one)]
-            found += waiting
-        quorums = [one for one in used if one in self.quorums]
-        found += [
-            self._meeting(one, other)
-            for one, other in combinations(quorums, 2)
-            if one.arguments[0] == other.arguments[0]
-            and self.quorum_sizes.meet(self.quorums[one], self.quorums[other])
+            pending = [axiom for symbol in new for axiom in self._about(symbol)]
+            axioms += pending
+        quorums = [symbol for symbol in used if symbol in self.quorums]
+        axioms += [
+            self._meeting(symbol, other)
+            for symbol, other in combinations(quorums, 2)
+            if symbol.arguments[0] == other.arguments[0]
+            and self.quorum_sizes.meet(self.quorums[symbol], self.quorums[other])
         ]
-        return found + self._between(one for one in used if one in self.numerals)
+        return axioms + self._between(symbol for symbol in used if symbol in self.numerals)
 
     def _about(self, symbol: Symbol) -> list[Formula]:
         if symbol in self.quorums:
             return self._quorum(symbol)
         return _INTEGERS[symbol]() if symbol in _INTEGERS else self.known.get(symbol, [])
 
-    def _quorum(self, within: Symbol) -> list[Formula]:
-        """What is known of one kind of quorum: whether any two meet, and how many members each has at least."""
-        kind = self.quorums[within]
-        meet, least = self.quorum_sizes.meet(kind, kind), self.quorum_sizes.least(kind)
-        found = [self._meeting(within, within)] if meet else []
-        return [*found, *([self._members(within, least)] if least > meet else [])]
+    def _quorum(self, membership: Symbol) -> list[Formula]:
+        """Return the intersection and minimum-size axioms that are justified for one quorum family."""
+        family = self.quorums[membership]
+        intersect, least = self.quorum_sizes.meet(family, family), self.quorum_sizes.least(family)
+        axioms = [self._meeting(membership, membership)] if intersect else []
+        return [*axioms, *([self._members(membership, least)] if least > intersect else [])]
 
-    def _meeting(self, within: Symbol, other: Symbol) -> Formula:
-        """Any two quorums have a member in common: that their sizes add up to more than there are members is known."""
-        members, quorums = within.arguments
-        member, one, two = fresh(members), fresh(quorums), fresh(other.arguments[1])
+    def _meeting(self, membership: Symbol, other: Symbol) -> Formula:
+        """Return the quorum intersection axiom. The caller must have proved that the sizes add up to more
+        than the sort's.
+        """
+        members, quorums = membership.arguments
+        member, first, second = fresh(members), fresh(quorums), fresh(other.arguments[1])
         return forall(
-            (one, two), exists((member,), conj((holds(within, member, one), holds(other, member, two))))
+            (first, second),
+            exists((member,), conj((holds(membership, member, first), holds(other, member, second)))),
         )
 
-    def _members(self, within: Symbol, number: int) -> Formula:
-        """Each quorum has so many different members: that its size is at least that is known."""
-        members, quorums = within.arguments
-        quorum, some = fresh(quorums), [fresh(members) for _ in range(number)]
-        apart = [neg(same(one, other)) for one, other in combinations(some, 2)]
-        return forall((quorum,), exists(some, conj([*(holds(within, one, quorum) for one in some), *apart])))
+    def _members(self, membership: Symbol, count: int) -> Formula:
+        """Return the axiom that each quorum has `count` distinct members. The caller must have proved that
+        lower bound.
+        """
+        members, quorums = membership.arguments
+        quorum, witnesses = fresh(quorums), [fresh(members) for _ in range(count)]
+        distinct = [neg(same(one, other)) for one, other in combinations(witnesses, 2)]
+        return forall(
+            (quorum,),
+            exists(witnesses, conj([*(holds(membership, one, quorum) for one in witnesses), *distinct])),
+        )
 
     def _between(self, used: Iterable[Symbol]) -> list[Formula]:
-        """The order of numerals, and that nothing lies between two that follow each other."""
-        found = []
+        """Return axioms that order the numerals, and say that no integer lies between consecutive ones."""
+        axioms = []
         number = fresh(INTEGER)
         for low, high in pairwise(sorted(used, key=self.numerals.__getitem__)):
             left, right = Apply(low), Apply(high)
-            found.append(neg(at_most(right, left)))
+            axioms.append(neg(at_most(right, left)))
             if self.numerals[high] == self.numerals[low] + 1:
-                found.append(forall((number,), disj((at_most(number, left), at_most(right, number)))))
-        return found
+                axioms.append(forall((number,), disj((at_most(number, left), at_most(right, number)))))
+        return axioms
 
 
 @cache
 def _order() -> list[Formula]:
-    """A total order."""
+    """Return the axioms of a total order."""
     x, y, z = (fresh(INTEGER) for _ in range(3))
     return [
         forall((x,), at_most(x, x)),
@@ -170,7 +181,7 @@ def _order() -> list[Formula]:
 
 
 def _next() -> list[Formula]:
-    """The next number is greater, and nothing lies between."""
+    """Return the axioms that `next(x)` is the least integer greater than `x`."""
     x, y = fresh(INTEGER), fresh(INTEGER)
     after = Apply(NEXT, (x,))
     return [
@@ -180,7 +191,7 @@ def _next() -> list[Formula]:
 
 
 def _prior() -> list[Formula]:
-    """The number before is less, and nothing lies between."""
+    """Return the axioms that `prior(x)` is the greatest integer less than `x`."""
     x, y = fresh(INTEGER), fresh(INTEGER)
     before = Apply(PRIOR, (x,))
     return [

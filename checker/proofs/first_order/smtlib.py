@@ -1,6 +1,6 @@
-"""First-order formulas in SMT-LIB 2: the one text that solvers are asked, files hold, and others can check.
+"""Format first-order formulas as SMT-LIB 2, both for Z3 and for exported files.
 
-Every sort is uninterpreted, integers too: all that is known of them is said by axioms.
+Every sort is uninterpreted, including the integers, which are described only by axioms.
 """
 
 from __future__ import annotations
@@ -23,28 +23,28 @@ from checker.proofs.first_order.logic import (
 )
 
 ASSUMED = "assumed: "
-"""What stands before the name of an assumption, so that no symbol has it."""
+"""Prefix of the Boolean constant that guards an assumption. It avoids clashes with other symbols."""
 
 
 @define
 class _Names:
-    """Names for symbols and sorts, none of them given twice."""
+    """Assigns unique SMT-LIB names to sorts, symbols and variables."""
 
     given: dict[Sort | Symbol | Variable, str] = field(factory=dict)
     taken: dict[str, int] = field(factory=dict)
 
-    def of(self, one: Sort | Symbol | Variable) -> str:
-        if one not in self.given:
-            plain = one.name.replace("|", "!").replace("\\", "!").replace("?", "x")
-            times = self.taken[plain] = self.taken.get(plain, 0) + 1
-            self.given[one] = f"|{plain}|" if times == 1 else f"|{plain}#{times}|"
-        return self.given[one]
+    def of(self, entity: Sort | Symbol | Variable) -> str:
+        if entity not in self.given:
+            plain = entity.name.replace("|", "!").replace("\\", "!").replace("?", "x")
+            count = self.taken[plain] = self.taken.get(plain, 0) + 1
+            self.given[entity] = f"|{plain}|" if count == 1 else f"|{plain}#{count}|"
+        return self.given[entity]
 
 
 def smtlib(named: Mapping[str, Formula], others: Sequence[Formula], comments: Iterable[str] = ()) -> str:
-    """Whether some formulas can hold together, as a text for any solver; free variables are constants.
+    """Return an SMT-LIB script that checks the satisfiability of the formulas. Free variables become constants.
 
-    What has a name is said only where the truth value of that name is assumed: so a solver can tell what it needed.
+    Each formula in `named` is guarded by a Boolean constant, so that the solver can report an unsat core.
     """
     formulas = [*named.values(), *others]
     names = _Names()
@@ -77,22 +77,22 @@ def _bound_sorts(formula: Formula) -> Iterable[Sort]:
             for part in parts:
                 yield from _bound_sorts(part)
         case Quantified(variables=variables, body=body):
-            yield from (one.sort for one in variables)
+            yield from (variable.sort for variable in variables)
             yield from _bound_sorts(body)
 
 
 def _formula(names: _Names, formula: Formula) -> str:
     match formula:
         case Atom(symbol=symbol, arguments=arguments):
-            said = "=" if symbol is None else names.of(symbol)
-            text = f"({said} {' '.join(_term(names, one) for one in arguments)})" if arguments else said
+            head = "=" if symbol is None else names.of(symbol)
+            text = f"({head} {' '.join(_term(names, term) for term in arguments)})" if arguments else head
             return text if formula.positive else f"(not {text})"
         case Junction(parts=()):
             return "true" if formula.every else "false"
         case Junction(parts=parts):
             return f"({'and' if formula.every else 'or'} {' '.join(_formula(names, part) for part in parts)})"
         case Quantified(variables=variables):
-            bound = " ".join(f"({names.of(one)} {names.of(one.sort)})" for one in variables)
+            bound = " ".join(f"({names.of(term)} {names.of(term.sort)})" for term in variables)
             return f"({'forall' if formula.every else 'exists'} ({bound}) {_formula(names, formula.body)})"
     raise TypeError(formula)
 
@@ -101,4 +101,8 @@ def _term(names: _Names, term: Term) -> str:
     if isinstance(term, Variable):
         return names.of(term)
     text = names.of(term.symbol)
-    return f"({text} {' '.join(_term(names, one) for one in term.arguments)})" if term.arguments else text
+    return (
+        f"({text} {' '.join(_term(names, argument) for argument in term.arguments)})"
+        if term.arguments
+        else text
+    )

@@ -1,7 +1,7 @@
-"""Simplifies a conjunction of formulas to use fewer constants, because each needless constant slows solvers down.
+"""Simplify a conjunction of formulas to use fewer constants, because each extra constant slows solvers down.
 
-What exists gets a name.  A name that equals a term gives way to the term.  That something exists is left out where the
-other formulas name it already.
+Top-level existentials are replaced by Skolem constants, unless the other formulas already provide a witness.
+A constant that equals a term is replaced by that term.
 """
 
 from __future__ import annotations
@@ -30,59 +30,62 @@ from checker.proofs.first_order.logic import (
 
 
 def tidied(formulas: Iterable[Formula], kept: frozenset[Variable] = frozenset()) -> list[Formula]:
-    """Formulas that can hold together if and only if these can.
+    """Return a simpler, equisatisfiable list of formulas.
 
-    `kept` are constants that other formulas name too: these go on to say what they equal.
+    `kept` holds the constants that also occur in other formulas, so the equalities that define them are
+    retained.
     """
-    found = parts(conj(formulas))
-    while (simpler := _simpler(found, kept) or _told(found)) is not None:
-        found = simpler
-    atoms = frozenset(one for one in found if isinstance(one, Atom))
-    return [one for one in found if isinstance(one, Atom) or not _is_known(one, atoms)]
+    conjuncts = parts(conj(formulas))
+    while (simpler := _simpler(conjuncts, kept) or _told(conjuncts)) is not None:
+        conjuncts = simpler
+    atoms = frozenset(formula for formula in conjuncts if isinstance(formula, Atom))
+    return [formula for formula in conjuncts if isinstance(formula, Atom) or not _is_known(formula, atoms)]
 
 
-def _simpler(found: Sequence[Formula], kept: frozenset[Variable]) -> tuple[Formula, ...] | None:
-    """One step towards fewer constants; None where there is none."""
-    for place, one in enumerate(found):
-        others = (*found[:place], *found[place + 1 :])
-        if isinstance(one, Quantified) and not one.every:
-            if _is_known(one, frozenset(other for other in others if isinstance(other, Atom))):
+def _simpler(conjuncts: Sequence[Formula], kept: frozenset[Variable]) -> tuple[Formula, ...] | None:
+    """Skolemise one existential or eliminate one constant. Return None if neither is possible."""
+    for place, formula in enumerate(conjuncts):
+        others = (*conjuncts[:place], *conjuncts[place + 1 :])
+        if isinstance(formula, Quantified) and not formula.every:
+            if _is_known(formula, frozenset(other for other in others if isinstance(other, Atom))):
                 return others
-            return parts(conj((opened(one)[1], *others)))
-        if isinstance(one, Atom) and one.symbol is None and one.positive:
-            for left, right in (one.arguments, one.arguments[::-1]):
+            return parts(conj((opened(formula)[1], *others)))
+        if isinstance(formula, Atom) and formula.symbol is None and formula.positive:
+            for left, right in (formula.arguments, formula.arguments[::-1]):
                 if not isinstance(left, Variable) or left in right.free:
                     continue
                 if left not in kept:
                     return parts(conj(substitute(other, {left: right}) for other in others))
                 if right not in kept and any(left in other.free for other in others):
-                    return parts(conj((one, *(substitute(other, {left: right}) for other in others))))
+                    return parts(conj((formula, *(substitute(other, {left: right}) for other in others))))
     return None
 
 
-def _told(found: Sequence[Formula]) -> tuple[Formula, ...] | None:
-    """Formulas in which atoms that hold are taken as true wherever they occur; None where none does."""
-    atoms = [one for one in found if isinstance(one, Atom)]
+def _told(conjuncts: Sequence[Formula]) -> tuple[Formula, ...] | None:
+    """Propagate the top-level atoms into the other formulas (unit propagation). Return None if nothing changes."""
+    atoms = [formula for formula in conjuncts if isinstance(formula, Atom)]
     if not atoms:
         return None
-    known = frozenset((*atoms, *(_turned(one) for one in atoms if one.symbol is None)))
-    shorter = tuple(one if isinstance(one, Atom) else given(one, known) for one in found)
-    return None if shorter == tuple(found) else parts(conj(shorter))
+    known = frozenset((*atoms, *(_turned(formula) for formula in atoms if formula.symbol is None)))
+    simplified = tuple(
+        formula if isinstance(formula, Atom) else given(formula, known) for formula in conjuncts
+    )
+    return None if simplified == tuple(conjuncts) else parts(conj(simplified))
 
 
 def _turned(equality: Atom) -> Atom:
-    """The same equality, said the other way round."""
+    """Swap the sides of an equality."""
     return Atom(None, equality.arguments[::-1], equality.positive)
 
 
 def given(formula: Formula, known: frozenset[Formula]) -> Formula:
-    """A formula where some atoms hold, which have no bound variables: these and their opposites are truth values."""
+    """Simplify a formula, replacing the ground atoms in `known` by TRUE and their negations by FALSE."""
     match formula:
         case Atom():
             return TRUE if formula in known else FALSE if neg(formula) in known else formula
         case Junction(every=every):
-            found = [given(part, known) for part in formula.parts]
-            return formula if tuple(found) == formula.parts else (conj if every else disj)(found)
+            simplified = [given(part, known) for part in formula.parts]
+            return formula if tuple(simplified) == formula.parts else (conj if every else disj)(simplified)
         case Quantified(every=every):
             body = given(formula.body, known)
             if body == formula.body:
@@ -94,15 +97,15 @@ def given(formula: Formula, known: frozenset[Formula]) -> Formula:
 
 
 def _is_known(formula: Formula, atoms: frozenset[Formula]) -> bool:
-    """Whether a formula follows from atoms that hold, as far as that can be seen by comparing."""
+    """True if syntactic matching shows that the atoms imply the formula."""
     if formula in atoms:
         return True
     if isinstance(formula, Junction) and formula != FALSE:
-        each = all if formula.every else any
-        return each(_is_known(part, atoms) for part in formula.parts)
+        combine = all if formula.every else any
+        return combine(_is_known(part, atoms) for part in formula.parts)
     if isinstance(formula, Quantified) and not formula.every:
         variables, body = opened(formula)
-        wanted = [one for one in parts(body) if isinstance(one, Atom)]
+        wanted = [conjunct for conjunct in parts(body) if isinstance(conjunct, Atom)]
         return any(
             _is_known(substitute(body, values), atoms)
             for values in _matches(wanted, atoms, frozenset(variables), {})
@@ -116,15 +119,15 @@ def _matches(
     variables: frozenset[Variable],
     values: Mapping[Variable, Term],
 ) -> Iterator[Mapping[Variable, Term]]:
-    """The terms for variables with which some atoms are among those that hold."""
+    """Yield the substitutions that map every wanted atom to one of `atoms`."""
     if not wanted:
         yield values
         return
     first = substitute(wanted[0], values)
     for atom in atoms:
-        found = _matched(first, atom, variables)
-        if found is not None:
-            yield from _matches(wanted[1:], atoms, variables, {**values, **found})
+        binding = _matched(first, atom, variables)
+        if binding is not None:
+            yield from _matches(wanted[1:], atoms, variables, {**values, **binding})
 
 
 def _matched(wanted: Formula, atom: Formula, variables: frozenset[Variable]) -> dict[Variable, Term] | None:
@@ -132,63 +135,69 @@ def _matched(wanted: Formula, atom: Formula, variables: frozenset[Variable]) -> 
         return None
     if (wanted.symbol, wanted.positive) != (atom.symbol, atom.positive):
         return None
-    found: dict[Variable, Term] = {}
-    for one, term in zip(wanted.arguments, atom.arguments, strict=True):
-        if isinstance(one, Variable) and one in variables:
-            if one.sort != term.sort or found.setdefault(one, term) != term:
+    binding: dict[Variable, Term] = {}
+    for pattern, term in zip(wanted.arguments, atom.arguments, strict=True):
+        if isinstance(pattern, Variable) and pattern in variables:
+            if pattern.sort != term.sort or binding.setdefault(pattern, term) != term:
                 return None
-        elif one != term:
+        elif pattern != term:
             return None
-    return found
+    return binding
 
 
 MOST_CASES = 24
 
 
 def cases(formula: Formula) -> list[Formula]:
-    """Formulas of which one has to hold where it does: where there is a choice of what exists, one for each choice."""
-    waiting = [formula]
-    found: list[Formula] = []
-    while waiting:
-        one = waiting.pop()
-        for each in alternatives(one):
-            choice = next((part for part in parts(each) if _chooses(part)), None)
-            if choice is None or len(waiting) + len(found) > MOST_CASES:
-                found.append(each)
+    """Split a formula into cases whose disjunction is equivalent, distributing over disjunctions of existentials."""
+    stack = [formula]
+    result: list[Formula] = []
+    while stack:
+        current = stack.pop()
+        for disjunct in alternatives(current):
+            choice = next((part for part in parts(disjunct) if _chooses(part)), None)
+            if choice is None or len(stack) + len(result) > MOST_CASES:
+                result.append(disjunct)
                 continue
-            others = [part for part in parts(each) if part is not choice]
-            waiting += [conj((option, *others)) for option in alternatives(choice)]
-    return found
+            others = [part for part in parts(disjunct) if part is not choice]
+            stack += [conj((option, *others)) for option in alternatives(choice)]
+    return result
 
 
 def _chooses(part: Formula) -> bool:
-    """Whether a part says that this or that exists."""
+    """True if the formula is a disjunction with an existential in one of its branches."""
     return len(alternatives(part)) > 1 and any(
-        isinstance(one, Quantified) and not one.every
+        isinstance(conjunct, Quantified) and not conjunct.every
         for option in alternatives(part)
-        for one in parts(option)
+        for conjunct in parts(option)
     )
 
 
 MOST_SPLITS = 3
-"""So many equalities at most are decided one way or the other: each doubles the questions."""
+"""Maximum number of equalities to split on. Each split doubles the number of queries."""
 
 
 def split(formulas: Iterable[Formula], splits: int = MOST_SPLITS) -> list[list[Formula]]:
-    """Formulas, tidied, by cases of which one has to hold: whether what a step touches is what a claim is about.
+    """Split a conjunction on equalities between its constants, and return the simplified cases.
 
-    A step changes the map at one key, and a counterexample is about one key too.  Where these differ, the step changes
-    nothing there; where they are the same, the key has one name less.
+    A step typically updates a map at one key, and a counterexample involves one key. If the keys differ, the
+    update is irrelevant; if they are equal, one constant is eliminated.
     """
-    found = tidied(formulas)
-    equality = next((one for part in found for one in _equalities(part, part.free)), None) if splits else None
+    conjuncts = tidied(formulas)
+    equality = (
+        next((literal for part in conjuncts for literal in _equalities(part, part.free)), None)
+        if splits
+        else None
+    )
     if equality is None:
-        return [] if FALSE in found else [found]
-    return [case for one in (equality, neg(equality)) for case in split((one, *found), splits - 1)]
+        return [] if FALSE in conjuncts else [conjuncts]
+    return [
+        case for literal in (equality, neg(equality)) for case in split((literal, *conjuncts), splits - 1)
+    ]
 
 
 def _equalities(formula: Formula, free: frozenset[Variable]) -> Iterator[Formula]:
-    """The equalities inside a formula between two variables that are not bound."""
+    """Yield the equalities between two free variables that occur in a formula."""
     if isinstance(formula, Junction):
         for part in formula.parts:
             if isinstance(part, Atom):

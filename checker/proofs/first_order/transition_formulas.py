@@ -1,7 +1,6 @@
-"""A program of any size as formulas: a state of which only the type is known, and what an action makes of it.
+"""Encode a program of any size in first-order logic: an arbitrary state, and the steps of each action from it.
 
-An action gives a `Step` for each way through it that leads to a state.  Its choices are free variables.  Solvers and
-proof methods are unknown here.
+An action gives one `Step` for each path through it that returns a state. Its parameters are free variables.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ from checker.proofs.first_order.values import Many, Nothing, Record, Value, Way,
 
 @frozen
 class Step:
-    """One way through an action: where `taken` holds, it leads to `successor`."""
+    """One path through an action: when `taken` holds, it leads to `successor`."""
 
     taken: Formula
     successor: Record
@@ -38,7 +37,7 @@ class Step:
 
 @frozen
 class Steps:
-    """An action in a state: the steps that it may take, and where evaluating it raises."""
+    """The possible steps of an action from a state, and the condition that evaluating the action raises."""
 
     name: str
     steps: tuple[Step, ...]
@@ -47,9 +46,9 @@ class Steps:
 
 @frozen
 class Question:
-    """A predicate of some states: where it holds, and where evaluating it may raise.
+    """An encoded predicate: the formula that it holds, and the condition that evaluating it may raise.
 
-    Where it holds and does not raise, `holds` is true; where it does not hold, `holds` is false.
+    `holds` is true if the predicate returns True, and false if it returns False.
     """
 
     holds: Formula
@@ -57,15 +56,15 @@ class Question:
 
     @property
     def wrong(self) -> Formula:
-        """Where it does not hold, or may raise."""
+        """The condition that the predicate is false or may raise."""
         return disj((neg(self.holds), self.stuck))
 
 
 class FormulaModel:
-    """The formulas of one program for any size.
+    """Encodes the states, steps and predicates of one program for any size.
 
-    An abstract model only has the steps that are certain.  Any other has all that cannot be excluded, so there a collection
-    that is a parameter need not keep the bounds of its type.
+    The steps of an abstract model are under-approximated. Those of any other model are over-approximated: a
+    parameter that is a collection need not respect the bounds of its type.
     """
 
     def __init__(
@@ -85,67 +84,70 @@ class FormulaModel:
 
     @cached_property
     def state(self) -> Record:
-        """A state of which nothing is known but its type."""
+        """An arbitrary state, constrained only by its type."""
         return cast(Record, unknown(self.machine, self.program.state, "s"))
 
     def steps(self, transition: Transition, state: Value | None) -> Steps:
-        """What an action, or a source of initial states, leads to.  Raises `Outside`."""
+        """Encode an action from `state`, or an initialiser if `state` is None. Raises `Unsupported`."""
         if transition.guards:
             raise InternalError(f"`{transition.name}` has guards, which only the passes make")
         m = self.machine
         m.stuck = FALSE
         env: Environment = {} if transition.state is None else {transition.state: cast(Value, state)}
-        ways: list[tuple[Formula, Environment]] = [(TRUE, env)]
+        paths: list[tuple[Formula, Environment]] = [(TRUE, env)]
         for choice in transition.choices:
-            ways = [
-                longer for given, here in ways for longer in self._chosen(transition, choice, given, here)
+            paths = [
+                extended
+                for path, scope in paths
+                for extended in self._chosen(transition, choice, path, scope)
             ]
-        found = []
-        for given, here in ways:
-            outcome = m.under(given, transition.body, here)
+        steps = []
+        for path, scope in paths:
+            outcome = m.under(path, transition.body, scope)
             for condition, successor in () if outcome is None else options(outcome):
-                taken = conj((given, condition))
+                taken = conj((path, condition))
                 if taken != FALSE and not isinstance(successor, Nothing):
                     require_keys(m, self.program.state, successor)
-                    found.append(Step(taken, expect(Record, successor)))
-        return Steps(transition.name, tuple(found), m.stuck)
+                    steps.append(Step(taken, expect(Record, successor)))
+        return Steps(transition.name, tuple(steps), m.stuck)
 
     def _chosen(
-        self, transition: Transition, choice: Choice, given: Formula, env: Environment
+        self, transition: Transition, choice: Choice, path: Formula, env: Environment
     ) -> list[tuple[Formula, Environment]]:
-        found = []
-        for way in self._options(transition, choice, given, env):
-            condition = conj((given, way.condition))
+        paths = []
+        for way in self._options(transition, choice, path, env):
+            condition = conj((path, way.condition))
             if condition != FALSE:
-                found.append((condition, {**env, choice.name: way.value}))
-        return found
+                paths.append((condition, {**env, choice.name: way.value}))
+        return paths
 
     def _options(
-        self, transition: Transition, choice: Choice, given: Formula, env: Environment
+        self, transition: Transition, choice: Choice, path: Formula, env: Environment
     ) -> Sequence[Way]:
-        m, name = self.machine, f"{transition.name}({choice.name})"  # unlike any field of the state
+        m, name = self.machine, f"{transition.name}({choice.name})"  # cannot clash with a field of the state
         if choice.domain is None:
             if contains(choice.type, SetType, MapType):
-                some = unknown(m, choice.type, name)
-                return [Way((), within(m, choice.type, some) if self._is_abstract else TRUE, some)]
+                value = unknown(m, choice.type, name)
+                return [Way((), within(m, choice.type, value) if self._is_abstract else TRUE, value)]
             return every(m, choice.type)
-        domain = m.under(given, choice.domain, env)
+        domain = m.under(path, choice.domain, env)
         if domain is None:
             return []
         ways = ways_of(m, domain)
         item = cast(SetType, choice.type).item if choice.subsets else choice.type
         for way in ways:
-            m.fail(conj((given, way.condition, may_exceed(m, item, way.value))))
+            m.fail(conj((path, way.condition, may_exceed(m, item, way.value))))
         if not choice.subsets:
             return ways
-        some = unknown(m, choice.type, name)
+        value = unknown(m, choice.type, name)
         members = domain if isinstance(domain, Many) else gathered(m, lambda: ways_of(m, domain))
-        return [Way((), included(some, members), some)]
+        return [Way((), included(value, members), value)]
 
     def enabled(self, transition: Transition, state: Value) -> Formula:
-        """Whether an action can be taken in a state, for some choice; a choice for which anything raises does not count.
+        """Return the formula that an action is enabled for some parameters, not counting those for which it raises.
 
-        Raises `Outside` where a choice is a set or a map, and for faults, which are no way out where they leave bounds.
+        Faults never count as enabled, because they may exceed the bounds. Raises `Unsupported` if a parameter
+        is a set or a map.
         """
         if transition.fault:
             return FALSE
@@ -156,23 +158,25 @@ class FormulaModel:
             raise Outside(
                 "whether there is any set or map with which an action can be taken", at=transition.at
             )
-        found = self.steps(transition, state)
-        possible = [conj((step.taken, neg(found.stuck))) for step in found.steps]
+        encoded = self.steps(transition, state)
+        possible = [conj((step.taken, neg(encoded.stuck))) for step in encoded.steps]
         return disj(exists(in_order(taken.free), taken) for taken in possible)
 
     def ask(self, predicate: Predicate, *states: Value) -> Question:
-        """Where a predicate holds of some states.  Raises `Outside`."""
+        """Encode a predicate over the given states. Raises `Unsupported`."""
         m = self.machine
         m.stuck = FALSE
         holds = m.truth_under(TRUE, predicate.body, dict(zip(predicate.states, states, strict=True)))
         return Question(holds, m.stuck)
 
     def same(self, left: Value, right: Value) -> Formula:
-        """Whether two states are equal."""
+        """Return the formula that two states are equal."""
         return equal(self.machine, left, right)
 
     def overflows(self, successor: Record) -> dict[str, Formula]:
-        """For each field that a step changes, where it may exceed a bound that cuts behaviours off."""
+        """For each field that a step changes, return the condition that it may exceed a bound that prunes
+        behaviours.
+        """
         m, kinds, before = self.machine, dict(self.program.state.fields), dict(self.state.fields)
         return {
             name: may_exceed(m, kinds[name], value, m.free.unread)
@@ -181,5 +185,5 @@ class FormulaModel:
         }
 
     def within(self, state: Value) -> Formula:
-        """Whether a state is within the bounds of its types.  Raises `Outside`."""
+        """Return the formula that a state is within the bounds of its types. Raises `Unsupported`."""
         return within(self.machine, self.program.state, state)

@@ -1,8 +1,8 @@
-"""Whether a program is the same for every value of the free constants, but for sizes and bounds.
+"""Check that a program is the same for all values of the free constants, apart from sizes and bounds.
 
-A program is compiled for one instance of a model.  Here a second instance is compiled, with other values of all free
-constants, and the two programs are compared.  So nothing that the compiler computes from the first instance slips into
-a proof for any size.
+The compiler works on one instance of a model. This module compiles a second instance, with different values
+for all free constants, and compares the two programs. That stops values computed from the first instance from
+leaking into a proof for any size.
 """
 
 from __future__ import annotations
@@ -27,27 +27,27 @@ from checker.proofs.first_order.free_constants import FreeConstants, named_in
 from checker.proofs.first_order.outside import CODE, INSTEAD
 
 LEFT_OUT = ("at", "doc", "text", "sources")
-"""Where something comes from, and how it was written."""
+"""The fields that are ignored in the comparison: source locations and source text."""
 
 BOUNDS = ("low", "high", "limit", "capacity", "max_count")
-"""What a type has from the text of its bounds."""
+"""The fields of a type that are computed from the text of its bounds."""
 
 PROBES = (*range(33), *(1 << power for power in range(6, 14)), 10_000)
-"""Values of free constants with which a model is constructed, to see whether its other constants change."""
+"""The values of free constants that are tried to see whether the model's other constants change."""
 
 SLOW_CONSTRUCTOR_S = 0.5
-"""CPU time of one construction after which no larger value is tried: a validator may enumerate all quorums."""
+"""Probing stops once a construction takes this much CPU time, since a validator may enumerate all quorums."""
 
 
 def require_uniform(declaration: Declaration, program: Program, free: FreeConstants) -> None:
-    """Raise SpecError where the program depends on the values of free constants."""
+    """Raise SpecError if the program depends on the values of free constants."""
     _require_independent_constants(declaration.model, free)
     other = _other_instance(declaration, free)
-    again = compile_model(other)
+    other_program = compile_model(other)
     for part in ("state", "initial", "actions", "properties", "final", "boundary", "functions"):
-        one, two = getattr(program, part), getattr(again, part)
-        if _skeleton(one, free) != _skeleton(two, free):
-            changed = _first_difference(one, two, free)
+        original, variant = getattr(program, part), getattr(other_program, part)
+        if _skeleton(original, free) != _skeleton(variant, free):
+            changed = _first_difference(original, variant, free)
             raise SpecError(
                 CODE,
                 f"what {changed or part} does is not the same for every value of {', '.join(free.names)}",
@@ -57,19 +57,19 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
 
 
 def _require_independent_constants(model: Any, free: FreeConstants) -> None:
-    """Raise SpecError if the constructor may compute a constant from free ones: the proof would keep its one value."""
+    """Raise SpecError if the constructor may derive a constant from free ones, since the proof would fix its value."""
     cls = type(model)
-    fixed = [one for one in attrs.fields(cls) if one.name not in free]
-    harmless = {*(one.name for one in fixed), *vars(builtins)} - {"getattr", "vars", *free.names}
+    fixed = [field for field in attrs.fields(cls) if field.name not in free]
+    harmless = {*(field.name for field in fixed), *vars(builtins)} - {"getattr", "vars", *free.names}
     computed = [
-        f"the default of `{one.name}`"
-        for one in fixed
-        if getattr(one.default, "takes_self", False) and not _names(one.default.factory) <= harmless
+        f"the default of `{field.name}`"
+        for field in fixed
+        if getattr(field.default, "takes_self", False) and not _names(field.default.factory) <= harmless
     ]
     computed += [
-        f"the converter of `{one.name}`"
-        for one in fixed
-        if getattr(one.converter, "takes_self", False) and not _names(one.converter.converter) <= harmless
+        f"the converter of `{field.name}`"
+        for field in fixed
+        if getattr(field.converter, "takes_self", False) and not _names(field.converter.converter) <= harmless
     ]
     hooks = [
         vars(owner)["__attrs_post_init__"] for owner in cls.__mro__ if "__attrs_post_init__" in vars(owner)
@@ -92,14 +92,14 @@ def _require_independent_constants(model: Any, free: FreeConstants) -> None:
 def _changing_constants(model: Any, free: FreeConstants) -> Iterator[str]:
     """Yield the fixed constants that differ when the model is constructed with other values of the free ones."""
     fields = attrs.fields(type(model))
-    fixed = [one.name for one in fields if one.name not in free]
-    varied = [one.alias for one in fields if one.init and one.name in free]
-    given = {one.alias: getattr(model, one.name) for one in fields if one.init}
-    # A constructor may compute a constant only if the caller leaves it out.
+    fixed = [field.name for field in fields if field.name not in free]
+    varied = [field.alias for field in fields if field.init and field.name in free]
+    given = {field.alias: getattr(model, field.name) for field in fields if field.init}
+    # A constructor might compute a constant only when the caller omits it.
     required = {
-        one.alias: given[one.alias]
-        for one in fields
-        if one.init and (one.name in free or one.default is attrs.NOTHING)
+        field.alias: given[field.alias]
+        for field in fields
+        if field.init and (field.name in free or field.default is attrs.NOTHING)
     }
     for arguments in (given, required):
         first = None
@@ -113,32 +113,32 @@ def _probe(cls: type[Any], arguments: dict[str, Any], names: list[str]) -> Itera
     """Yield the instances that the constructor accepts when the named arguments take each value of `PROBES`."""
     for value in PROBES if names else PROBES[:1]:
         started = time.thread_time()
-        with suppress(Exception):  # whatever the constructor of a spec raises
+        with suppress(Exception):  # a spec's constructor may raise anything
             yield cls(**{**arguments, **dict.fromkeys(names, value)})
         if time.thread_time() - started > SLOW_CONSTRUCTOR_S:
             return
 
 
 def _names(function: Any) -> set[str]:
-    """The names that a function uses; a callable without code could be setting or reading anything."""
+    """Return the names that a function uses. A callable without a code object is assumed to set attributes."""
     code = getattr(function, "__code__", None)
     return {"__setattr__"} if code is None else {*names_in(code), *code.co_freevars}
 
 
-def _first_difference(one: Any, two: Any, free: FreeConstants) -> str:
-    if not isinstance(one, tuple):
+def _first_difference(original: Any, variant: Any, free: FreeConstants) -> str:
+    if not isinstance(original, tuple):
         return ""
-    pairs = zip(one, two, strict=False)
+    pairs = zip(original, variant, strict=False)
     return next((f"`{a.name}`" for a, b in pairs if _skeleton(a, free) != _skeleton(b, free)), "")
 
 
 def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaration:
-    """The model with another value for each free constant."""
+    """Return the model with a different value for each free constant."""
     model = cast(Any, declaration.model)
     fields = attrs.fields(type(model))
-    values = {one.alias or one.name: getattr(model, one.name) for one in fields}
+    values = {field.alias or field.name: getattr(model, field.name) for field in fields}
     failed: QuorateError | Exception | None = None
-    for step in (1, -1):  # a number may be as large as its type allows
+    for step in (1, -1):  # a constant may already be at the maximum of its type
         other = {
             name: value + (1 if name in free.sizes else step)
             for name, value in values.items()
@@ -146,7 +146,7 @@ def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaratio
         }
         try:
             return declare(type(model)(**{**values, **other}))
-        except Exception as error:  # whatever the constructor of a spec raises
+        except Exception as error:  # a spec's constructor may raise anything
             failed = error
     raise SpecError(
         CODE,
@@ -157,7 +157,7 @@ def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaratio
 
 
 def _skeleton(value: Any, free: FreeConstants) -> Any:
-    """A part of a program without sizes and bounds that free constants give."""
+    """Return a comparable form of part of a program, without the sizes and bounds that depend on free constants."""
     if isinstance(value, SortType):
         return value.cls
     if isinstance(value, tuple):
@@ -166,6 +166,6 @@ def _skeleton(value: Any, free: FreeConstants) -> Any:
         return type(value), value
     text = getattr(value, "text", "")
     depends = any(name in free for name in named_in(text))
-    left_out = (*LEFT_OUT, *BOUNDS) if depends else LEFT_OUT
-    fields = [one.name for one in attrs.fields(type(value)) if one.name not in left_out]
+    ignored = (*LEFT_OUT, *BOUNDS) if depends else LEFT_OUT
+    fields = [field.name for field in attrs.fields(type(value)) if field.name not in ignored]
     return (type(value), text if depends else "", *(_skeleton(getattr(value, name), free) for name in fields))

@@ -1,7 +1,7 @@
-"""Values of which nothing is known but their type: the state before a step, and choices of sets and maps.
+"""Create arbitrary values of a type from uninterpreted symbols, for the pre-state and for set and map parameters.
 
-A set is a relation, a map a function of its keys, and what is inside of them has the keys as arguments.  What the type
-says of a part is an axiom about its symbols.  The most members that a set may have is left out.
+A set is a relation, and a map is a function of its keys; the symbols of nested values take those keys as
+arguments. The constraints of a type become axioms about its symbols. The capacity of a set is not encoded.
 """
 
 from __future__ import annotations
@@ -71,14 +71,14 @@ from checker.proofs.first_order.values import (
 )
 
 Shape = tuple[Label, tuple[Sort, ...]]
-"""What the members of one relation have in common: their label, and the sorts of their terms."""
+"""The label and term sorts shared by the set members that one relation encodes."""
 
 FEW = 4
-"""An integer that is one of so few is said by cases: then it can be added to others."""
+"""An integer type with at most this many values is encoded by cases, which allows adding it to other integers."""
 
 
 class Unknown:
-    """Makes values of new symbols, which take `keys` as arguments."""
+    """Builds values from fresh symbols that take `keys` as arguments."""
 
     def __init__(self, m: Machine, name: str, label: Label = (), keys: Sequence[Term] = ()) -> None:
         self.m = m
@@ -87,7 +87,7 @@ class Unknown:
         self.keys = tuple(keys)
 
     def of(self, kind: FiniteType) -> Value:
-        """A value of a type."""
+        """Return an arbitrary value of a type."""
         match kind:
             case BoolType():
                 return self._truth("")
@@ -100,7 +100,7 @@ class Unknown:
             case EnumType(cls=cls):
                 return Named(cls, tuple(zip(cls, self._one_of([one.name for one in cls]), strict=True)))
             case UnionType(options=parts):
-                texts = [str(part) for part in parts]  # two modules may each have a class of one name
+                texts = [str(part) for part in parts]  # classes from different modules may share a name
                 names = [
                     text if texts.count(text) == 1 else f"{text} {place}" for place, text in enumerate(texts)
                 ]
@@ -141,10 +141,11 @@ class Unknown:
     def _number(self, kind: IntType) -> Value:
         low, high = self.m.free.bounds(kind)
         if low is not None and high is not None and not low[0] and not high[0] and high[1] - low[1] < FEW:
-            known = range(low[1], high[1] + 1)
+            values = range(low[1], high[1] + 1)
             return Number(
                 tuple(
-                    (one, None, n) for one, n in zip(self._one_of(list(map(str, known))), known, strict=True)
+                    (condition, None, n)
+                    for condition, n in zip(self._one_of(list(map(str, values))), values, strict=True)
                 )
             )
         symbol = self._symbol("", INTEGER)
@@ -152,17 +153,17 @@ class Unknown:
         return number(Apply(symbol, self.keys))
 
     def _learn(self, symbol: Symbol, axiom: Callable[[tuple[Term, ...]], Formula]) -> None:
-        """What holds of a symbol whatever its arguments are."""
-        known = self.m.signature.known
-        if symbol not in known:
-            known[symbol] = []
+        """Add an axiom that holds for all arguments of a symbol, unless the symbol is already registered."""
+        axioms = self.m.signature.known
+        if symbol not in axioms:
+            axioms[symbol] = []
             arguments = tuple(fresh(sort) for sort in symbol.arguments)
-            found = forall(arguments, axiom(arguments))
-            if found != TRUE:
-                known[symbol].append(found)
+            formula = forall(arguments, axiom(arguments))
+            if formula != TRUE:
+                axioms[symbol].append(formula)
 
     def _one_of(self, names: Sequence[str]) -> list[Formula]:
-        """Formulas of which exactly one holds."""
+        """Return one formula per name, constrained so that exactly one holds."""
         if len(names) == 1:
             return [TRUE]
         if len(names) == 2:
@@ -171,8 +172,8 @@ class Unknown:
         symbols = [self._symbol(f".is.{name}", None) for name in names]
 
         def exactly_one(keys: tuple[Term, ...]) -> Formula:
-            alone = [disj((neg(Atom(a, keys)), neg(Atom(b, keys)))) for a, b in combinations(symbols, 2)]
-            return conj((disj(Atom(symbol, keys) for symbol in symbols), *alone))
+            exclusive = [disj((neg(Atom(a, keys)), neg(Atom(b, keys)))) for a, b in combinations(symbols, 2)]
+            return conj((disj(Atom(symbol, keys) for symbol in symbols), *exclusive))
 
         for symbol in symbols:
             self._learn(symbol, exactly_one)
@@ -183,60 +184,68 @@ class Unknown:
     def _set(self, item: FiniteType) -> Many:
         @cache
         def shapes() -> dict[Shape, Way]:
-            return {_shape(one): way for way in every(self.m, item) for one in taken_apart(self.m, way.value)}
+            return {
+                _shape(case): way for way in every(self.m, item) for case in taken_apart(self.m, way.value)
+            }
 
         def has(value: Value) -> Formula:
-            """A set may be asked for a value of a wider type, such as None."""
+            """Test membership. The value may have a wider type than the members, for example it may be None."""
             return disj(
                 conj(
-                    (one.condition, holds(self._relation(one, shapes()[_shape(one)]), *self.keys, *one.terms))
+                    (
+                        case.condition,
+                        holds(self._relation(case, shapes()[_shape(case)]), *self.keys, *case.terms),
+                    )
                 )
-                for one in taken_apart(self.m, value)
-                if _shape(one) in shapes()
+                for case in taken_apart(self.m, value)
+                if _shape(case) in shapes()
             )
 
         def ways() -> list[Way]:
-            found = []
+            generators = []
             for way in every(self.m, item):
-                inside = has(way.value)
-                if inside != FALSE:  # bounds of numbers follow from the axiom about the relation
-                    found.append(Way(way.variables, inside, way.value))
-            return found
+                is_member = has(way.value)
+                if is_member != FALSE:  # the relation's axiom implies the integer bounds
+                    generators.append(Way(way.variables, is_member, way.value))
+            return generators
 
         return Many(has, ways)
 
-    def _relation(self, taken: Taken, members: Way) -> Symbol:
-        """The relation that members of one shape are in; all of them are among `members`, the values of their type."""
-        label, sorts = _shape(taken)
+    def _relation(self, case: Taken, members: Way) -> Symbol:
+        """Return the relation for set members of one shape, with an axiom that they are among the values of
+        `members`.
+        """
+        label, sorts = _shape(case)
         symbol = self._symbol(shown(label), None, sorts, label)
         if symbol not in self.m.signature.known:
             self.m.signature.known[symbol] = []
             if members.condition != TRUE:
-                (apart,) = taken_apart(self.m, members.value)
+                (generic,) = taken_apart(self.m, members.value)
                 keys = tuple(fresh(key.sort) for key in self.keys)
-                inside = holds(symbol, *keys, *apart.terms)
+                inside = holds(symbol, *keys, *generic.terms)
                 self.m.signature.learn(
                     symbol, forall((*keys, *members.variables), implies(inside, members.condition))
                 )
         return symbol
 
     def _at(self, key: Value, value: FiniteType) -> Value:
-        found: list[tuple[Formula, Value]] = []
-        for one in taken_apart(self.m, key):
-            held = Unknown(
-                self.m, self.name + shown(one.label), (*self.label, *one.label), (*self.keys, *one.terms)
+        choices: list[tuple[Formula, Value]] = []
+        for case in taken_apart(self.m, key):
+            builder = Unknown(
+                self.m, self.name + shown(case.label), (*self.label, *case.label), (*self.keys, *case.terms)
             )
-            found.append((one.condition, held.of(value)))
-        return chosen(self.m, found)
+            choices.append((case.condition, builder.of(value)))
+        return chosen(self.m, choices)
 
 
-def _shape(taken: Taken) -> Shape:
-    return taken.label, tuple(term.sort for term in taken.terms)
+def _shape(case: Taken) -> Shape:
+    return case.label, tuple(term.sort for term in case.terms)
 
 
 def unknown(m: Machine, kind: FiniteType, name: str) -> Any:
-    """A value of new symbols, which are named after it.
+    """Return an arbitrary value of a type, built from symbols named after `name`.
 
-    Values of one name share symbols only if they have one type, because axioms about a symbol come from the type.
+    Values with the same name share symbols only if they have the same type, because a symbol's axioms come
+    from the type.
     """
     return Unknown(m, name, (domain_of(m, kind),)).of(kind)

@@ -1,8 +1,8 @@
-"""Symbolic values for a model of any size, in which the number of members of a sort is unknown.
+"""Symbolic values for a model of any size, in which the sizes of the sorts are unknown.
 
-A value comes in cases, each with the formula under which it applies.  Of the cases of one value, exactly one applies.
-Values know what they are (`tag`), so that a record and a union that has it as an option need no conversion.
-Sets and maps are functions: from a member to the formula that it belongs to the set, from a key to the value there.
+A value is a list of guarded cases, exactly one of which applies. Values carry a `tag`, so a record needs no
+conversion to a union that includes it. Sets and maps are Python functions: a set maps a value to its
+membership formula, and a map takes a key to its value.
 """
 
 from __future__ import annotations
@@ -33,21 +33,21 @@ from checker.proofs.first_order.logic import TRUE, Formula, Sort, Term, Variable
 
 @frozen
 class Member:
-    """A member of a sort."""
+    """A member of a sort, as guarded terms."""
 
     cases: tuple[tuple[Formula, Term], ...]
 
 
 @frozen
 class Number:
-    """An integer: a term and what is added to it, or a known number where there is no term."""
+    """An integer, as guarded cases of a term plus an offset. A case without a term is a constant."""
 
     cases: tuple[tuple[Formula, Term | None, int], ...]
 
 
 @frozen
 class Named:
-    """A member of an Enum, each with the formula under which it is that one."""
+    """An Enum value: each possible member, with the condition that the value is that member."""
 
     cls: type[Enum]
     cases: tuple[tuple[Enum, Formula], ...]
@@ -55,7 +55,7 @@ class Named:
 
 @frozen
 class Nothing:
-    """None."""
+    """The value None."""
 
 
 @frozen
@@ -78,14 +78,14 @@ class Items:
 
 @frozen
 class Options:
-    """A value of a union; several cases may have the same tag."""
+    """A union value, as guarded cases. Several cases may have the same tag."""
 
     cases: tuple[tuple[Formula, Value], ...]
 
 
 @frozen
 class Way:
-    """One way to get a member of a collection: for all values of the variables for which the condition holds."""
+    """A generator of collection members: the set `{value for variables if condition}`."""
 
     variables: tuple[Variable, ...]
     condition: Formula
@@ -94,10 +94,11 @@ class Way:
 
 @frozen(eq=False)
 class Many:
-    """A set, or a sequence of unknown length.  `ways` gives all members, with variables that are new at each call.
+    """A set, or a sequence of unknown length. `generators` describes all its members, with fresh variables on
+    each call.
 
-    `all_of` is the sort whose members are exactly those of the set.  `counted` is None for a set.  For a sequence it is
-    a set with one member for each item.
+    `all_of` is set if the collection is exactly the members of that sort. `counted` is None for a set; for a
+    sequence, it is a set with one member per item.
     """
 
     has: Callable[[Value], Formula]
@@ -108,7 +109,7 @@ class Many:
 
 @frozen(eq=False)
 class Table:
-    """A map that has every value of a type as a key."""
+    """A total map over a key type."""
 
     key: FiniteType
     at: Callable[[Value], Value]
@@ -116,8 +117,10 @@ class Table:
 
 @frozen(eq=False)
 class Size:
-    """A number that counts: so many times the members of sets, the halves of sorts rounded down, and the members of
-    quorums, by the constants that say how many, and a known number.
+    """A linear expression over cardinalities.
+
+    It is `constant` plus multiples of set sizes (`sets`), of halved sort sizes rounded down (`halves`), and
+    of quorum-size constants (`quorums`).
     """
 
     sets: tuple[tuple[int, Many], ...]
@@ -132,17 +135,17 @@ NOTHING = Nothing()
 
 
 def member(term: Term) -> Member:
-    """The member of a sort that a term stands for."""
+    """Return the sort member that a term represents."""
     return Member(((TRUE, term),))
 
 
-def number(term: Term | None, added: int = 0) -> Number:
-    """The integer that a term stands for, or a known number."""
-    return Number(((TRUE, term, added),))
+def number(term: Term | None, offset: int = 0) -> Number:
+    """Return the integer `term + offset`, or the constant `offset` if `term` is None."""
+    return Number(((TRUE, term, offset),))
 
 
 def known(value: Value) -> int | None:
-    """A number that is known altogether."""
+    """Return the value of a constant integer, or None for any other value."""
     if isinstance(value, Number) and len(value.cases) == 1 and value.cases[0][1] is None:
         return value.cases[0][2]
     if isinstance(value, Size) and not (value.sets or value.halves or value.quorums):
@@ -151,7 +154,7 @@ def known(value: Value) -> int | None:
 
 
 def tag(value: Value) -> Any:
-    """What tells a value from those of the other options of a union; not asked of a union itself."""
+    """Return the tag that identifies a value's option in a union. The value must not itself be a union."""
     match value:
         case Formula():
             return bool
@@ -185,17 +188,17 @@ _TAGS: dict[type[Any], Any] = {
 
 
 def tag_of(kind: FiniteType) -> Any:
-    """The tag of the values of a type that is no union."""
+    """Return the tag of the values of a non-union type."""
     return kind.cls if isinstance(kind, EnumType | SortType | RecordType) else _TAGS[type(kind)]
 
 
 def tagged(value: Value, wanted: Any) -> list[tuple[Formula, Value]]:
-    """The cases of a value that have a tag."""
+    """Return the cases of a value that have the given tag."""
     return [(condition, held) for condition, held in options(value) if tag(held) == wanted]
 
 
 def options(value: Value) -> tuple[tuple[Formula, Value], ...]:
-    """The cases of a value, each of one tag."""
+    """Return the guarded cases of a value, each with a single tag."""
     if not isinstance(value, Options):
         return ((TRUE, value),)
     return value.cases

@@ -1,8 +1,8 @@
-"""The formulas of a model of any size at a known size: quantifiers written out, and truth values as gates.
+"""Ground first-order formulas at a fixed size: expand the quantifiers and build a circuit.
 
-Here integers are numbers, and quorums sets of members.  So an axiom that does not hold of an instance shows up
-(`Instance.axioms`), and so does a formula that does not mean what the spec means: the claims of an instance have the
-answers of `checker.proofs.theory`, which takes another way from the spec to gates.
+Integers and quorums get their intended interpretation. This exposes any axiom that an instance violates
+(`Instance.axioms`), and any formula that disagrees with the spec: the grounded claims must have the same
+answers as those of `checker.proofs.theory`, which encodes the spec independently.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ from checker.proofs.first_order.signature import INTEGER, LESS_EQUAL, NEXT, PRIO
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 
 Cases = Mapping[int, Lit]
-"""The numbers that a term may stand for, each with the condition: members and quorums are numbered too."""
+"""The possible values of a term, each with its condition. Sort members and quorums are numbered."""
 
 Environment = dict[Variable, int]
 
 MARGIN = 2
-"""So many integers beyond those that anything may be: a bound variable may stand for any integer."""
+"""How far the integer domain extends beyond the known constants, since a bound variable can be any integer."""
 
 
 class Instance:
-    """Formulas over one circuit, for so many members of each sort and these values of free constants."""
+    """Grounds formulas into one circuit, for given sort sizes and values of the free constants."""
 
     def __init__(
         self,
@@ -36,7 +36,7 @@ class Instance:
         self.signature = signature
         self.circuit = circuit or Circuit()
         self.facts: list[Lit] = []
-        """What holds of the variables: each term has one value."""
+        """The constraints that each term has exactly one value."""
         self._constants = constants
         self._sizes = sizes
         known = [0, *signature.numerals.values(), *constants.values()]
@@ -47,11 +47,11 @@ class Instance:
         self._found: dict[tuple[Formula, tuple[int, ...]], Lit] = {}
 
     def axioms(self, formulas: Iterable[Formula]) -> Lit:
-        """Whether the axioms about some formulas hold, as they should for some values of the variables."""
+        """Return the condition that the axioms for the formulas hold, which must be satisfiable."""
         return self.circuit.all(self.holds(axiom) for axiom in self.signature.axioms(formulas))
 
     def members(self, sort: Sort) -> range:
-        """The numbers of the members of a sort."""
+        """Return the numbers that represent the members of a sort."""
         if sort == INTEGER:
             return self._integers
         if isinstance(sort.of, tuple):
@@ -69,7 +69,7 @@ class Instance:
     # -- formulas --
 
     def holds(self, formula: Formula, env: Environment | None = None) -> Lit:
-        """Whether a formula holds, given numbers for some of its free variables."""
+        """Ground a formula, given values for some of its free variables."""
         env = env or {}
         key = (formula, tuple(env.get(one, -99) for one in sorted(formula.free, key=lambda v: v.name)))
         if key not in self._found:
@@ -139,7 +139,7 @@ class Instance:
         return found
 
     def _unknown(self, one: Symbol | Variable, arguments: tuple[int, ...], sort: Sort) -> dict[int, Lit]:
-        """A term of which nothing is known but that it has one value."""
+        """Return the cases of an uninterpreted term, constrained only to have exactly one value."""
         key = (one, arguments)
         if key not in self._values:
             name = f"{one.name}{arguments} {len(self._values)}"

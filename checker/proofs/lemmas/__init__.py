@@ -1,1 +1,1 @@
-"""Candidates for lemmas: the atoms of a spec, clauses over these atoms, and the clauses that hold in a small instance."""
+"""Candidate lemma generation: build atoms from a spec, and find the clauses that hold in a small instance."""

@@ -1,8 +1,7 @@
-"""What candidates are made of: terms and atoms, each as Python source and as an expression of the IR.
+"""The terms and atoms of candidate lemmas, each held both as Python source and as an IR expression.
 
-The rule: the two faces of one term say the same.  The source is what a user may paste, and also what is
-evaluated over the states of a small instance; the expression is what a prover is given.  Nothing here
-knows a spec, its states, or which atoms are worth having.
+Invariant: the source and the expression have the same meaning. The source is shown to the user and evaluated
+on the states of a small instance; the expression goes to the prover.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ from checker.lang.types import FiniteType, SetType
 
 @frozen
 class Variable:
-    """A quantified variable: `text` is how a spec names its type, `every` the set it ranges over."""
+    """A quantified variable. `text` is the spec's name for its type."""
 
     name: str
     type: FiniteType
@@ -44,7 +43,7 @@ class Variable:
 
     @property
     def every(self) -> Expr:
-        """The set of all values that it takes."""
+        """The set of all values of the variable's type, as an IR expression."""
         return Every(type=SetType(self.type))
 
     @property
@@ -54,13 +53,13 @@ class Variable:
 
     @property
     def loop(self) -> str:
-        """How a comprehension ranges over it."""
+        """The comprehension clause that ranges over the variable, as Python source."""
         return f"for {self.name} in self.every({self.text})"
 
 
 @frozen
 class Guard:
-    """A statement that says that there is no such value: `s.read[a] is None`, before `s.read[a].version`."""
+    """A test that an optional value is absent, such as `s.read[a] is None` guarding `s.read[a].version`."""
 
     source: str
     expr: Expr = field(repr=False)
@@ -68,9 +67,9 @@ class Guard:
 
 @frozen
 class Term:
-    """A value: its source, its expression, the variables it uses, a name in words, and how complex it is.
+    """An expression, with the variables that it uses, words for naming lemmas, and a complexity weight.
 
-    Where its `guard` holds, there is none.
+    The term is undefined when its `guard` holds.
     """
 
     source: str
@@ -82,18 +81,18 @@ class Term:
 
     @property
     def type(self) -> FiniteType:
-        """The type of its value."""
+        """The type of the term."""
         return self.expr.type
 
 
 @frozen
 class Atom:
-    """A statement that holds or does not: `source` says that it holds, `denied` that it does not.
+    """An atomic formula. `source` is its Python text, and `negated` is the text of its negation.
 
-    `may_raise` marks one that Python may fail to evaluate, for it calls a function of the spec.
-    `flipped` are both with their sides exchanged, where that says the same.  `guard` is one that says no more
-    than that there is nothing to speak of, or else what the source says; its denial is no use, for two shorter
-    clauses say it.  `negative` marks one that says "not".
+    `may_raise` marks an atom that calls a method of the spec. `flipped` holds both texts with their operands
+    swapped, where an equivalent form exists. An atom with a `guard` has the form `guard or test`; its
+    negation is never used, because two shorter clauses express it. `negative` marks an atom whose test is
+    negated.
     """
 
     source: str
@@ -110,19 +109,19 @@ class Atom:
 
 @frozen
 class SignedAtom:
-    """A literal: an atom that is affirmed or denied."""
+    """A literal: an atom or its negation."""
 
     atom: Atom
     holds: bool
 
     @property
     def source(self) -> str:
-        """The literal in Python."""
+        """The literal as Python source."""
         return self.atom.source if self.holds else self.atom.denied
 
     @property
     def parts(self) -> tuple[str, ...]:
-        """The literal in Python, as those of which one holds: where there is a guard, it and the rest."""
+        """The literal's disjuncts as Python source: the guard, if there is one, and then the test."""
         guard = self.atom.guard
         if guard is None or not self.holds:
             return (self.source,)
@@ -130,38 +129,38 @@ class SignedAtom:
 
     @property
     def premise(self) -> bool:
-        """Whether it denies something, and so is a premise of what the others affirm."""
+        """True for a negative literal, which acts as a premise when the clause is read as an implication."""
         return self.holds == self.atom.negative
 
     @property
     def expr(self) -> Expr:
-        """The literal in the IR."""
+        """The literal as an IR expression."""
         return self.atom.expr if self.holds else Not(self.atom.expr, type=BOOL)
 
 
 # -- terms ----------------------------------------------------------------------------------------
 
 
-def as_type(term: Term, kind: FiniteType) -> Expr:
-    """A term's expression where values of a type are expected that has them all."""
+def as_type(term: Term, type_: FiniteType) -> Expr:
+    """Return the term's expression, coerced to a type that includes all of its values."""
     expr = term.expr
-    if same(expr.type, kind):
+    if same(expr.type, type_):
         return expr
     if isinstance(expr, Literal):
-        return evolve(expr, type=kind)
-    return Coerce(expr, type=kind)
+        return evolve(expr, type=type_)
+    return Coerce(expr, type=type_)
 
 
-def constant_term(value: Any, source: str, kind: FiniteType, word: str = "") -> Term:
-    """A value that is written out."""
-    return Term(source, Literal(value, type=kind), frozenset(), (word,) if word else (), 1)
+def constant_term(value: Any, source: str, type_: FiniteType, word: str = "") -> Term:
+    """Return the term for a constant."""
+    return Term(source, Literal(value, type=type_), frozenset(), (word,) if word else (), 1)
 
 
 # -- atoms ----------------------------------------------------------------------------------------
 
 
 def identical(term: Term, value: Term) -> Atom:
-    """`term is value`: for members of an Enum, and for None."""
+    """Build the atom `term is value`, for Enum members and None."""
     expr = Equal(term.expr, as_type(value, term.type), type=BOOL)
     words = (*term.words, *value.words)
     return Atom(f"{term.source} is {value.source}", f"{term.source} is not {value.source}", expr,
@@ -169,7 +168,7 @@ def identical(term: Term, value: Term) -> Atom:
 
 
 def equal(left: Term, right: Term) -> Atom:
-    """`left == right`, where the right one fits the type of the left one."""
+    """Build the atom `left == right`. The right term must fit the type of the left."""
     expr = Equal(left.expr, as_type(right, left.type), type=BOOL)
     words = (*left.words, "is", *right.words)
     flipped = (f"{right.source} == {left.source}", f"{right.source} != {left.source}")
@@ -178,26 +177,29 @@ def equal(left: Term, right: Term) -> Atom:
 
 
 def less(left: Term, right: Term, *, strict: bool = False) -> Atom:
-    """`left <= right`, or `left < right`: of integers."""
+    """Build the integer atom `left <= right`, or `left < right` if `strict`."""
     expr = Less(left.expr, right.expr, strict, type=BOOL)
-    sign, other, word = ("<", ">=", "below") if strict else ("<=", ">", "at_most")
+    sign, negated_sign, word = ("<", ">=", "below") if strict else ("<=", ">", "at_most")
     words = (*left.words, word, *right.words)
-    back, again = (">", "<=") if strict else (">=", "<")
-    flipped = (f"{right.source} {back} {left.source}", f"{right.source} {again} {left.source}")
-    return Atom(f"{left.source} {sign} {right.source}", f"{left.source} {other} {right.source}", expr,
+    flipped_sign, flipped_negated_sign = (">", "<=") if strict else (">=", "<")
+    flipped = (
+        f"{right.source} {flipped_sign} {left.source}",
+        f"{right.source} {flipped_negated_sign} {left.source}",
+    )
+    return Atom(f"{left.source} {sign} {right.source}", f"{left.source} {negated_sign} {right.source}", expr,
                 left.uses | right.uses, words, left.weight + right.weight, flipped=flipped)  # fmt: skip
 
 
-def member(item: Term, collection: Term, kind: FiniteType) -> Atom:
-    """`item in collection`, whose items have a type."""
-    expr = Member(as_type(item, kind), collection.expr, type=BOOL)
+def member(item: Term, collection: Term, item_type: FiniteType) -> Atom:
+    """Build the atom `item in collection`, given the collection's item type."""
+    expr = Member(as_type(item, item_type), collection.expr, type=BOOL)
     words = (*item.words, "in", *collection.words)
     return Atom(f"{item.source} in {collection.source}", f"{item.source} not in {collection.source}", expr,
                 item.uses | collection.uses, words, item.weight + collection.weight - 1)  # fmt: skip
 
 
 def empty(collection: Term) -> Atom:
-    """`len(collection) == 0`."""
+    """Build the atom `len(collection) == 0`."""
     length = Length(collection.expr, type=INT)
     expr = Equal(length, Literal(0, type=INT), type=BOOL)
     return Atom(f"len({collection.source}) == 0", f"len({collection.source}) > 0", expr, collection.uses,
@@ -205,26 +207,26 @@ def empty(collection: Term) -> Atom:
 
 
 def truth(term: Term, *, may_raise: bool = False) -> Atom:
-    """A term that is a truth value."""
+    """Build an atom from a Boolean term."""
     return Atom(term.source, f"not {term.source}", term.expr, term.uses, term.words, term.weight, may_raise)
 
 
-def at_most(collection: Term, most: int) -> Atom:
-    """`len(collection) <= most`."""
+def at_most(collection: Term, limit: int) -> Atom:
+    """Build the atom `len(collection) <= limit`."""
     length = length_of(collection)
-    atom = less(length, constant_term(most, str(most), INT, str(most)))
+    atom = less(length, constant_term(limit, str(limit), INT, str(limit)))
     return evolve(atom, weight=collection.weight + 2)
 
 
 def length_of(collection: Term) -> Term:
-    """`len(collection)`."""
+    """Build the term `len(collection)`."""
     expr = Length(collection.expr, type=INT)
     return evolve(collection, source=f"len({collection.source})", expr=expr,
                   words=("number", "of", *collection.words), weight=collection.weight + 1)  # fmt: skip
 
 
 def guarded(guard: Guard, atom: Atom) -> Iterator[Atom]:
-    """There is nothing to speak of, or the atom holds; and the same of its denial."""
+    """Yield the atoms `guard or atom` and `guard or not atom`."""
     for source, expr, negative in ((atom.source, atom.expr, False),
                                    (atom.denied, Not(atom.expr, type=BOOL), True)):  # fmt: skip
         whole = f"{guard.source} or {source}"
@@ -232,13 +234,13 @@ def guarded(guard: Guard, atom: Atom) -> Iterator[Atom]:
                      weight=atom.weight + 1, flipped=("", ""), guard=guard, negative=negative)  # fmt: skip
 
 
-def of_all(variable: Variable, said: SignedAtom) -> Atom:
-    """`all(said for variable in self.every(…))`."""
-    body, atom = said.expr, said.atom
+def of_all(variable: Variable, literal: SignedAtom) -> Atom:
+    """Build the atom `all(literal for variable in self.every(...))`."""
+    body, atom = literal.expr, literal.atom
     expr = Quantifier("all", (For(variable.name, variable.every),), body, type=BOOL)
-    source = f"all({said.source} {variable.loop})"
-    opposite = SignedAtom(atom, not said.holds).source
-    words = ("all" if said.holds else "nowhere", *atom.words)
+    source = f"all({literal.source} {variable.loop})"
+    opposite = SignedAtom(atom, not literal.holds).source
+    words = ("all" if literal.holds else "nowhere", *atom.words)
     return Atom(source, f"any({opposite} {variable.loop})", expr, atom.uses - {variable.name}, words,
                 atom.weight + 2, atom.may_raise)  # fmt: skip
 
@@ -246,17 +248,17 @@ def of_all(variable: Variable, said: SignedAtom) -> Atom:
 # -- names in expressions -------------------------------------------------------------------------
 
 
-def apart(expr: Expr, mark: str) -> Expr:
-    """The expression with a mark on every name that it binds itself, to stand beside others in a clause."""
+def apart(expr: Expr, suffix: str) -> Expr:
+    """Add a suffix to every name that the expression binds, so that the literals of a clause bind distinct names."""
     bound = {name for node in everything(expr) for name in binders(node)}
 
-    def change(node: Expr) -> Expr:
+    def rename(node: Expr) -> Expr:
         if isinstance(node, Local) and node.name in bound:
-            return evolve(node, name=f"{node.name}_{mark}")
+            return evolve(node, name=f"{node.name}_{suffix}")
         if isinstance(node, Quantifier):
-            loops = tuple(evolve(q, name=f"{q.name}_{mark}") if isinstance(q, For) else q
+            loops = tuple(evolve(q, name=f"{q.name}_{suffix}") if isinstance(q, For) else q
                           for q in node.qualifiers)  # fmt: skip
             return evolve(node, qualifiers=loops)
         return node
 
-    return transformed(expr, change) if bound else expr
+    return transformed(expr, rename) if bound else expr

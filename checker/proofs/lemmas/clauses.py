@@ -1,10 +1,12 @@
-"""The search for candidates: from atoms and states to the simplest clauses that hold in all of them.
+"""Search for the simplest clauses that hold in all sampled states.
 
-For each choice of variables the truth of its atoms becomes a table, and the table's minimal clauses are
-the candidates.  Four kinds are left out: those that do not use all the variables, for a smaller
-choice has them; the second of two that differ in the names of variables alone; those with `a != b`, which
-say it of one variable in a roundabout way; and those that never fail in random states either, for they say
-nothing about the protocol.
+For each frame of variables, the atoms are evaluated into a truth table, whose minimal clauses are the
+candidates. Four kinds of clause are skipped:
+
+- Clauses that do not use every variable, because a smaller frame covers them.
+- Clauses that equal an earlier one up to renaming of variables.
+- Clauses with the literal `a != b`, which are equivalent to a clause over one variable.
+- Clauses that also hold in random states, because they say nothing about the protocol.
 """
 
 from __future__ import annotations
@@ -29,21 +31,21 @@ from checker.proofs.lemmas.truth_tables import Truths
 from checker.proofs.vocabulary import vocabulary
 
 LONGEST = 3
-"""The most literals of a clause."""
+"""Maximum number of literals in a clause."""
 
 RANDOM_STATES = 400
-"""So many states that need not be reachable tell whether a clause says anything."""
+"""Number of random, possibly unreachable states that are used to detect tautologies."""
 
 OFTEN = 10.0
-"""A clause that never fails in random states says nothing if it were expected to fail so often."""
+"""A clause counts as a tautology if it never fails in random states despite this many expected failures."""
 
 MOST_KEPT = 400_000
-"""The search ends when so many clauses are found."""
+"""The search stops after finding this many clauses."""
 
 
 @frozen
 class FrameClause:
-    """A clause over the variables of a frame; `cost` is first its literals, then how complex it is."""
+    """A clause over the variables of a frame. `cost` is its number of literals, then its total weight."""
 
     cost: tuple[int, int]
     frame: Frame
@@ -51,113 +53,113 @@ class FrameClause:
 
 
 class ClauseSearch:
-    """One search over the states of an instance; it ends early when the clock passes `until`."""
+    """A search for clauses over the states of one instance. It stops early at the deadline `until`."""
 
     def __init__(self, scope: Scope, instance: Instance, until: float, stopped: Callable[[], bool]) -> None:
         self._scope = scope
         self._until = until
         self._stopped = stopped
         seconds = max(0.0, until - time.monotonic()) / 4
-        anything = _random_states(instance)
+        random_states = _random_states(instance)
         evaluator = Evaluator(scope, instance.model)
-        ranged = {part for frame in frames(scope) for part in frame.parts}
-        words = [atom for atom in vocabulary(scope) if atom.uses in ranged]
-        atoms = evaluator.evaluable(words, [*instance.states, *anything])
+        variable_sets = {part for frame in frames(scope) for part in frame.parts}
+        candidates = [atom for atom in vocabulary(scope) if atom.uses in variable_sets]
+        atoms = evaluator.evaluable(candidates, [*instance.states, *random_states])
         try:
             self._reached = Truths(evaluator, atoms, instance.states, seconds)
-            self._anything = Truths(evaluator, atoms, anything, seconds)
-        except Exception:  # a function of the spec raises in a state that was not tried
+            self._random = Truths(evaluator, atoms, random_states, seconds)
+        except Exception:  # a method of the spec raised in a state outside the pilot sample
             atoms = [atom for atom in atoms if not atom.may_raise]
             self._reached = Truths(evaluator, atoms, instance.states, seconds)
-            self._anything = Truths(evaluator, atoms, anything, seconds)
+            self._random = Truths(evaluator, atoms, random_states, seconds)
 
     def simplest(self, limit: int) -> list[FrameClause]:
-        """So many clauses, the simplest first; the same ones in every run that is not cut off."""
-        every = list(frames(self._scope))
-        found: list[FrameClause] = []
-        for place, frame in enumerate(every):
+        """Return up to `limit` clauses, simplest first. The result is deterministic unless the search stops early."""
+        all_frames = list(frames(self._scope))
+        clauses: list[FrameClause] = []
+        for index, frame in enumerate(all_frames):
             now = time.monotonic()
-            if now >= self._until or self._stopped() or len(found) > MOST_KEPT:
+            if now >= self._until or self._stopped() or len(clauses) > MOST_KEPT:
                 break
-            share = now + (self._until - now) / (len(every) - place)
-            found.extend(self._in_frame(frame, share, MOST_KEPT - len(found)))
-        return heapq.nsmallest(limit, found, key=lambda one: one.cost)
+            frame_deadline = now + (self._until - now) / (len(all_frames) - index)
+            clauses.extend(self._in_frame(frame, frame_deadline, MOST_KEPT - len(clauses)))
+        return heapq.nsmallest(limit, clauses, key=lambda clause: clause.cost)
 
-    def _in_frame(self, frame: Frame, until: float, most: int) -> Iterator[FrameClause]:
+    def _in_frame(self, frame: Frame, until: float, limit: int) -> Iterator[FrameClause]:
         atoms = self._reached.atoms(frame)
-        denials = [2 * place + 1 for place, atom in enumerate(atoms) if atom.guard is not None]
-        reached = Table(len(atoms), sorted(set(self._reached.columns(frame))), denials)
-        anything = Table(len(atoms), self._anything.columns(frame))
+        unused = [2 * index + 1 for index, atom in enumerate(atoms) if atom.guard is not None]
+        reached = Table(len(atoms), sorted(set(self._reached.columns(frame))), unused)
+        random_table = Table(len(atoms), self._random.columns(frame))
         variants = _Variants(frame, atoms)
         for count, clause in enumerate(minimal_clauses(reached, LONGEST, until)):
-            if count > most or (not count & 255 and self._stopped()):
+            if count > limit or (not count & 255 and self._stopped()):
                 return
             used = frozenset(name for literal in clause for name in atoms[literal // 2].uses)
-            if used != frame.names or not variants.is_first(clause) or _says_nothing(anything, clause):
+            if used != frame.names or not variants.is_first(clause) or _says_nothing(random_table, clause):
                 continue
-            said = tuple(SignedAtom(atoms[literal // 2], literal % 2 == 0) for literal in clause)
-            if any(_tells_apart(frame, one) for one in said):
+            literals = tuple(SignedAtom(atoms[literal // 2], literal % 2 == 0) for literal in clause)
+            if any(_tells_apart(frame, signed) for signed in literals):
                 continue
-            weight = len(frame.variables) + sum(one.atom.weight for one in said)
-            yield FrameClause((len(said), weight), frame, said)
+            weight = len(frame.variables) + sum(signed.atom.weight for signed in literals)
+            yield FrameClause((len(literals), weight), frame, literals)
 
 
-def _tells_apart(frame: Frame, said: SignedAtom) -> bool:
-    """Whether a literal says that the two variables differ: all it adds holds of one variable in place of two."""
-    if said.holds or len(frame.variables) < 2:
+def _tells_apart(frame: Frame, literal: SignedAtom) -> bool:
+    """True if the literal is `a != b`, which makes the clause equivalent to one over a single variable."""
+    if literal.holds or len(frame.variables) < 2:
         return False
-    one, two = (variable.name for variable in frame.variables)
-    return said.atom.source in (f"{one} == {two}", f"{two} == {one}")
+    first, second = (variable.name for variable in frame.variables)
+    return literal.atom.source in (f"{first} == {second}", f"{second} == {first}")
 
 
 def _random_states(instance: Instance) -> list[Any]:
-    """States of the instance's type that need not be reachable, the same in every run."""
-    chance = Random(0)
-    kind = declare(instance.model).state
+    """Return a deterministic sample of well-typed states, which need not be reachable."""
+    rng = Random(0)
+    state_type = declare(instance.model).state
     try:
-        return [random_value(kind, chance) for _ in range(RANDOM_STATES)]
+        return [random_value(state_type, rng) for _ in range(RANDOM_STATES)]
     except Exception:
-        return []  # a type without bounds, or a class that refuses some values
+        return []  # an unbounded type, or a class that rejects some values
 
 
-def _says_nothing(anything: Table, clause: Clause) -> bool:
-    """Whether a clause does not fail in random states, though it could be expected to."""
-    if not anything.columns or not anything.holds(clause):
+def _says_nothing(random_table: Table, clause: Clause) -> bool:
+    """True if the clause holds in all random states, although independent literals would often fail together."""
+    if not random_table.columns or not random_table.holds(clause):
         return False
-    return len(clause) == 1 or anything.expected(clause) >= OFTEN
+    return len(clause) == 1 or random_table.expected(clause) >= OFTEN
 
 
 class _Variants:
-    """Tells which of two clauses that differ in the names of variables alone comes first."""
+    """Picks one representative among clauses that differ only by swapping the two variables."""
 
     def __init__(self, frame: Frame, atoms: Sequence[Atom]) -> None:
-        self._exchanged: dict[int, int] | None = None
-        kinds = {variable.type for variable in frame.variables}
-        if len(frame.variables) == 2 and len(kinds) == 1:
-            one, two = (variable.name for variable in frame.variables)
-            self._exchanged = _exchanged(atoms, one, two)
+        self._swapped: dict[int, int] | None = None
+        types = {variable.type for variable in frame.variables}
+        if len(frame.variables) == 2 and len(types) == 1:
+            first, second = (variable.name for variable in frame.variables)
+            self._swapped = _exchanged(atoms, first, second)
 
     def is_first(self, clause: Clause) -> bool:
-        """Whether a clause comes before, or is, the one with its variables exchanged."""
-        if self._exchanged is None:
+        """True if the clause sorts no later than the clause with its variables swapped."""
+        if self._swapped is None:
             return True
-        other = [self._exchanged.get(literal) for literal in clause]
-        return None in other or clause <= tuple(sorted(place for place in other if place is not None))
+        swapped = [self._swapped.get(literal) for literal in clause]
+        return None in swapped or clause <= tuple(sorted(index for index in swapped if index is not None))
 
 
-def _exchanged(atoms: Sequence[Atom], one: str, two: str) -> dict[int, int]:
-    """For each literal, the one that says the same with two variables exchanged."""
-    places: dict[str, int] = {}
-    for place, atom in enumerate(atoms):
-        for source, literal in ((atom.source, 2 * place), (atom.denied, 2 * place + 1),
-                                (atom.flipped[0], 2 * place), (atom.flipped[1], 2 * place + 1)):  # fmt: skip
-            places.setdefault(source, literal)
-    names = re.compile(rf"(?<![.\w])({one}|{two})(?!\w)")
-    other = {one: two, two: one}
-    found = {}
-    for place, atom in enumerate(atoms):
-        for literal, source in ((2 * place, atom.source), (2 * place + 1, atom.denied)):
-            changed = names.sub(lambda match: other[match.group()], source)
-            if changed in places:
-                found[literal] = places[changed]
-    return found
+def _exchanged(atoms: Sequence[Atom], first: str, second: str) -> dict[int, int]:
+    """Map each literal to the literal that results from swapping the two variables."""
+    literal_by_source: dict[str, int] = {}
+    for index, atom in enumerate(atoms):
+        for source, literal in ((atom.source, 2 * index), (atom.denied, 2 * index + 1),
+                                (atom.flipped[0], 2 * index), (atom.flipped[1], 2 * index + 1)):  # fmt: skip
+            literal_by_source.setdefault(source, literal)
+    names = re.compile(rf"(?<![.\w])({first}|{second})(?!\w)")
+    swap = {first: second, second: first}
+    mapping = {}
+    for index, atom in enumerate(atoms):
+        for literal, source in ((2 * index, atom.source), (2 * index + 1, atom.denied)):
+            changed = names.sub(lambda match: swap[match.group()], source)
+            if changed in literal_by_source:
+                mapping[literal] = literal_by_source[changed]
+    return mapping

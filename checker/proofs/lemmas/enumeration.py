@@ -1,7 +1,7 @@
-"""States that generated code reaches: a native search whose arena is read instead of its counts.
+"""Sample reachable states with the native engine, by reading its state store after a search.
 
-The states come back as the spec's own objects.  No property is asked, and nothing is audited: a state
-that were wrong could only refute a guess, and every guess is proved or dropped later.
+The states are decoded into the spec's own objects. The search checks no properties and is not audited: a
+wrong state could only eliminate a candidate, and every candidate is proved or dropped later.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ from checker.native.library import Options, Order, Reason, Running, Status
 __all__ = ["CannotStart", "enumerated"]
 
 MOST_STATES = 2_000_000
-"""The search stores no more states than this, however many are kept of them."""
+"""Maximum number of states that the search stores, regardless of the sample size."""
 
 MOST_BYTES = 2 * GIB
-"""Nor does it use more memory."""
+"""Maximum memory for the search, in bytes."""
 
 
 def enumerated(
     declaration: Declaration, limit: int, seconds: float, stopped: Callable[[], bool] | None
 ) -> tuple[tuple[Any, ...], bool]:
-    """At most so many reachable states, spread evenly, and whether the search met all there are.
+    """Return an even sample of up to `limit` reachable states, and whether the search was exhaustive.
 
-    The seconds are those of the search; compiling comes before.  Raises SpecError or CallError where
-    there is no generated code, and CannotStart where it cannot compute the initial states.
+    `seconds` excludes compilation. Raises SpecError or CallError if the model cannot be compiled, and
+    CannotStart if the generated code cannot compute the initial states.
     """
     model = compiled(declaration)
     meter = Meter(Budget(timeout_s=seconds), stopped=stopped)
@@ -58,7 +58,7 @@ def _options(meter: Meter) -> Options:
 
 
 def _run(running: Running, model: NativeModel, system: ReferenceSystem, meter: Meter) -> None:
-    """Search until it is finished or the time is over."""
+    """Run the search until it finishes or times out."""
     host = Host(model.library, model.codec, model.bounds, system, Questions((), (), ()))
     running.must("start")
     while (status := running.wait(PATIENCE_MS)) is not Status.FINISHED:
@@ -70,7 +70,7 @@ def _run(running: Running, model: NativeModel, system: ReferenceSystem, meter: M
 
 
 def _sample(running: Running, model: NativeModel, limit: int) -> tuple[Any, ...]:
-    """The stored states, or so many of them, spread evenly over the search."""
+    """Return up to `limit` stored states, evenly spaced in search order."""
     stored = running.counts().distinct
-    every = max(1, -(-stored // limit))
-    return tuple(model.codec.decode(running.state(number)) for number in range(0, stored, every))
+    stride = max(1, -(-stored // limit))
+    return tuple(model.codec.decode(running.state(number)) for number in range(0, stored, stride))

@@ -1,7 +1,6 @@
-"""Evaluating atoms in the states of a model, by CPython, as they would be once pasted into the spec.
+"""Evaluate atoms on concrete states in CPython, exactly as they would run if pasted into the spec.
 
-Which atoms use which variables is said by frames: the choices of at most two variables that a clause
-can quantify.  Nothing here knows why an atom is asked about.
+A *frame* is the set of at most two variables that a clause quantifies over.
 """
 
 from __future__ import annotations
@@ -20,116 +19,116 @@ from checker.proofs.lemmas.atoms import Atom, Variable
 from checker.proofs.lemmas.scope import Scope
 
 MOST_OF_A_KIND = 48
-"""Of the atoms that use the same variables, so many are evaluated, the simplest."""
+"""Maximum number of atoms evaluated for each set of variables. The simplest are kept."""
 
 PILOT_STATES = 8
-"""So many states tell how long an atom takes."""
+"""Number of states used to estimate the evaluation time of an atom."""
 
 SLOWEST_S = 2e-4
-"""A function of the spec that takes longer than this is not asked."""
+"""An atom that calls a method of the spec is dropped if one call takes longer than this."""
 
 Cells = dict[tuple[Any, ...], int]
-"""The truth of some atoms in one state, as bits, by the values of the variables that they use."""
+"""For one state, maps each variable binding to a bit mask of the atoms that hold."""
 
 
 @frozen
 class Frame:
-    """Variables that a clause quantifies over, all of them: none, one or two."""
+    """The universally quantified variables of a clause: none, one or two."""
 
     variables: tuple[Variable, ...]
 
     @property
     def names(self) -> frozenset[str]:
-        """Their names."""
+        """The names of the variables."""
         return frozenset(variable.name for variable in self.variables)
 
     @property
     def parts(self) -> list[frozenset[str]]:
-        """What an atom may use of them: none, one, or all."""
+        """The subsets of the variables that an atom may use."""
         return [frozenset(), *[frozenset({variable.name}) for variable in self.variables], self.names]
 
 
 def frames(scope: Scope) -> Iterator[Frame]:
-    """All choices of at most two variables, the fewer the sooner."""
-    kinds = scope.kinds
+    """Yield all frames of at most two variables, smallest first."""
+    domains = scope.kinds
     yield Frame(())
-    yield from (Frame((kind.first,)) for kind in kinds)
-    yield from (Frame((kind.first, kind.second)) for kind in kinds)
-    for place, one in enumerate(kinds):
-        yield from (Frame((one.first, two.first)) for two in kinds[place + 1 :])
+    yield from (Frame((domain.first,)) for domain in domains)
+    yield from (Frame((domain.first, domain.second)) for domain in domains)
+    for index, left in enumerate(domains):
+        yield from (Frame((left.first, right.first)) for right in domains[index + 1 :])
 
 
 class Evaluator:
-    """Evaluates atoms in states of one model."""
+    """Evaluates atoms on the states of one model."""
 
     def __init__(self, scope: Scope, model: Model[Any]) -> None:
         self._scope = scope
         self._model = model
-        self._known = dict(scope.known)
+        self._namespace = dict(scope.known)
         variables = [v for frame in frames(scope) for v in frame.variables]
         self.values = {variable.name: self._every(variable) for variable in variables}
 
     def evaluable(self, atoms: Sequence[Atom], states: Sequence[Any]) -> list[Atom]:
-        """The simplest of the atoms that answer in some of the states, and soon."""
-        out: list[Atom] = []
-        for part in grouped(atoms).values():
-            simplest = sorted(part, key=lambda atom: atom.weight)
-            sound = (atom for atom in simplest if not atom.may_raise or self._answers(atom, states))
-            out.extend(islice(sound, MOST_OF_A_KIND))
-        return out
+        """Return the simplest atoms, dropping those that raise or are too slow on a sample of the states."""
+        usable: list[Atom] = []
+        for group in grouped(atoms).values():
+            simplest = sorted(group, key=lambda atom: atom.weight)
+            safe = (atom for atom in simplest if not atom.may_raise or self._answers(atom, states))
+            usable.extend(islice(safe, MOST_OF_A_KIND))
+        return usable
 
     def _answers(self, atom: Atom, states: Sequence[Any]) -> bool:
-        """Whether an atom answers in some of the states, within its time."""
-        some = scattered(states)[: PILOT_STATES * 4]
+        """True if the atom evaluates quickly and without raising on a sample of the states."""
+        sample = scattered(states)[: PILOT_STATES * 4]
         try:
             # CPU time and a second trial, so that neither a busy machine nor a garbage collection drops an atom.
-            return any(self._cpu_seconds_per_call(atom, some) <= SLOWEST_S for _ in range(2))
+            return any(self._cpu_seconds_per_call(atom, sample) <= SLOWEST_S for _ in range(2))
         except Exception:
             return False
 
     def _cpu_seconds_per_call(self, atom: Atom, states: Sequence[Any]) -> float:
-        began = time.thread_time()
+        started = time.thread_time()
         calls = sum(len(cells) for cells in self.cells([atom], states))
-        return (time.thread_time() - began) / calls
+        return (time.thread_time() - started) / calls
 
-    def cells(self, part: Sequence[Atom], states: Sequence[Any]) -> list[Cells]:
-        """For each state, the truth of atoms that all use the same variables."""
-        names = [name for name in self.values if name in part[0].uses] if part else []
+    def cells(self, group: Sequence[Atom], states: Sequence[Any]) -> list[Cells]:
+        """Evaluate a group of atoms that use the same variables, and return their truth values for each state."""
+        names = [name for name in self.values if name in group[0].uses] if group else []
         choices = list(product(*[self.values[name] for name in names]))
-        ask, model = self._function(part, names), self._model
-        known: dict[tuple[Any, ...], int] = {}
-        out = []
+        evaluate, model = self._function(group, names), self._model
+        masks: dict[tuple[Any, ...], int] = {}
+        rows = []
         for state in states:
             cells = {}
-            for chosen in choices:
-                truths = ask(model, state, *chosen)
-                found = known.get(truths)
-                if found is None:
-                    found = known[truths] = _bits(truths)
-                cells[chosen] = found
-            out.append(cells)
-        return out
+            for binding in choices:
+                truths = evaluate(model, state, *binding)
+                mask = masks.get(truths)
+                if mask is None:
+                    mask = masks[truths] = _bits(truths)
+                cells[binding] = mask
+            rows.append(cells)
+        return rows
 
     def _function(self, atoms: Sequence[Atom], names: Sequence[str]) -> Callable[..., tuple[Any, ...]]:
         parameters = ", ".join(["self", self._scope.state.source, *names])
         text = f"lambda {parameters}: ({''.join(atom.source + ', ' for atom in atoms)})"
-        made: Callable[..., tuple[Any, ...]] = eval(text, self._known)  # noqa: S307 - text made here
-        return made
+        function: Callable[..., tuple[Any, ...]] = eval(text, self._namespace)  # noqa: S307 - generated source
+        return function
 
     def _every(self, variable: Variable) -> list[Any]:
-        every = eval(f"lambda self: self.every({variable.text})", self._known)  # noqa: S307 - the same
+        every = eval(f"lambda self: self.every({variable.text})", self._namespace)  # noqa: S307 - generated source
         return sorted(every(self._model), key=order)
 
 
 def _bits(truths: tuple[Any, ...]) -> int:
-    """Truth values as bits, the first lowest; TypeError where one is something else."""
-    if any(type(true) is not bool for true in truths):
+    """Pack Booleans into an integer, lowest bit first. Raises TypeError for any other value."""
+    if any(type(value) is not bool for value in truths):
         raise TypeError("an atom is neither true nor false")
-    return sum(1 << place for place, true in enumerate(truths) if true)
+    return sum(1 << index for index, value in enumerate(truths) if value)
 
 
 def grouped(atoms: Sequence[Atom]) -> dict[frozenset[str], list[Atom]]:
-    """Atoms by the variables that they use."""
+    """Group atoms by the set of variables that they use."""
     groups: dict[frozenset[str], list[Atom]] = {}
     for atom in atoms:
         groups.setdefault(atom.uses, []).append(atom)
@@ -137,9 +136,9 @@ def grouped(atoms: Sequence[Atom]) -> dict[frozenset[str], list[Atom]]:
 
 
 def scattered(states: Sequence[Any]) -> list[Any]:
-    """The states in an order of which every beginning is spread over all of them."""
+    """Reorder the states so that every prefix is an even sample of the whole list."""
     count = len(states)
     step = max(1, int(count * 0.618))
     while gcd(step, count) > 1:
         step += 1
-    return [states[place * step % count] for place in range(count)]
+    return [states[index * step % count] for index in range(count)]

@@ -1,9 +1,8 @@
-"""Minimal clauses over a table of truth values: the search behind candidates.
+"""Find the minimal clauses that hold throughout a truth table (a minimal hitting set problem).
 
-A table has columns, one for each situation (a state, with an assignment of the variables), and in each
-the truth of every atom as one bit of an integer.  Literal 2i affirms atom i, and literal 2i + 1 denies
-it.  A clause holds where one of its literals does in every column.  Nothing here knows what an atom
-says.
+The table has one column for each pair of a state and a variable binding. A column is an integer with one bit
+per atom. Literal 2i is atom i, and literal 2i + 1 is its negation. A clause holds if every column satisfies
+at least one of its literals.
 """
 
 from __future__ import annotations
@@ -15,25 +14,25 @@ Clause = tuple[int, ...]
 
 
 class Table:
-    """Columns over n atoms, seen from both sides: literals of columns, columns of literals."""
+    """A truth table, indexed both by column (which literals hold) and by literal (which columns it misses)."""
 
     def __init__(self, atoms: int, columns: Sequence[int], unused: Iterable[int] = ()) -> None:
         self.literals = 2 * atoms
         self.unused = frozenset(unused)
-        """Literals that are put into no clause."""
+        """The literals that must not appear in a clause."""
         self.columns = [_with_denials(column, atoms) for column in columns]
         self.missed = _missed(self.columns, self.literals)
-        """For each literal, the columns in which it does not hold, as bits."""
+        """For each literal, a bit mask of the columns in which it is false."""
 
     def holds(self, clause: Clause) -> bool:
-        """Whether a clause holds in every column."""
-        left = -1
+        """True if the clause holds in every column."""
+        uncovered = -1
         for literal in clause:
-            left &= self.missed[literal]
-        return left == 0
+            uncovered &= self.missed[literal]
+        return uncovered == 0
 
     def expected(self, clause: Clause) -> float:
-        """In how many columns a clause would fail if its literals had nothing to do with each other."""
+        """Return the number of columns in which the clause would fail if its literals were independent."""
         total = float(len(self.columns))
         for literal in clause:
             total *= self.missed[literal].bit_count() / len(self.columns)
@@ -44,62 +43,64 @@ _SPREAD = str.maketrans({"0": "10", "1": "01"})
 
 
 def _with_denials(column: int, atoms: int) -> int:
-    """The literals that hold where these atoms do."""
+    """Convert a bit mask of true atoms to a bit mask of true literals."""
     return int(bin(column)[2:].zfill(atoms).translate(_SPREAD), 2) if atoms else 0
 
 
 def _missed(columns: list[int], literals: int) -> list[int]:
-    """The columns in which each literal does not hold: the transposed table, denied."""
+    """Transpose and complement the table, giving the columns in which each literal is false."""
     width = len(columns)
     if not width:
         return [0] * literals
     rows = [bin(column)[2:].zfill(literals) for column in reversed(columns)]
     full = (1 << width) - 1
-    held = [int("".join(bits), 2) for bits in zip(*rows, strict=True)]
-    return [full ^ bits for bits in reversed(held)]
+    satisfied = [int("".join(bits), 2) for bits in zip(*rows, strict=True)]
+    return [full ^ bits for bits in reversed(satisfied)]
 
 
 def minimal_clauses(table: Table, longest: int, until: float) -> Iterator[Clause]:
-    """Every clause that holds and of which no part does, the shortest first, each sorted.
+    """Yield every clause that holds and has no proper subset that holds, shortest first, with sorted literals.
 
-    No clause has a literal and its opposite.  It ends early, with no further clause, when the clock
-    passes `until`.
+    No clause contains both a literal and its negation. The search stops early at the deadline `until`.
     """
     missed, literals = table.missed, table.literals
     singles = [literal for literal in range(literals) if not missed[literal] and literal not in table.unused]
     yield from ((literal,) for literal in singles)
     if longest < 2:
         return
-    # What each literal is not put beside: its opposite, and what already makes a clause with it.
-    apart = [1 << (literal ^ 1) for literal in range(literals)]
+    # The literals that each literal is never combined with: its negation, and any with which it already
+    # forms a clause.
+    excluded = [1 << (literal ^ 1) for literal in range(literals)]
     used = [literal for literal in range(literals) if missed[literal] and literal not in table.unused]
     usable = sum(1 << literal for literal in used)
-    for place, one in enumerate(used):
-        for two in used[place + 1 :]:
-            if not missed[one] & missed[two]:
-                if not apart[one] >> two & 1:
-                    yield one, two
-                apart[one] |= 1 << two
-                apart[two] |= 1 << one
+    for index, first in enumerate(used):
+        for second in used[index + 1 :]:
+            if not missed[first] & missed[second]:
+                if not excluded[first] >> second & 1:
+                    yield first, second
+                excluded[first] |= 1 << second
+                excluded[second] |= 1 << first
     if longest < 3:
         return
-    for place, one in enumerate(used):
+    for index, first in enumerate(used):
         if time.monotonic() > until:
             return
-        for two in used[place + 1 :]:
-            if apart[one] >> two & 1:
+        for second in used[index + 1 :]:
+            if excluded[first] >> second & 1:
                 continue
-            thirds = usable & ~(apart[one] | apart[two]) & (-1 << (two + 1))
-            yield from ((one, two, three) for three in _hitting(table, missed[one] & missed[two], thirds))
+            thirds = usable & ~(excluded[first] | excluded[second]) & (-1 << (second + 1))
+            yield from (
+                (first, second, third) for third in _hitting(table, missed[first] & missed[second], thirds)
+            )
 
 
-def _hitting(table: Table, left: int, literals: int) -> Iterator[int]:
-    """Those of some literals that hold in all of some columns."""
+def _hitting(table: Table, uncovered: int, literals: int) -> Iterator[int]:
+    """Yield the literals in the mask `literals` that hold in every column of the mask `uncovered`."""
     columns = table.columns
-    while left and literals:
-        lowest = left & -left
+    while uncovered and literals:
+        lowest = uncovered & -uncovered
         literals &= columns[lowest.bit_length() - 1]
-        left ^= lowest
+        uncovered ^= lowest
     while literals:
         lowest = literals & -literals
         yield lowest.bit_length() - 1

@@ -1,9 +1,9 @@
-"""A small instance of a model, and the states that it reaches.
+"""Build a small instance of a model and sample its reachable states.
 
-Sorts get three members, or two where three reach too many states to be enumerated in a second or two;
-other constants stay as they are.  CPython begins; where it is not done soon and there is a C compiler,
-generated code goes on.  Of more states than are wanted a sample is kept, spread evenly over the search.
-A cut is no mistake: fewer states refute fewer guesses, and that is all.
+Each sort gets three members, or two if three give too many states to enumerate in a second or two. Other
+constants keep their values. The search starts in CPython, and switches to the native engine if it does not
+finish quickly and a C compiler is available. If there are too many states, an even sample is kept. A
+truncated search is harmless: it just eliminates fewer candidates.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ from checker.lang.hints import field_hints
 from checker.lang.model import Model
 
 SIZES = (3, 2)
-"""How many members a sort is given, the better choice first."""
+"""The sort sizes to try, in order of preference."""
 
 PYTHON_S = 0.7
-"""CPython explores so long before generated code is asked."""
+"""Seconds of search in CPython before switching to the native engine."""
 
 
 @frozen
 class Instance:
-    """A model and states that it reaches; `complete` where these are all, or an even sample of all."""
+    """A model with a sample of its reachable states. `complete` is true if the search behind it was exhaustive."""
 
     model: Model[Any]
     states: tuple[Any, ...]
@@ -47,15 +47,17 @@ def small_instance(
     seconds: float = 2.0,
     stopped: Callable[[], bool] | None = None,
 ) -> Instance:
-    """The best small instance of a model: one that is explored whole, if that takes only some seconds."""
-    found: list[Instance] = []
-    until = time.monotonic() + seconds
+    """Return the best small instance of a model, preferring one that can be fully explored in a few seconds."""
+    instances: list[Instance] = []
+    deadline = time.monotonic() + seconds
     for model in _shrunk(declaration.model):
-        left = max(PYTHON_S / 2, until - time.monotonic())
-        found.append(reachable_states(model, limit=limit, seconds=left, stopped=stopped))
-        if found[-1].complete or len(found[-1].states) >= limit:
+        time_left = max(PYTHON_S / 2, deadline - time.monotonic())
+        instances.append(reachable_states(model, limit=limit, seconds=time_left, stopped=stopped))
+        if instances[-1].complete or len(instances[-1].states) >= limit:
             break
-    return next((one for one in found if one.complete), None) or max(found, key=lambda one: len(one.states))
+    return next((instance for instance in instances if instance.complete), None) or max(
+        instances, key=lambda instance: len(instance.states)
+    )
 
 
 def reachable_states(
@@ -65,43 +67,43 @@ def reachable_states(
     seconds: float = 2.0,
     stopped: Callable[[], bool] | None = None,
 ) -> Instance:
-    """States that a model reaches, at most so many, found in about so many seconds.
+    """Return up to `limit` reachable states of a model, searching for about `seconds`.
 
-    A C compiler takes the time that it takes: it cannot be stopped in the middle.
+    C compilation cannot be interrupted, so it may exceed that time.
     """
     declaration = declare(model)
-    began = time.monotonic()
+    started = time.monotonic()
     meter = Meter(Budget(max_states=limit, timeout_s=min(seconds, PYTHON_S)), stopped=stopped)
     search = Search(ReferenceSystem(declaration, poll=meter.poll), Checks(deadlock=False), meter)
     try:
         complete = search.run().complete
-    except SpecError:  # a mistake that shows at this size: what was found before it still tells something
+    except SpecError:  # the spec has a bug at this size, but the states found so far are still useful
         complete = False
-    found = Instance(model, tuple(search.states), complete)
-    left = seconds - (time.monotonic() - began)
-    if complete or left <= 0 or (stopped is not None and stopped()):
-        return found
-    # Late: the native engine takes a tenth of a second to load, and most proofs do without it.
+    instance = Instance(model, tuple(search.states), complete)
+    time_left = seconds - (time.monotonic() - started)
+    if complete or time_left <= 0 or (stopped is not None and stopped()):
+        return instance
+    # Imported lazily: the native engine takes 0.1 s to load, and most proofs do not need it.
     from checker.proofs.lemmas.enumeration import CannotStart, enumerated
 
     try:
-        states, complete = enumerated(declaration, limit, left, stopped)
-    except (SpecError, CallError, CannotStart):  # no compiler, or a spec that C cannot hold
-        return found
-    better = complete or len(states) >= len(found.states)
-    return Instance(model, states, complete) if better else found
+        states, complete = enumerated(declaration, limit, time_left, stopped)
+    except (SpecError, CallError, CannotStart):  # no compiler, or the spec cannot be compiled to C
+        return instance
+    better = complete or len(states) >= len(instance.states)
+    return Instance(model, states, complete) if better else instance
 
 
 def _shrunk(model: Model[Any]) -> Iterator[Model[Any]]:
-    """The model with smaller sorts, without those that its class refuses; itself if nothing else."""
+    """Yield the model with smaller sorts, skipping sizes that its class rejects. Fall back to the model itself."""
     seen: list[Model[Any]] = []
     sizes = _sizes(model)
-    for most in SIZES:
-        smaller = {name: min(size, most) for name, size in sizes.items()}
+    for max_size in SIZES:
+        smaller = {name: min(size, max_size) for name, size in sizes.items()}
         try:
             small = attrs.evolve(model, **smaller)  # type: ignore[misc]
             declare(small)
-        except Exception:  # noqa: S112 - whatever the class has against such constants
+        except Exception:  # noqa: S112 - a constructor may raise anything to reject the constants
             continue
         if small not in seen:
             seen.append(small)
@@ -109,7 +111,7 @@ def _shrunk(model: Model[Any]) -> Iterator[Model[Any]]:
 
 
 def _sizes(model: Model[Any]) -> dict[str, int]:
-    """The constants that say how many members a sort has."""
+    """Return the constants that set the size of a sort."""
     return {
         name: getattr(model, name)
         for name, hint in field_hints(type(model)).items()

@@ -1,8 +1,8 @@
-"""Random values of finite types: states that may be unreachable.
+"""Generate random values of finite types, to sample states that need not be reachable.
 
-They tell what says something about a protocol from what its types say already: a clause that holds in
-hundreds of them, though each of its literals often fails, holds in all.  The values are not uniform:
-sets are now sparse and now full, and the values of a map are now alike, so that rare cases are met.
+Random states separate facts about the protocol from tautologies. A clause that holds in hundreds of them,
+although each of its literals often fails, almost certainly holds in all states. The distribution is skewed to
+hit corner cases: sets range from empty to full, and some maps have the same value at every key.
 """
 
 from __future__ import annotations
@@ -27,71 +27,71 @@ from checker.lang.types import (
 from checker.lang.values import Bag, Map
 
 MOST_LISTED = 256
-"""Sets and bags over no more values than this draw from all of them."""
+"""Sets and bags are drawn from a full enumeration of their item type if it has at most this many values."""
 
 LONGEST = 3
-"""Sequences and bags without a smaller bound have at most so many items."""
+"""Maximum number of items in a random sequence or bag."""
 
 
-def random_value(kind: FiniteType, chance: Random) -> Any:
-    """A value of a type; OverflowError where the type has no bounds."""
-    row = _ROWS.get(type(kind))
-    return chance.choice(list(kind.members())) if row is None else row(kind, chance)
+def random_value(type_: FiniteType, rng: Random) -> Any:
+    """Return a random value of a type. Raises OverflowError if the type is unbounded."""
+    generator = _ROWS.get(type(type_))
+    return rng.choice(list(type_.members())) if generator is None else generator(type_, rng)
 
 
-def _integer(kind: IntType, chance: Random) -> int:
-    kind.count()
-    assert kind.low is not None
-    assert kind.high is not None
-    return chance.randint(kind.low, kind.high)
+def _integer(type_: IntType, rng: Random) -> int:
+    type_.count()
+    assert type_.low is not None
+    assert type_.high is not None
+    return rng.randint(type_.low, type_.high)
 
 
-def _record(kind: RecordType, chance: Random) -> Any:
-    names = [attribute.alias or attribute.name for attribute in attrs.fields(kind.cls)]
-    values = [random_value(part, chance) for _, part in kind.fields]
-    return kind.cls(**dict(zip(names, values, strict=True)))
+def _record(type_: RecordType, rng: Random) -> Any:
+    names = [attribute.alias or attribute.name for attribute in attrs.fields(type_.cls)]
+    values = [random_value(part, rng) for _, part in type_.fields]
+    return type_.cls(**dict(zip(names, values, strict=True)))
 
 
-def _union(kind: UnionType, chance: Random) -> Any:
-    return random_value(chance.choice([option for option in kind.options if option.count()]), chance)
+def _union(type_: UnionType, rng: Random) -> Any:
+    return random_value(rng.choice([option for option in type_.options if option.count()]), rng)
 
 
-def _tuple(kind: TupleType, chance: Random) -> tuple[Any, ...]:
-    return tuple(random_value(part, chance) for part in kind.items)
+def _tuple(type_: TupleType, rng: Random) -> tuple[Any, ...]:
+    return tuple(random_value(part, rng) for part in type_.items)
 
 
-def _sequence(kind: SeqType, chance: Random) -> tuple[Any, ...]:
-    most = LONGEST if kind.limit is None else min(LONGEST, kind.limit)
-    return tuple(random_value(kind.item, chance) for _ in range(chance.randint(0, most)))
+def _sequence(type_: SeqType, rng: Random) -> tuple[Any, ...]:
+    max_length = LONGEST if type_.limit is None else min(LONGEST, type_.limit)
+    return tuple(random_value(type_.item, rng) for _ in range(rng.randint(0, max_length)))
 
 
-def _set(kind: SetType, chance: Random) -> frozenset[Any]:
-    return frozenset(_drawn(kind.item, kind.capacity, chance))
+def _set(type_: SetType, rng: Random) -> frozenset[Any]:
+    return frozenset(_drawn(type_.item, type_.capacity, rng))
 
 
-def _bag(kind: BagType, chance: Random) -> Bag[Any]:
-    most = LONGEST if kind.capacity is None else min(LONGEST, kind.capacity)
-    if kind.max_count is not None:
-        return Bag(dict.fromkeys(_drawn(kind.item, most, chance)) if kind.max_count else ())
-    return Bag(random_value(kind.item, chance) for _ in range(chance.randint(0, most)))
+def _bag(type_: BagType, rng: Random) -> Bag[Any]:
+    max_size = LONGEST if type_.capacity is None else min(LONGEST, type_.capacity)
+    if type_.max_count is not None:
+        return Bag(dict.fromkeys(_drawn(type_.item, max_size, rng)) if type_.max_count else ())
+    return Bag(random_value(type_.item, rng) for _ in range(rng.randint(0, max_size)))
 
 
-def _drawn(item: FiniteType, capacity: int | None, chance: Random) -> list[Any]:
-    """Some different values of a type, as many as may be."""
+def _drawn(item: FiniteType, capacity: int | None, rng: Random) -> list[Any]:
+    """Return distinct random values of a type, at most `capacity` of them."""
     if item.count() <= MOST_LISTED:
-        density = chance.choice([0.0, 0.15, 0.5, 0.5, 0.85, 1.0])
-        drawn = [value for value in item.members() if chance.random() < density]
+        density = rng.choice([0.0, 0.15, 0.5, 0.5, 0.85, 1.0])
+        drawn = [value for value in item.members() if rng.random() < density]
     else:
-        drawn = list({random_value(item, chance): None for _ in range(chance.randint(0, LONGEST))})
-    chance.shuffle(drawn)
+        drawn = list({random_value(item, rng): None for _ in range(rng.randint(0, LONGEST))})
+    rng.shuffle(drawn)
     return drawn if capacity is None else drawn[:capacity]
 
 
-def _map(kind: MapType, chance: Random) -> Map[Any, Any]:
-    keys = list(kind.key.members())
-    if chance.random() < 0.3:
-        return Map.fill(keys, random_value(kind.value, chance))
-    return Map({key: random_value(kind.value, chance) for key in keys})
+def _map(type_: MapType, rng: Random) -> Map[Any, Any]:
+    keys = list(type_.key.members())
+    if rng.random() < 0.3:
+        return Map.fill(keys, random_value(type_.value, rng))
+    return Map({key: random_value(type_.value, rng) for key in keys})
 
 
 _ROWS: dict[type[Any], Callable[..., Any]] = {
@@ -104,4 +104,4 @@ _ROWS: dict[type[Any], Callable[..., Any]] = {
     BagType: _bag,
     MapType: _map,
 }
-"""How to draw from types that are not listed whole."""
+"""The generator for each type that is not sampled by enumerating its values."""

@@ -1,8 +1,8 @@
-"""What a lemma of a spec can name: its state, its classes, and variables over its sorts and small integers.
+"""The names that a lemma can use: the state, the spec's classes, and variables over sorts and small integer types.
 
-A lemma is pasted into the class of the model, so the names of that module count, and those of the modules
-of its base classes, which it may have to import.  A variable ranges over a sort, or over integers for which the module has a name (`Ballot = Annotated[int, …]`) and that
-occur inside messages or as keys.  Nothing here knows what is said about them.
+A lemma is pasted into the model class, so it can use the names in that module. It can also use names from the
+modules of base classes, which may need an import. A variable ranges over a sort, or over a named integer type
+(`Ballot = Annotated[int, ...]`) that occurs in messages or as a map key.
 """
 
 from __future__ import annotations
@@ -38,15 +38,15 @@ from checker.lang.types import (
 from checker.proofs.lemmas.atoms import Term, Variable
 
 MOST_INTEGERS = 8
-"""Integers of no more values than this are ranged over."""
+"""Maximum size of an integer type that variables range over."""
 
 UNCLEAR = "lios"
-"""Letters that are no names: too like a number, or the usual name of a state."""
+"""Letters not used as variable names, because they look like digits or conventionally name the state."""
 
 
 @frozen
 class Kind:
-    """A type that variables range over: two that a lemma quantifies, one for `all(…)` inside it."""
+    """A type to quantify over, with two variables for the lemma itself and one for a nested `all(...)`."""
 
     first: Variable
     second: Variable
@@ -54,13 +54,13 @@ class Kind:
 
     @property
     def type(self) -> FiniteType:
-        """What they range over."""
+        """The type that the variables range over."""
         return self.first.type
 
 
 @frozen
 class Scope:
-    """The names of a spec, as a lemma sees them; `annotation` is how the spec writes its state's type."""
+    """The names visible to a lemma. `annotation` is the state's type as the spec writes it."""
 
     program: Program
     cls: type[Any]
@@ -70,76 +70,76 @@ class Scope:
     kinds: tuple[Kind, ...]
 
     def spelled(self, cls: type[Any]) -> str | None:
-        """The name of a class in the module of the model, or None where it has none."""
+        """Return the name of a class in the model's module, or None if it is not visible there."""
         return cls.__name__ if self.known.get(cls.__name__) is cls else None
 
 
 def visible(cls: type[Any]) -> dict[str, Any]:
-    """The names in the module of a model, and in those of the models that it derives from."""
-    known: dict[str, Any] = {}
+    """Return the global names of the model's module and of the modules of its base classes."""
+    namespace: dict[str, Any] = {}
     for base in cls.__mro__:
         if issubclass(base, Universe) and not base.__module__.startswith("checker.lang"):
-            known = {**vars(sys.modules[base.__module__]), **known}
-    return known
+            namespace = {**vars(sys.modules[base.__module__]), **namespace}
+    return namespace
 
 
 def imports(cls: type[Any], source: str) -> list[str]:
-    """Lines that import what a lemma names and the module of the model does not know yet."""
-    own, known = vars(sys.modules[cls.__module__]), visible(cls)
-    wanted: dict[str, set[str]] = {}
+    """Return the import lines that the model's module needs for the names in a lemma's source."""
+    own, namespace = vars(sys.modules[cls.__module__]), visible(cls)
+    missing: dict[str, set[str]] = {}
     for name in set(re.findall(r"[A-Za-z_]\w*", source)) - set(own):
-        home = getattr(known.get(name), "__module__", None)
-        if home is not None and name[0].isupper():
-            wanted.setdefault(home, set()).add(name)
-    return [f"from {home} import {', '.join(sorted(names))}" for home, names in sorted(wanted.items())]
+        module = getattr(namespace.get(name), "__module__", None)
+        if module is not None and name[0].isupper():
+            missing.setdefault(module, set()).add(name)
+    return [f"from {module} import {', '.join(sorted(names))}" for module, names in sorted(missing.items())]
 
 
 def scope_of(program: Program, declaration: Declaration) -> Scope:
-    """What lemmas of a model can name."""
+    """Build the scope for lemmas of a model."""
     cls = type(declaration.model)
-    known = visible(cls)
+    namespace = visible(cls)
     name, annotation = _state_parameter(declaration)
     state = Term(name, Local(name, type=program.state), weight=0)
-    taken = {name, "self", *known}
-    return Scope(program, cls, known, state, annotation, tuple(_kinds(program, declaration, taken)))
+    taken = {name, "self", *namespace}
+    return Scope(program, cls, namespace, state, annotation, tuple(_kinds(program, declaration, taken)))
 
 
 def _state_parameter(declaration: Declaration) -> tuple[str, str]:
-    """The name and the annotation that the spec gives the state: that of its properties, if it has any."""
+    """Return the name and annotation of the spec's state parameter, taken from a property if there is one."""
     cls = type(declaration.model)
-    properties = [one.function for one in (*declaration.properties, *declaration.final)]
-    functions = [*properties, *[one.function for one in declaration.actions]]
-    for function in (one for one in functions if one.__module__ == cls.__module__):
+    properties = [member.function for member in (*declaration.properties, *declaration.final)]
+    functions = [*properties, *[member.function for member in declaration.actions]]
+    for function in (member for member in functions if member.__module__ == cls.__module__):
         name, hint = next(iter(own_annotations(function).items()))
         return name, hint if isinstance(hint, str) else getattr(hint, "__name__", str(hint))
     return "s", declaration.state.cls.__name__
 
 
 def _kinds(program: Program, declaration: Declaration, taken: set[str]) -> Iterator[Kind]:
-    ranged = [*_sorts(declaration, taken), *_integers(program, declaration)]
+    types = [*_sorts(declaration, taken), *_integers(program, declaration)]
     letters = _Letters(taken)
-    for kind, text in ranged:
-        begin = "a" if len(ranged) == 1 else text[0].lower()
-        first = Variable(letters.next(begin), kind, text)
-        second = Variable(letters.next(first.name), kind, text)
-        yield Kind(first, second, Variable(letters.word(text), kind, text))
+    for type_, text in types:
+        initial = "a" if len(types) == 1 else text[0].lower()
+        first = Variable(letters.next(initial), type_, text)
+        second = Variable(letters.next(first.name), type_, text)
+        yield Kind(first, second, Variable(letters.word(text), type_, text))
 
 
 class _Letters:
-    """Gives out names that mean nothing else in a module."""
+    """Allocates variable names that do not shadow any name in the module."""
 
     def __init__(self, taken: set[str]) -> None:
         self._taken = set(taken)
 
-    def next(self, begin: str) -> str:
-        """The first letter that is free, beginning with one; a longer name when they are used up."""
-        start = ascii_lowercase.find(begin)
+    def next(self, start_letter: str) -> str:
+        """Return the first free letter from `start_letter` on, or a longer name if none is free."""
+        start = ascii_lowercase.find(start_letter)
         letters = ascii_lowercase[start:] + ascii_lowercase[:start]
-        found = next((x for x in letters if x not in self._taken and x not in UNCLEAR), None)
-        return self._take(found or begin + "x")
+        letter = next((x for x in letters if x not in self._taken and x not in UNCLEAR), None)
+        return self._take(letter or start_letter + "x")
 
     def word(self, text: str) -> str:
-        """A name in lower case like that of a class."""
+        """Return a free name based on the lower-cased class name."""
         return self._take(text.lower())
 
     def _take(self, name: str) -> str:
@@ -150,7 +150,7 @@ class _Letters:
 
 
 def _sorts(declaration: Declaration, known: set[str]) -> Iterator[tuple[FiniteType, str]]:
-    """The sorts of the model that its module has a name for."""
+    """Yield the model's sorts that are visible in its module, with their names."""
     model = declaration.model
     module = visible(type(model))
     for cls, size in sort_sizes(type(model), constants_of(model)).items():
@@ -159,28 +159,28 @@ def _sorts(declaration: Declaration, known: set[str]) -> Iterator[tuple[FiniteTy
 
 
 def _integers(program: Program, declaration: Declaration) -> Iterator[tuple[FiniteType, str]]:
-    """Small integers that identify something, under the names that the module has for them."""
-    wanted = {(kind.low, kind.high, kind.text) for kind in _identifying(program.state, inside=False)}
+    """Yield the small integer types that serve as identifiers, with their names in the module."""
+    identifiers = {(type_.low, type_.high, type_.text) for type_ in _identifying(program.state, inside=False)}
     resolve = resolver(declaration.model).resolve
     for name, hint in visible(type(declaration.model)).items():
         if get_origin(hint) is not Annotated and not is_alias(hint):
             continue
         place = Place(name, lambda: None)
         try:
-            kind = resolve(evaluate_hint(hint, place), place)
+            type_ = resolve(evaluate_hint(hint, place), place)
         except (SpecError, CallError):
             continue
-        if isinstance(kind, IntType) and (kind.low, kind.high, kind.text) in wanted:
-            wanted.discard((kind.low, kind.high, kind.text))
-            yield kind, name
+        if isinstance(type_, IntType) and (type_.low, type_.high, type_.text) in identifiers:
+            identifiers.discard((type_.low, type_.high, type_.text))
+            yield type_, name
 
 
-def _identifying(kind: FiniteType, *, inside: bool) -> Iterator[IntType]:
-    """Integer types in keys, and in the members of sets, bags and sequences."""
-    match kind:
+def _identifying(type_: FiniteType, *, inside: bool) -> Iterator[IntType]:
+    """Yield the small integer types that occur in map keys or in the items of sets, bags and sequences."""
+    match type_:
         case IntType(low=int(), high=int()):
-            if inside and 2 <= kind.count() <= MOST_INTEGERS:
-                yield kind
+            if inside and 2 <= type_.count() <= MOST_INTEGERS:
+                yield type_
         case SetType(item=item) | BagType(item=item) | SeqType(item=item):
             yield from _identifying(item, inside=True)
         case MapType(key=key, value=value):

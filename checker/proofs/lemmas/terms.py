@@ -1,8 +1,8 @@
-"""Terms of a spec: the parts of its state, and values to compare them with.
+"""Enumerate the terms of a spec: the components of its state, and values to compare them with.
 
-A part is reached from the state by fields, by keys of maps and by places of tuples.  A value is written
-with variables where identities stand, and with all there is where little is possible: `Prepared(a)`,
-`Decided(Outcome.COMMIT)`.  What is said about them is in `checker.proofs.vocabulary`.
+A component is a path from the state through record fields, map keys and tuple indices. A value uses variables
+for the members of sorts, and enumerates small types: `Prepared(a)`, `Decided(Outcome.COMMIT)`.
+`checker.proofs.vocabulary` combines terms into atoms.
 """
 
 from __future__ import annotations
@@ -29,66 +29,67 @@ from checker.proofs.lemmas.atoms import Guard, Term, Variable, as_type, constant
 from checker.proofs.lemmas.scope import Scope
 
 MOST_VALUES = 24
-"""A type with more values to write out than this is not compared with any of them."""
+"""A type that would give more value terms than this gives none."""
 
 MOST_NUMBERS = 4
-"""Integers of no more values than this are all written out; of others only the ends, 0 and 1."""
+"""Integer types up to this size are enumerated. Larger ones contribute only their bounds, 0 and 1."""
 
 DEEPEST = 4
-"""Parts lie at most so deep in the state."""
+"""Maximum nesting depth of a state component."""
 
 
 class Terms:
-    """The terms of a spec with some variables."""
+    """Enumerates the terms of a spec over a given set of variables."""
 
     def __init__(self, scope: Scope, variables: Sequence[Variable]) -> None:
         self._scope = scope
         self._variables = [Term(v.name, v.local, frozenset({v.name})) for v in variables]
 
-    def ranging(self, kind: FiniteType) -> list[Term]:
-        """The variables over a type."""
-        return [term for term in self._variables if _one_range(term.type, kind)]
+    def ranging(self, type_: FiniteType) -> list[Term]:
+        """Return the variables that range over a type."""
+        return [term for term in self._variables if _one_range(term.type, type_)]
 
     def numerals(self) -> list[Term]:
-        """The variables over integers."""
+        """Return the integer variables."""
         return [term for term in self._variables if isinstance(term.type, IntType)]
 
-    # -- parts of the state --
+    # -- state components --
 
     def parts(self) -> list[Term]:
-        """Every part of the state that is no record, tuple or map itself."""
+        """Return the leaf components of the state: those that are not records, tuples or maps."""
         return list(self._parts(self._scope.state, DEEPEST))
 
-    def _parts(self, term: Term, deeper: int) -> Iterator[Term]:
-        if deeper < 0:
+    def _parts(self, term: Term, depth: int) -> Iterator[Term]:
+        if depth < 0:
             return
         match term.type:
             case RecordType(fields=fields):
-                for name, kind in fields:
-                    expr = Field(term.expr, name, type=kind)
-                    yield from self._parts(_part(term, f"{term.source}.{name}", expr, (name,)), deeper - 1)
+                for name, type_ in fields:
+                    expr = Field(term.expr, name, type=type_)
+                    yield from self._parts(_part(term, f"{term.source}.{name}", expr, (name,)), depth - 1)
             case TupleType(items=items):
-                for place, kind in enumerate(items):
-                    item = Item(term.expr, place, type=kind)
-                    yield from self._parts(_part(term, f"{term.source}[{place}]", item), deeper - 1)
+                for index, type_ in enumerate(items):
+                    item = Item(term.expr, index, type=type_)
+                    yield from self._parts(_part(term, f"{term.source}[{index}]", item), depth - 1)
             case MapType():
                 for part in self._entries(term, term.type):
-                    yield from self._parts(part, deeper - 1)
+                    yield from self._parts(part, depth - 1)
             case _:
                 yield term
 
-    def _entries(self, term: Term, kind: MapType) -> Iterator[Term]:
-        """The values of a map at every key that can be written."""
-        for key in self.values(kind.key):
-            inside = key.source[1:-1] if isinstance(kind.key, TupleType) else key.source
-            expr = Get(term.expr, as_type(key, kind.key), type=kind.value)
-            found = _part(term, f"{term.source}[{inside}]", expr, key.words)
-            yield attrs.evolve(found, uses=found.uses | key.uses)
+    def _entries(self, term: Term, type_: MapType) -> Iterator[Term]:
+        """Yield the map's entry for every key that can be written as a term."""
+        for key in self.values(type_.key):
+            subscript = key.source[1:-1] if isinstance(type_.key, TupleType) else key.source
+            expr = Get(term.expr, as_type(key, type_.key), type=type_.value)
+            entry = _part(term, f"{term.source}[{subscript}]", expr, key.words)
+            yield attrs.evolve(entry, uses=entry.uses | key.uses)
 
     def optional(self, parts: Iterable[Term]) -> Iterator[Term]:
-        """What lies inside those parts that are one of several things: numbers, and the fields of records.
+        """Yield guarded terms for the integers and record fields inside union-typed components.
 
-        Not where variables stand for all of it: the whole is then compared with what can be written.
+        An option is skipped if variables can express its values, because the whole component is then compared
+        with those values.
         """
         for part in parts:
             if isinstance(part.type, UnionType):
@@ -96,23 +97,23 @@ class Terms:
                     if isinstance(option, RecordType | IntType) and not self._written(option):
                         yield from self._inside(part, option, part.type)
 
-    def _inside(self, part: Term, option: FiniteType, kind: UnionType) -> Iterator[Term]:
-        guard = self._guard(part, option, kind)
+    def _inside(self, part: Term, option: FiniteType, type_: UnionType) -> Iterator[Term]:
+        guard = self._guard(part, option, type_)
         if guard is not None:
             inside = attrs.evolve(part, expr=As(part.expr, type=option), guard=guard)
-            yield from (one for one in self._parts(inside, 1) if not isinstance(one.type, UnionType))
+            yield from (term for term in self._parts(inside, 1) if not isinstance(term.type, UnionType))
 
     def _written(self, option: RecordType | IntType) -> bool:
-        """Whether there are variables for all numbers and identities of an option."""
-        kinds = [option] if isinstance(option, IntType) else [kind for _, kind in option.fields]
-        return all(self.ranging(kind) for kind in kinds if isinstance(kind, IntType | SortType)) and not any(
-            isinstance(kind, RecordType) for kind in kinds
-        )
+        """True if there are variables for every integer and sort in a union option."""
+        types = [option] if isinstance(option, IntType) else [type_ for _, type_ in option.fields]
+        return all(
+            self.ranging(type_) for type_ in types if isinstance(type_, IntType | SortType)
+        ) and not any(isinstance(type_, RecordType) for type_ in types)
 
-    def _guard(self, part: Term, option: FiniteType, kind: UnionType) -> Guard | None:
-        """What says that a part is not this option of its type."""
-        none = next((one for one in kind.options if isinstance(one, NoneType)), None)
-        if none is not None and len(kind.options) == 2:
+    def _guard(self, part: Term, option: FiniteType, type_: UnionType) -> Guard | None:
+        """Return the test that a component is not the given option of its union type, if that can be written."""
+        none = next((member for member in type_.options if isinstance(member, NoneType)), None)
+        if none is not None and len(type_.options) == 2:
             return Guard(f"{part.source} is None", Is(part.expr, none, type=BOOL))
         name = self._scope.spelled(option.cls) if isinstance(option, RecordType) else None
         if name is None:
@@ -122,85 +123,91 @@ class Terms:
 
     # -- values --
 
-    def values(self, kind: FiniteType) -> list[Term]:
-        """Values of a type, all that there are but for the choice of identities; none if too many."""
-        found = list(self._values(kind))
-        return found if len(found) <= MOST_VALUES else []
+    def values(self, type_: FiniteType) -> list[Term]:
+        """Return terms for all values of a type, with variables for the members of sorts; empty if there are
+        too many.
+        """
+        terms = list(self._values(type_))
+        return terms if len(terms) <= MOST_VALUES else []
 
-    def _values(self, kind: FiniteType) -> Iterable[Term]:
-        ranging = self.ranging(kind)
-        if ranging or isinstance(kind, SortType):
+    def _values(self, type_: FiniteType) -> Iterable[Term]:
+        ranging = self.ranging(type_)
+        if ranging or isinstance(type_, SortType):
             return ranging
-        match kind:
+        match type_:
             case BoolType():
-                return [constant_term(value, str(value), kind, str(value).lower()) for value in (False, True)]
+                return [
+                    constant_term(value, str(value), type_, str(value).lower()) for value in (False, True)
+                ]
             case NoneType():
-                return [constant_term(None, "None", kind, "none")]
+                return [constant_term(None, "None", type_, "none")]
             case IntType():
-                return self.numbers(kind)
+                return self.numbers(type_)
             case EnumType():
-                return self.members(kind)
+                return self.members(type_)
             case UnionType(options=options):
                 return [term for option in options for term in self.values(option)]
             case RecordType():
-                return self._records(kind)
+                return self._records(type_)
             case TupleType(items=items):
-                return self._tuples(kind, items)
+                return self._tuples(type_, items)
             case _:
                 return []
 
-    def members(self, kind: EnumType) -> list[Term]:
-        """The members of an Enum."""
-        name = self._scope.spelled(kind.cls)
+    def members(self, type_: EnumType) -> list[Term]:
+        """Return a term for each member of an Enum."""
+        name = self._scope.spelled(type_.cls)
         if name is None:
             return []
-        return [constant_term(m, f"{name}.{m.name}", kind, m.name.lower()) for m in kind.members()]
+        return [constant_term(m, f"{name}.{m.name}", type_, m.name.lower()) for m in type_.members()]
 
-    def numbers(self, kind: IntType) -> list[Term]:
-        """Some integers of a type: all if they are few, else the ends, 0 and 1."""
-        if kind.low is None or kind.high is None:
+    def numbers(self, type_: IntType) -> list[Term]:
+        """Return terms for all values of a small integer type, or for the bounds, 0 and 1 of a larger one."""
+        if type_.low is None or type_.high is None:
             return []
-        few = kind.count() <= MOST_NUMBERS
-        some = range(kind.low, kind.high + 1) if few else sorted({kind.low, 0, 1, kind.high})
-        inside = [number for number in some if kind.low <= number <= kind.high]
-        return [constant_term(n, str(n), kind, str(n).replace("-", "minus_")) for n in inside]
+        is_small = type_.count() <= MOST_NUMBERS
+        samples = range(type_.low, type_.high + 1) if is_small else sorted({type_.low, 0, 1, type_.high})
+        inside = [number for number in samples if type_.low <= number <= type_.high]
+        return [constant_term(n, str(n), type_, str(n).replace("-", "minus_")) for n in inside]
 
-    def _records(self, kind: RecordType) -> Iterator[Term]:
-        name = self._scope.spelled(kind.cls)
+    def _records(self, type_: RecordType) -> Iterator[Term]:
+        name = self._scope.spelled(type_.cls)
         if name is None:
             return
-        choices = self._chosen([part for _, part in kind.fields])
-        for chosen in choices:
-            exprs = tuple(as_type(term, part) for term, (_, part) in zip(chosen, kind.fields, strict=True))
-            source = f"{name}({', '.join(term.source for term in chosen)})"
-            words = (name.lower(), *(word for term in chosen for word in term.words))
-            yield _whole(source, MakeRecord(exprs, type=kind), words, chosen)
+        choices = self._chosen([part for _, part in type_.fields])
+        for fields in choices:
+            exprs = tuple(as_type(term, part) for term, (_, part) in zip(fields, type_.fields, strict=True))
+            source = f"{name}({', '.join(term.source for term in fields)})"
+            words = (name.lower(), *(word for term in fields for word in term.words))
+            yield _whole(source, MakeRecord(exprs, type=type_), words, fields)
 
-    def _tuples(self, kind: TupleType, items: tuple[FiniteType, ...]) -> Iterator[Term]:
-        for chosen in self._chosen(list(items)):
-            exprs = tuple(as_type(term, part) for term, part in zip(chosen, items, strict=True))
-            words = tuple(word for term in chosen for word in term.words)
-            source = "(" + ", ".join(term.source for term in chosen) + ")"
-            yield _whole(source, MakeTuple(exprs, type=kind), words, chosen)
+    def _tuples(self, type_: TupleType, items: tuple[FiniteType, ...]) -> Iterator[Term]:
+        for elements in self._chosen(list(items)):
+            exprs = tuple(as_type(term, part) for term, part in zip(elements, items, strict=True))
+            words = tuple(word for term in elements for word in term.words)
+            source = "(" + ", ".join(term.source for term in elements) + ")"
+            yield _whole(source, MakeTuple(exprs, type=type_), words, elements)
 
-    def _chosen(self, kinds: list[FiniteType]) -> list[tuple[Term, ...]]:
-        """Every choice of values for some types; none if there are too many."""
-        values = [self.values(kind) for kind in kinds]
+    def _chosen(self, types: list[FiniteType]) -> list[tuple[Term, ...]]:
+        """Return every combination of value terms for the types; empty if there are too many."""
+        values = [self.values(type_) for type_ in types]
         total = 1
-        for each in values:
-            total *= len(each)
+        for terms in values:
+            total *= len(terms)
         return list(product(*values)) if total <= MOST_VALUES else []
 
 
 def _one_range(left: FiniteType, right: FiniteType) -> bool:
-    """Whether a variable of one type takes the values of another."""
+    """True if a variable of the left type ranges over exactly the values of the right type."""
     if isinstance(left, IntType) and isinstance(right, IntType):
         return (left.low, left.high, left.text) == (right.low, right.high, right.text)
     return left == right
 
 
-def _part(of: Term, source: str, expr: Expr, words: tuple[str, ...] = ()) -> Term:
-    return Term(source, expr, of.uses, (*of.words, *words), of.weight + (of.weight == 0), of.guard)
+def _part(parent: Term, source: str, expr: Expr, words: tuple[str, ...] = ()) -> Term:
+    return Term(
+        source, expr, parent.uses, (*parent.words, *words), parent.weight + (parent.weight == 0), parent.guard
+    )
 
 
 def _whole(source: str, expr: Expr, words: tuple[str, ...], parts: Sequence[Term]) -> Term:

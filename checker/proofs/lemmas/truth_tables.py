@@ -1,7 +1,7 @@
-"""Where atoms hold: tables of their truth over states and all choices of variables.
+"""Truth tables of atoms over states and variable bindings.
 
-Each atom is evaluated once in each state for each choice of the variables that it uses, and the columns
-of every frame are put together from that, as `checker.proofs.lemmas.hitting` wants them.
+Each atom is evaluated once per state and per binding of the variables that it uses. The columns for each
+frame are assembled from those results, in the format of `checker.proofs.lemmas.hitting_sets`.
 """
 
 from __future__ import annotations
@@ -15,46 +15,46 @@ from checker.proofs.lemmas.atoms import Atom
 from checker.proofs.lemmas.evaluating import PILOT_STATES, Evaluator, Frame, grouped, scattered
 
 FEWEST_STATES = 100
-"""So many states are looked at, however slow that is."""
+"""Minimum number of states to evaluate, regardless of the time budget."""
 
 
 class Truths:
-    """The truth of atoms in as many of some states as can be looked at in some seconds."""
+    """The truth values of atoms on as many of the states as the time budget allows."""
 
     def __init__(
         self, evaluator: Evaluator, atoms: Sequence[Atom], states: Sequence[Any], seconds: float
     ) -> None:
         self._values = evaluator.values
         self._groups = grouped(atoms)
-        some = self._afforded(evaluator, scattered(states), seconds)
-        self._states = len(some)
-        self._cells = {uses: evaluator.cells(part, some) for uses, part in self._groups.items()}
+        sample = self._afforded(evaluator, scattered(states), seconds)
+        self._states = len(sample)
+        self._cells = {uses: evaluator.cells(group, sample) for uses, group in self._groups.items()}
 
     def atoms(self, frame: Frame) -> list[Atom]:
-        """The atoms of a frame: those that use no other variables."""
-        return [atom for uses, part in self._groups.items() if uses <= frame.names for atom in part]
+        """Return the atoms that use only the frame's variables."""
+        return [atom for uses, group in self._groups.items() if uses <= frame.names for atom in group]
 
     def columns(self, frame: Frame) -> list[int]:
-        """The truth of these atoms, bit by bit, in each state for each choice of the frame's variables."""
+        """Return a bit mask of the frame's true atoms for each state and each binding of the frame's variables."""
         names = [variable.name for variable in frame.variables]
         choices = list(product(*[self._values[name] for name in names]))
-        out = [0] * (self._states * len(choices))
+        masks = [0] * (self._states * len(choices))
         shift = 0
-        for uses, part in self._groups.items():
+        for uses, group in self._groups.items():
             if not uses <= frame.names:
                 continue
-            keys = [tuple(x for name, x in zip(names, chosen, strict=True) if name in uses)
-                    for chosen in choices]  # fmt: skip
+            keys = [tuple(x for name, x in zip(names, binding, strict=True) if name in uses)
+                    for binding in choices]  # fmt: skip
             bits = (cells[key] << shift for cells in self._cells[uses] for key in keys)
-            out = [before | more for before, more in zip(out, bits, strict=True)]
-            shift += len(part)
-        return out
+            masks = [before | more for before, more in zip(masks, bits, strict=True)]
+            shift += len(group)
+        return masks
 
     def _afforded(self, evaluator: Evaluator, states: Sequence[Any], seconds: float) -> Sequence[Any]:
-        """As many of the states as can be looked at in some seconds."""
-        some = states[:PILOT_STATES]
-        began = time.monotonic()
-        for part in self._groups.values():
-            evaluator.cells(part, some)
-        each = (time.monotonic() - began) / max(1, len(some))
-        return states[: max(FEWEST_STATES, int(seconds / max(each, 1e-9)))]
+        """Return the longest prefix of the states that can be evaluated in about `seconds`."""
+        pilot = states[:PILOT_STATES]
+        started = time.monotonic()
+        for group in self._groups.values():
+            evaluator.cells(group, pilot)
+        seconds_per_state = (time.monotonic() - started) / max(1, len(pilot))
+        return states[: max(FEWEST_STATES, int(seconds / max(seconds_per_state, 1e-9)))]

@@ -1,7 +1,7 @@
-"""Clauses as a user reads them: a method to paste into the spec, laid out as the formatter would.
+"""Format a clause as a method to paste into the spec, laid out as the code formatter would.
 
-What is denied comes first, as the premises of an implication do.  Names are made of the words of the
-atoms.  The text is Python in the style of the specs; that it means what the IR says is a test's work.
+Negative literals come first, like the premises of an implication. The method's name is derived from its
+atoms. The tests check that the generated source agrees with the IR.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from checker.proofs.lemmas.scope import Scope
 Words = tuple[str, ...]
 
 WIDTH = 110
-"""Columns of a line."""
+"""Maximum line length."""
 
 LONGEST_NAME = 48
-"""A name has at most so many letters."""
+"""Maximum length of a generated lemma name."""
 
 _SHORTER: tuple[Callable[[Words], Words], ...] = (
     lambda words: words,
@@ -28,62 +28,64 @@ _SHORTER: tuple[Callable[[Words], Words], ...] = (
     lambda words: words if len(words) < 3 else (words[0], words[-1]),
     lambda words: words[-1:],
 )
-"""What is left of the words of an atom, the more the better: what it is about, and what is said of it."""
+"""Ways to abbreviate the words of an atom, from longest to shortest. They favour the first and last words."""
 
 
 def in_order(literals: Sequence[SignedAtom]) -> list[SignedAtom]:
-    """The literals with premises first."""
-    return sorted(literals, key=lambda said: not said.premise)
+    """Sort the literals so that the premises come first."""
+    return sorted(literals, key=lambda literal: not literal.premise)
 
 
 def name_of(literals: Sequence[SignedAtom]) -> str:
-    """A name in the words of the atoms: as many of them as there is room for."""
-    denied = [said.atom.words for said in literals if said.premise]
-    premises = [words for words in denied if words[0] not in _SOME]
-    rest = [said.atom.words for said in literals if not said.premise]
-    rest += [(_SOME[words[0]], *words[1:]) for words in denied if words[0] in _SOME]
+    """Derive a lemma name from the atoms' words, abbreviated to fit; empty if no valid name results."""
+    negated = [literal.atom.words for literal in literals if literal.premise]
+    premises = [words for words in negated if words[0] not in _SOME]
+    conclusions = [literal.atom.words for literal in literals if not literal.premise]
+    conclusions += [(_SOME[words[0]], *words[1:]) for words in negated if words[0] in _SOME]
     names = [
-        _joined([shorter(words) for words in premises], [shorter(words) for words in rest])
+        _joined([shorter(words) for words in premises], [shorter(words) for words in conclusions])
         for shorter in _SHORTER
     ]
-    cut = re.sub(r"(_(and|or|needs|is|in))+$", "", names[-2][: LONGEST_NAME + 1].rpartition("_")[0])
+    truncated = re.sub(r"(_(and|or|needs|is|in))+$", "", names[-2][: LONGEST_NAME + 1].rpartition("_")[0])
     fitting = [name for name in names if len(name) <= LONGEST_NAME]
-    return next((name for name in (*fitting, cut) if name.isidentifier() and not keyword.iskeyword(name)), "")
+    return next(
+        (name for name in (*fitting, truncated) if name.isidentifier() and not keyword.iskeyword(name)), ""
+    )
 
 
 _SOME = {"nowhere": "somewhere", "no": "some"}
-"""How the denial of what begins with a word begins."""
+"""The replacement for an atom's first word when the atom is negated."""
 
 
-def _joined(premises: list[Words], rest: list[Words]) -> str:
-    """A sentence of what is supposed, and what one of it is then true."""
-    supposed, follows = "_and_".join(map("_".join, premises)), "_or_".join(map("_".join, rest))
-    if supposed and follows:
-        return f"{supposed}_needs_{follows}"
-    return f"never_{supposed}" if supposed else follows
+def _joined(premises: list[Words], conclusions: list[Words]) -> str:
+    """Join premises and conclusions into a name such as `a_and_b_needs_c_or_d`."""
+    antecedent, consequent = "_and_".join(map("_".join, premises)), "_or_".join(map("_".join, conclusions))
+    if antecedent and consequent:
+        return f"{antecedent}_needs_{consequent}"
+    return f"never_{antecedent}" if antecedent else consequent
 
 
 def method(scope: Scope, name: str, frame: Frame, literals: Sequence[SignedAtom]) -> str:
-    """The clause as a method of the model, not indented, without a line end."""
+    """Format the clause as an unindented `@lemma` method, without a trailing newline."""
     head = f"def {name}(self, {scope.state.source}: {scope.annotation}) -> bool:"
     body = _body(_parts(literals), [v.loop for v in frame.variables])
     return "\n".join(["@lemma", head, *[f"    {line}" for line in body]])
 
 
 def formula(frame: Frame, literals: Sequence[SignedAtom]) -> str:
-    """The clause in one line."""
-    said = " or ".join(_parts(literals))
+    """Format the clause as a one-line expression."""
+    clause = " or ".join(_parts(literals))
     loops = [v.loop for v in frame.variables]
-    return f"all({said} {' '.join(loops)})" if loops else said
+    return f"all({clause} {' '.join(loops)})" if loops else clause
 
 
 def _parts(literals: Sequence[SignedAtom]) -> list[str]:
-    """What the clause says holds, one or another, each once: a guard stands before all that it guards."""
-    return list(dict.fromkeys(part for said in in_order(literals) for part in said.parts))
+    """Return the distinct disjuncts of the clause, with each guard before everything that it guards."""
+    return list(dict.fromkeys(part for literal in in_order(literals) for part in literal.parts))
 
 
 def _body(parts: list[str], loops: list[str]) -> list[str]:
-    """The lines of a function that returns whether one of the parts holds, in every round of the loops."""
+    """Return the lines of a `return` statement that tests the disjunction for every iteration of the loops."""
     room = WIDTH - 8  # in a method of a class
     clause = " or ".join(parts)
     if not loops:
@@ -105,7 +107,9 @@ def _body(parts: list[str], loops: list[str]) -> list[str]:
 
 
 def _hanging(parts: list[str]) -> list[str] | None:
-    """Two parts of which the second is a call, split inside its parentheses as the formatter does."""
+    """Split `a or all(...)` or `a or any(...)` inside the call's parentheses, as the formatter does; None if
+    it cannot.
+    """
     if len(parts) != 2 or not parts[1].endswith(")") or not parts[1].startswith(("all(", "any(")):
         return None
     head, inside = f"return {parts[0]} or {parts[1][:4]}", f"    {parts[1][4:-1]}"

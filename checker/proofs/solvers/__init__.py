@@ -1,5 +1,5 @@
-"""Solvers for circuits: Z3 in this process, and any solver that reads SMT-LIB 2 in another.
+"""Solver back ends: Z3 in this process, and any SMT-LIB 2 solver in a subprocess.
 
-What comes in is a circuit and literals of it, what goes out an `Answer`.  Nothing here knows the IR, a
-model or a proof.
+A solver takes a circuit and some of its literals, and returns an `Answer`. This package does not depend on
+the IR, on models or on proof methods.
 """

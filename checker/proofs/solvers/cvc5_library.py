@@ -1,20 +1,20 @@
-"""cvc5 reading an SMT-LIB text: all that Quorate asks of it, in the one module that imports it.
+"""Run cvc5 on SMT-LIB text. This is the only module that imports cvc5.
 
-Nothing here knows circuits, or guards against what a solver may do to its process: that is `recheck`.
+`recheck` runs it in a subprocess, which contains crashes and hangs.
 """
 
 from __future__ import annotations
 
 
 def version() -> str:
-    """Such as "1.4.2"."""
+    """Return the version of cvc5, such as "1.4.2"."""
     import cvc5
 
     return str(cvc5.__version__)
 
 
 def answer(text: str, seed: int) -> str:
-    """What cvc5 says to the commands of the text, such as "unsat"."""
+    """Run an SMT-LIB script and return cvc5's output, such as "unsat"."""
     import cvc5
 
     solver = cvc5.Solver()
@@ -23,9 +23,9 @@ def answer(text: str, seed: int) -> str:
     parser = cvc5.InputParser(solver)
     parser.setStringInput(cvc5.InputLanguage.SMT_LIB_2_6, text, "query")
     symbols = parser.getSymbolManager()
-    said = []
+    outputs = []
     while not (command := parser.nextCommand()).isNull():
         if command.getCommandName() == "set-info" and ":status" in str(command):
-            continue  # cvc5 would refuse to answer anything but what it says is expected
-        said.append(command.invoke(solver, symbols).strip())
-    return " ".join(filter(None, said))
+            continue  # cvc5 fails if its answer differs from the declared status
+        outputs.append(command.invoke(solver, symbols).strip())
+    return " ".join(filter(None, outputs))

@@ -1,9 +1,8 @@
-"""Runs a solver so that a deadline, a stop hook or Ctrl-C can interrupt it.
+"""Run a solver so that a deadline, a stop hook or Ctrl-C can interrupt it.
 
-A solver's C function gives Python no chance to act, so it runs in a thread of its own, with a stack for
-deep formulas, while the caller's thread waits, looks at the clock and interrupts.  Python delivers
-Ctrl-C to a waiting thread, and it comes out of here as the KeyboardInterrupt it is.  Nothing here knows
-which solver runs.
+Python cannot run while a thread is inside a solver's C function. So the solver gets its own thread, with a
+large stack for deep formulas, while the calling thread watches the clock and interrupts it. Ctrl-C reaches
+the calling thread and propagates as KeyboardInterrupt. This module works with any solver.
 """
 
 from __future__ import annotations
@@ -16,14 +15,14 @@ from typing import Generic, TypeVar
 T = TypeVar("T")
 
 STACKS = (512 << 20, 64 << 20, 8 << 20)
-"""Bytes of address space for the solver's thread, the first that the system allows; only what is used becomes memory."""
+"""Stack sizes for the solver thread, in bytes, tried in order. Only the pages that are touched use memory."""
 
 POLL_S = 0.05
 _starting = threading.Lock()
 
 
 class Stopwatch:
-    """Seconds since the start, and why to stop: the time allowed is over, or `stopped` says so."""
+    """Measures elapsed time, and reports when the timeout expires or the `stopped` hook returns True."""
 
     def __init__(self, timeout_s: float | None, stopped: Callable[[], bool] | None) -> None:
         self._start = time.monotonic()
@@ -32,11 +31,11 @@ class Stopwatch:
 
     @property
     def seconds(self) -> float:
-        """Since the start."""
+        """Seconds elapsed since the stopwatch was created."""
         return time.monotonic() - self._start
 
     def reason_to_stop(self) -> str:
-        """In words; empty if there is none."""
+        """Return the reason to stop, or an empty string to continue."""
         if self._timeout is not None and self.seconds >= self._timeout:
             return f"timeout after {self._timeout:g} s"
         if self._stopped is not None and self._stopped():
@@ -44,17 +43,17 @@ class Stopwatch:
         return ""
 
     def nap(self) -> float:
-        """How long to wait before the next look, in seconds."""
+        """Return the number of seconds to wait before polling again."""
         if self._timeout is None:
             return POLL_S
         return max(0.0, min(POLL_S, self._timeout - self.seconds))
 
 
 class Watched(Generic[T]):
-    """One call of a solver in a thread of its own.
+    """One interruptible solver call, running in its own thread.
 
-    `interrupt` is called again and again once there is a reason to stop, for it may come too early to
-    be heard.
+    `interrupt` is called repeatedly until the thread ends, because a solver ignores an interrupt that arrives
+    before it starts.
     """
 
     def __init__(self, work: Callable[[], T], interrupt: Callable[[], None]) -> None:
@@ -62,18 +61,18 @@ class Watched(Generic[T]):
         self._interrupt = interrupt
         self._results: list[T] = []
         self._errors: list[BaseException] = []
-        # Not Thread.join: interrupted by Ctrl-C, it takes a thread that runs for one that has ended.
-        self._begun = False
+        # Avoid Thread.join: after Ctrl-C interrupts it, it treats a running thread as finished.
+        self._started = False
         self._ended = threading.Event()
 
     @property
     def running(self) -> bool:
-        """Whether the solver still runs, as it may after a second Ctrl-C."""
-        return self._begun and not self._ended.is_set()
+        """True while the solver thread runs, which it may still do after a second Ctrl-C."""
+        return self._started and not self._ended.is_set()
 
     def result(self, watch: Stopwatch) -> tuple[T, str]:
-        """What the solver answered, and why it was interrupted, if it was.  Starts it, unless it has begun."""
-        if not self._begun:
+        """Start the solver if needed and wait for it. Return its answer, and the reason if it was interrupted."""
+        if not self._started:
             self.start()
         reason = ""
         try:
@@ -88,11 +87,11 @@ class Watched(Generic[T]):
         return self._results[0], reason
 
     def start(self) -> None:
-        """Start the thread, with a smaller stack where the address space has a limit."""
+        """Start the thread, falling back to a smaller stack if the address space is limited."""
         with _starting:
             before = threading.stack_size()
             try:
-                self._begun = True
+                self._started = True
                 for size in STACKS:
                     threading.stack_size(size)
                     thread = threading.Thread(target=self._run, name="solver", daemon=True)
@@ -100,7 +99,7 @@ class Watched(Generic[T]):
                         thread.start()
                     except RuntimeError:
                         if size == STACKS[-1]:
-                            self._begun = False
+                            self._started = False
                             raise
                     else:
                         return
@@ -108,7 +107,7 @@ class Watched(Generic[T]):
                 threading.stack_size(before)
 
     def stop(self) -> None:
-        """Interrupt the solver, if it runs, and wait for its end."""
+        """Interrupt the solver if it is running, and wait for it to finish."""
         while self.running:
             self._interrupt()
             self._ended.wait(POLL_S)
@@ -116,7 +115,7 @@ class Watched(Generic[T]):
     def _run(self) -> None:
         try:
             self._results.append(self._work())
-        except BaseException as error:  # handed on by `result`
+        except BaseException as error:  # re-raised by `result`
             self._errors.append(error)
         finally:
             self._ended.set()

@@ -1,7 +1,6 @@
-"""The same query through another solver: an SMT-LIB text, another process, another parser.
+"""Recheck an SMT-LIB query with an independent solver in a subprocess.
 
-The rule: a crash or a hang of the other solver is its "unknown" with the reason, and never ours.
-Nothing here knows what a query claims.
+If that solver crashes or hangs, the answer is "unknown" with a reason; this process is unaffected.
 """
 
 from __future__ import annotations
@@ -29,9 +28,9 @@ _ANSWERS: dict[str, Status] = {"sat": "sat", "unsat": "unsat", "unknown": "unkno
 
 @frozen
 class Rechecked:
-    """What a solver said to one file; `reason` says why "unknown", in words.
+    """A solver's answer for one file. `reason` explains an "unknown".
 
-    `unlimited` says why its memory had no limit, where the system sets none.
+    `unlimited` says why the solver had no memory limit, on systems that cannot set one.
     """
 
     solver: str
@@ -43,7 +42,7 @@ class Rechecked:
 
 
 def require_solver(name: SolverName) -> None:
-    """CallError if the package of the solver is not installed."""
+    """Raise CallError if the solver's package is not installed."""
     if importlib.util.find_spec(name) is not None:
         return
     raise CallError(
@@ -63,11 +62,11 @@ def recheck(
     memory_mb: int = DEFAULT_MEMORY_MB,
     stopped: Callable[[], bool] | None = None,
 ) -> Rechecked:
-    """What the solver says to the one query of the file; CallError if it is not installed."""
+    """Run a solver on the single query in a file. Raises CallError if the solver is not installed."""
     require_solver(solver)
     watch = Stopwatch(timeout_s, stopped)
     command = module_command("checker.proofs.solvers.runner", solver, str(seed), str(memory_mb), str(file))
-    with subprocess.Popen(  # noqa: S603 -- our own module, by the Python that runs us
+    with subprocess.Popen(  # noqa: S603 -- runs our own module with the current interpreter
         command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, start_new_session=True
     ) as process:
         try:
@@ -75,17 +74,17 @@ def recheck(
         finally:
             process.kill()
         assert process.stdout is not None
-        first, _, said = process.stdout.read().partition("\n")
+        first, _, output = process.stdout.read().partition("\n")
         version, _, unlimited = first.partition("\t")
         code = process.wait()
-    status, words = _judged(code, said.strip(), memory_mb)
+    status, explanation = _judged(code, output.strip(), memory_mb)
     if reason:
-        status, words = "unknown", reason
-    return Rechecked(solver, version, status, watch.seconds, words, unlimited)
+        status, explanation = "unknown", reason
+    return Rechecked(solver, version, status, watch.seconds, explanation, unlimited)
 
 
 def _wait(process: subprocess.Popen[str], watch: Stopwatch) -> str:
-    """Until the process ends by itself, or there is a reason to stop, which comes back."""
+    """Wait for the process to exit, or return early with the reason to stop."""
     while process.poll() is None:
         reason = watch.reason_to_stop()
         if reason:
@@ -94,15 +93,15 @@ def _wait(process: subprocess.Popen[str], watch: Stopwatch) -> str:
     return ""
 
 
-def _judged(code: int, said: str, memory_mb: int) -> tuple[Status, str]:
-    """The status and its reason from how the process ended and what it printed."""
-    if code == OUT_OF_MEMORY or "memory" in said or "bad_alloc" in said:
+def _judged(code: int, output: str, memory_mb: int) -> tuple[Status, str]:
+    """Derive the status and its reason from the exit code and output of the solver process."""
+    if code == OUT_OF_MEMORY or "memory" in output or "bad_alloc" in output:
         return "unknown", f"memory: more than {memory_mb} MB"
     if code < 0:
         return "unknown", f"the solver died of signal {-code}; it was allowed {memory_mb} MB"
     if code > 0:
         return "unknown", f"the solver ended with exit code {code}"
-    first, _, rest = said.partition(" ")
+    first, _, rest = output.partition(" ")
     if first not in _ANSWERS or (rest and first != "unknown"):
-        return "unknown", f"the solver said: {said or 'nothing'}"
+        return "unknown", f"the solver said: {output or 'nothing'}"
     return _ANSWERS[first], (rest or "it gave no reason") if first == "unknown" else ""

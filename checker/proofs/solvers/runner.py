@@ -1,8 +1,8 @@
-"""One SMT-LIB file through one solver, in a process that may hang or die: `recheck` starts it.
+"""The subprocess that `recheck` starts: runs one solver on one SMT-LIB file.
 
-`python -m checker.proofs.solvers.runner SOLVER SEED MEMORY_MB FILE` prints the solver's version and what it said.
-The memory limit is the operating system's.  Where it sets none, as on macOS and in some containers, the solver runs
-without, and the reason stands behind the version, after a tab.
+`python -m checker.proofs.solvers.runner SOLVER SEED MEMORY_MB FILE` prints the solver's version and then its
+answer. The operating system enforces the memory limit. Where it cannot (macOS, some containers), the solver
+runs without a limit, and the reason follows the version after a tab.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from types import ModuleType
 from checker.proofs.solvers import cvc5_library, z3_library
 
 OUT_OF_MEMORY = 86
-"""The exit code that says so."""
+"""The exit code for a solver that ran out of memory."""
 
 _STACK = 512 << 20
 
@@ -26,7 +26,7 @@ SOLVERS: dict[str, tuple[Callable[[], str], Callable[[str, int], str]]] = {
 
 
 def main(name: str, seed: str, memory_mb: str, file: str) -> int:
-    """Prints two lines; exit code 0 unless the solver refuses, 86 if memory does not suffice."""
+    """Print the version and the answer on two lines. Return 0, or `OUT_OF_MEMORY`."""
     unlimited = _limit(int(memory_mb) << 20)
     version, answer = SOLVERS[name]
     print(*([version(), unlimited] if unlimited else [version()]), sep="\t", flush=True)
@@ -34,29 +34,29 @@ def main(name: str, seed: str, memory_mb: str, file: str) -> int:
         print(" ".join(answer(Path(file).read_text("utf-8"), int(seed)).split()))
     except MemoryError:
         return OUT_OF_MEMORY
-    except Exception as error:  # whatever the solver raises is what it says
+    except Exception as error:  # report any solver exception as its answer
         print("refused:", " ".join(str(error).split()))
     return 0
 
 
 def _limit(memory: int) -> str:
-    """No more address space than this, and a deep stack for deep formulas; why memory has no limit, if it has none."""
+    """Limit the address space and enlarge the stack. Return the reason if the memory limit cannot be set."""
     try:
         import resource
     except ImportError:
         return "Python has no module `resource` here"
-    _set(resource, "RLIMIT_STACK", _STACK)  # without it, a deep formula ends the solver, which is told
+    _set(resource, "RLIMIT_STACK", _STACK)  # if this fails, a deep formula is reported as a crash
     return _set(resource, "RLIMIT_AS", memory)
 
 
-def _set(resource: ModuleType, name: str, wanted: int) -> str:
-    """Set one limit as far as that is allowed; why it could not be set, if it could not."""
+def _set(resource: ModuleType, name: str, limit: int) -> str:
+    """Set a soft resource limit, capped at the hard limit. Return the reason if that fails."""
     try:
-        what = getattr(resource, name)
-        hard = resource.getrlimit(what)[1]
+        resource_id = getattr(resource, name)
+        hard = resource.getrlimit(resource_id)[1]
         if hard != resource.RLIM_INFINITY:
-            wanted = min(wanted, hard)
-        resource.setrlimit(what, (wanted, hard))
+            limit = min(limit, hard)
+        resource.setrlimit(resource_id, (limit, hard))
     except (AttributeError, OSError, ValueError) as error:
         return f"{name} cannot be set: {' '.join(str(error).split())}"
     return ""

@@ -1,9 +1,9 @@
-"""A query as SMT-LIB 2 text, which any solver reads and a person can follow.
+"""Format a circuit query as readable SMT-LIB 2.
 
-Variables are declared and gates defined in the order of their numbers, inputs first, and what is asserted
-comes last.  The text is plain ASCII: a name of a variable or a literal is quoted, what quotes may not hold
-is spelled `{7c}`, a name that could be a word of SMT-LIB itself (or of ours: `g12`) gets an apostrophe in
-front, and the second of two equal names gets `~2` behind.  Nothing here knows a solver.
+Variables and gates appear in numerical order, so inputs come first, and the assertions come last. The output
+is ASCII. Names are quoted, and a character that cannot be quoted is escaped as in `{7c}`. A name that could
+clash with an SMT-LIB word or a gate name (`g12`) gets a leading apostrophe, and a duplicate name gets a
+suffix such as `~2`.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ def smtlib(
     expected: Status | None = None,
     names: Mapping[Lit, str] | None = None,
 ) -> str:
-    """The text that asks whether these literals can hold together.
+    """Return an SMT-LIB script that checks whether the asserted literals are satisfiable.
 
-    `comments` head it, a line each; `expected` is what the query claims; `names` are for literals: those
-    that what is asserted depends on are defined under their names.
+    `comments` form the header, and `expected` is the declared status. `names` maps literals to readable
+    names, which are defined if an assertion depends on them.
     """
     lines = [f"; {_UNPRINTABLE.sub(_spelled, line)}" for text in comments for line in text.splitlines()]
     if expected is not None:
@@ -45,62 +45,64 @@ def smtlib(
 
 
 class _Writer:
-    """The words for literals; names are given once."""
+    """Translates literals to SMT-LIB terms, keeping symbol names unique."""
 
     def __init__(self, circuit: Circuit, names: Mapping[Lit, str]) -> None:
         self._circuit = circuit
         self._used: set[str] = set()
-        self._given = {lit: self._symbol(name) for lit, name in names.items()}
-        self._words: dict[Lit, str] = {TRUE: "true", -TRUE: "false"}
+        self._aliases = {lit: self._symbol(name) for lit, name in names.items()}
+        self._terms: dict[Lit, str] = {TRUE: "true", -TRUE: "false"}
 
     def definitions(self, roots: Sequence[Lit]) -> Iterator[str]:
-        """All that these depend on, inputs first, each followed by the names that were given for it."""
-        gates, word = self._circuit.gates, self._word
+        """Yield the declarations and definitions that the roots depend on, inputs first, each followed by its
+        aliases.
+        """
+        gates, term = self._circuit.gates, self._word
         by_number: dict[int, list[Lit]] = {}
-        for lit in self._given:
+        for lit in self._aliases:
             by_number.setdefault(abs(lit), []).append(lit)
         yield from self._named(by_number.get(TRUE, ()))
         for number in gates_below(self._circuit, roots, {TRUE: True}):
             gate = gates.get(number)
             if gate is None:
-                self._words[number] = self._symbol(self._circuit.names[number])
-                yield f"(declare-const {self._words[number]} Bool)"
+                self._terms[number] = self._symbol(self._circuit.names[number])
+                yield f"(declare-const {self._terms[number]} Bool)"
             else:
-                self._words[number] = f"g{number}"
-                inputs = " ".join([word(lit) for lit in gate.inputs])
+                self._terms[number] = f"g{number}"
+                inputs = " ".join([term(lit) for lit in gate.inputs])
                 yield f"(define-fun g{number} () Bool ({_WORDS[gate.kind]} {inputs}))"
             if number in by_number:
                 yield from self._named(by_number[number])
 
     def asserted(self, lit: Lit) -> str:
-        """A literal, by the name that was given for it if there is one."""
-        if lit in self._given:
-            return self._given[lit]
-        if -lit in self._given:
-            return f"(not {self._given[-lit]})"
+        """Return the term for a literal, using its readable name if it has one."""
+        if lit in self._aliases:
+            return self._aliases[lit]
+        if -lit in self._aliases:
+            return f"(not {self._aliases[-lit]})"
         return self._word(lit)
 
     def _named(self, lits: Iterable[Lit]) -> Iterator[str]:
         for lit in lits:
-            yield f"(define-fun {self._given[lit]} () Bool {self._word(lit)})"
+            yield f"(define-fun {self._aliases[lit]} () Bool {self._word(lit)})"
 
     def _word(self, lit: Lit) -> str:
-        found = self._words.get(lit)
-        if found is None:
-            found = self._words[lit] = f"(not {self._words[-lit]})"
-        return found
+        term = self._terms.get(lit)
+        if term is None:
+            term = self._terms[lit] = f"(not {self._terms[-lit]})"
+        return term
 
     def _symbol(self, name: str) -> str:
         text = _UNQUOTABLE.sub(_spelled, name)
         if _COULD_BE_A_WORD.fullmatch(text):
             text = f"'{text}"
-        wanted, count = text, 1
-        while wanted in self._used:
+        unique, count = text, 1
+        while unique in self._used:
             count += 1
-            wanted = f"{text}~{count}"
-        self._used.add(wanted)
-        return f"|{wanted}|"
+            unique = f"{text}~{count}"
+        self._used.add(unique)
+        return f"|{unique}|"
 
 
-def _spelled(found: re.Match[str]) -> str:
-    return f"{{{ord(found[0]):x}}}"
+def _spelled(match: re.Match[str]) -> str:
+    return f"{{{ord(match[0]):x}}}"

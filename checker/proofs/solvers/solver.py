@@ -1,8 +1,7 @@
-"""The contract of a solver: literals that must hold, and whether they can.
+"""The interface of an incremental SAT solver over circuits.
 
-The rule: an answer is "sat", "unsat" or "unknown" with the reason in words, never silence and never a
-guess.  Circuits grow between checks; a solver takes in the gates that it is given, when it is given them.
-Nothing here knows Z3.
+Every check answers "sat", "unsat", or "unknown" with a reason. The circuit may grow between checks; a solver
+loads gates when a literal first needs them.
 """
 
 from __future__ import annotations
@@ -19,12 +18,12 @@ Status = Literal["sat", "unsat", "unknown"]
 
 @frozen
 class Answer:
-    """What a check came to.
+    """The result of a satisfiability check.
 
-    For "sat", `assignment` gives the truth of the variables that were taken in; a variable that is not
-    in it may have either value, and counts as false.  `Circuit.evaluate` gives the gates.  For
-    "unsat", `core` are assumptions that cannot hold together with what is required: none of them if
-    what is required cannot hold at all.  For "unknown", `reason` says what ran out.
+    For "sat", `assignment` holds the values of the loaded variables. A missing variable is unconstrained and
+    counts as false; `Circuit.evaluate` computes the gates. For "unsat", `core` is an unsat core of the
+    assumptions, which is empty if the required literals alone are unsatisfiable. For "unknown", `reason`
+    names the exhausted resource.
     """
 
     status: Status
@@ -35,29 +34,29 @@ class Answer:
 
 
 class Solver(Protocol):
-    """Collects what must hold, and says whether it can.  Used by one thread at a time."""
+    """An incremental solver. Only one thread may use it at a time."""
 
     def require(self, lit: Lit) -> None:
-        """From now on this must hold."""
+        """Assert a literal for all later checks."""
 
     def check(self, assumptions: Sequence[Lit] = (), timeout_s: float | None = None) -> Answer:
-        """Whether all that is required and, this once, the assumptions can hold together."""
+        """Check whether the required literals are satisfiable under the given assumptions."""
 
     def close(self) -> None:
-        """Give back the memory; no other call may follow."""
+        """Release the solver's memory. The solver cannot be used afterwards."""
 
 
 def gates_below(circuit: Circuit, roots: Iterable[Lit], known: Mapping[int, object]) -> list[int]:
-    """The variables and gates that these depend on and that are not yet known: inputs before gates."""
+    """Return the variables and gates that the roots depend on, except for `known` ones, in topological order."""
     gates = circuit.gates
-    found: set[int] = set()
-    waiting = [abs(root) for root in roots]
-    while waiting:
-        number = waiting.pop()
-        if number in found or number in known:
+    visited: set[int] = set()
+    stack = [abs(root) for root in roots]
+    while stack:
+        number = stack.pop()
+        if number in visited or number in known:
             continue
-        found.add(number)
+        visited.add(number)
         gate = gates.get(number)
         if gate is not None:
-            waiting.extend(map(abs, gate.inputs))
-    return sorted(found)
+            stack.extend(map(abs, gate.inputs))
+    return sorted(visited)

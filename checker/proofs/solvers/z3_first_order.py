@@ -1,7 +1,7 @@
-"""Z3 on first-order formulas with quantifiers, as an SMT-LIB text: whether they can hold together.
+"""Check the satisfiability of quantified first-order formulas, given as SMT-LIB text, with Z3.
 
-The effort of an answer is bounded by a count of Z3's own steps, and not by a clock: so a slow machine gives the same
-answers.  A clock may end a check as well, and then says so.
+Each query is bounded by Z3's resource limit (`rlimit`) instead of by time, so a slow machine gives the same
+answers. A timeout can also end a query, and is then reported as the reason.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from checker.proofs.solvers.solver import Status
 from checker.proofs.solvers.z3_library import Address, Z3Failed, library
 
 Options = Mapping[str, bool | int]
-"""Parameters of Z3's solver, by name."""
+"""Z3 solver parameters, by name."""
 
 
 @frozen
 class Refutation:
-    """What Z3 said of a text; for "unsat", `core` names the assumptions that it needed."""
+    """Z3's answer to a first-order query. For "unsat", `core` names the assumptions in the unsat core."""
 
     status: Status
     seconds: float
@@ -32,10 +32,10 @@ class Refutation:
 
 
 class Refuting:
-    """One question, on which Z3 works in a thread and a context of its own, from now until `answer` or `close`.
+    """A query that Z3 starts solving at once, in its own thread and context, until `answer` or `close` is called.
 
-    It is whether the assertions of a text can hold together with some of its truth values, given by their names.  The
-    answer is "unknown" after so many steps of Z3, or when the time is over.
+    The query asks whether the assertions in `text` are satisfiable when the Boolean constants named in
+    `assumed` are true. The answer is "unknown" if Z3 exceeds `steps` or the timeout.
     """
 
     def __init__(
@@ -57,14 +57,14 @@ class Refuting:
         z3.set_error_handler(context, None)
         self._solver: Address = z3.mk_simple_solver(context)
         z3.solver_inc_ref(context, self._solver)
-        self._watched = Watched(self._check, lambda: z3.interrupt(context))
+        self._thread = Watched(self._check, lambda: z3.interrupt(context))
         self._refused: Refutation | None = None
         try:
             _set(z3, context, self._solver, {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb})
             z3.solver_from_string(context, self._solver, text.encode())
             z3.raise_error(context)
             self._terms = {_truth(z3, context, name): name for name in assumed}
-            self._watched.start()
+            self._thread.start()
         except Z3Failed as error:
             self._refused = self._given_up(error)
         except BaseException:
@@ -72,39 +72,39 @@ class Refuting:
             raise
 
     def answer(self) -> Refutation:
-        """Wait for the answer, and close.  To be called once at most."""
+        """Wait for the answer, then close the query. Call this at most once."""
         z3, context, solver = self._z3, self._context, self._solver
         if not context:
-            raise InternalError("a question is used after it was closed")
+            raise InternalError("a query is used after it was closed")
         try:
             if self._refused is not None:
                 return self._refused
-            (found, seconds), reason = self._watched.result(self._watch)
-            if found:
-                core = _core(z3, context, solver, self._terms) if found < 0 else frozenset()
-                return Refutation("sat" if found > 0 else "unsat", seconds, core=core)
-            said = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
-            return Refutation("unknown", seconds, reason or f"Z3 gave up: {said}")
+            (code, seconds), reason = self._thread.result(self._watch)
+            if code:
+                core = _core(z3, context, solver, self._terms) if code < 0 else frozenset()
+                return Refutation("sat" if code > 0 else "unsat", seconds, core=core)
+            message = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
+            return Refutation("unknown", seconds, reason or f"Z3 gave up: {message}")
         except Z3Failed as error:
             return self._given_up(error)
         finally:
-            if not self._watched.running:  # as it may be after a second Ctrl-C
+            if not self._thread.running:  # it can still be running after a second Ctrl-C
                 self.close()
 
     def close(self) -> None:
-        """End the work, if it goes on, and give back the memory."""
-        self._watched.stop()
+        """Interrupt Z3 if it is still running, and release its memory."""
+        self._thread.stop()
         context, self._context = self._context, 0
         if context:
             self._z3.solver_dec_ref(context, self._solver)
             self._z3.del_context(context)
 
     def _check(self) -> tuple[int, float]:
-        """Z3's answer, and the seconds until it came."""
+        """Return Z3's result code and the elapsed seconds."""
         array = (ctypes.c_void_p * len(self._terms))(*self._terms)
-        found: int = self._z3.solver_check_assumptions(self._context, self._solver, len(array), array)
+        code: int = self._z3.solver_check_assumptions(self._context, self._solver, len(array), array)
         self._z3.raise_error(self._context)
-        return found, self._watch.seconds
+        return code, self._watch.seconds
 
     def _given_up(self, error: Z3Failed) -> Refutation:
         return Refutation("unknown", self._watch.seconds, f"Z3 gave up: {error}")
@@ -126,17 +126,17 @@ def _set(z3: Any, context: Address, solver: Address, options: Options) -> None:
 
 
 def _truth(z3: Any, context: Address, name: str) -> Address:
-    """The truth value that a text has declared under a name."""
+    """Return the Boolean constant that the script declares under the given name."""
     symbol = z3.mk_string_symbol(context, name.encode())
-    found: Address = z3.mk_const(context, symbol, z3.mk_bool_sort(context))
-    return found
+    constant: Address = z3.mk_const(context, symbol, z3.mk_bool_sort(context))
+    return constant
 
 
 def _core(z3: Any, context: Address, solver: Address, terms: Mapping[Address, str]) -> frozenset[str]:
     vector = z3.solver_get_unsat_core(context, solver)
     z3.raise_error(context)
     z3.ast_vector_inc_ref(context, vector)
-    places = range(z3.ast_vector_size(context, vector))
-    names = frozenset(terms[z3.ast_vector_get(context, vector, place)] for place in places)
+    indices = range(z3.ast_vector_size(context, vector))
+    names = frozenset(terms[z3.ast_vector_get(context, vector, index)] for index in indices)
     z3.ast_vector_dec_ref(context, vector)
     return names

@@ -1,9 +1,8 @@
-"""Z3's C functions, as few and as bare as circuits need.
+"""Minimal ctypes bindings for Z3's C API.
 
-Wrapper objects for every term cost ten times what the terms cost, so terms are plain addresses here.
-They live as long as their context, which is of the kind that counts no references to terms.  The
-functions are those of the library that the package `z3` has loaded; this is the one module that
-imports it, and it imports it late.  Nothing here knows circuits.
+Python wrapper objects cost ten times as much as the terms that they wrap, so terms are plain addresses here.
+The context does not count references, and its terms live as long as it does. The functions come from the
+shared library that the `z3` package loads. This is the only module that imports `z3`, and it does so lazily.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from typing import Any
 from checker.lang.errors import InternalError
 
 Address = int
-"""A context, a term, a solver or a model of Z3."""
+"""A pointer to a Z3 context, term, solver or model."""
 
 _KINDS: dict[str, Any] = {
     "p": ctypes.c_void_p, "i": ctypes.c_int, "u": ctypes.c_uint, "b": ctypes.c_bool, "s": ctypes.c_char_p,
@@ -24,7 +23,8 @@ _KINDS: dict[str, Any] = {
 }  # fmt: skip
 
 _SIGNATURES = {
-    # name: what comes out, what goes in (p: address, i: int, u: unsigned, b: truth, q: count, s: text, -: nothing)
+    # name: result type, then argument types (p: pointer, i: int, u: unsigned, b: bool, q: uint64, s: string,
+    # -: void)
     "mk_config": "p", "del_config": "-p", "set_param_value": "-pss", "mk_context": "pp", "del_context": "-p",
     "set_error_handler": "-pp", "get_error_code": "ip", "get_error_msg": "spi", "interrupt": "-p",
     "global_param_set": "-ss", "get_full_version": "s", "get_estimated_alloc_size": "q",
@@ -43,11 +43,11 @@ _SIGNATURES = {
 
 
 class Z3Failed(Exception):
-    """Raised where Z3 reports an error: `str` is its own message."""
+    """Raised when Z3 reports an error, with Z3's message."""
 
 
 class Library:
-    """Z3's functions as attributes, without the prefix `Z3_`: `library.mk_not(context, term)`."""
+    """Exposes Z3's C functions as attributes without the `Z3_` prefix: `library.mk_not(context, term)`."""
 
     def __init__(self) -> None:
         from z3 import z3core
@@ -61,14 +61,14 @@ class Library:
         raise InternalError(f"Z3 has no function {name} here")
 
     def raise_error(self, context: Address) -> None:
-        """Z3Failed if the last call ended in an error."""
+        """Raise `Z3Error` if the last call on the context failed."""
         code = self.get_error_code(context)
         if code:
             raise Z3Failed(self.get_error_msg(context, code).decode(errors="replace"))
 
 
 def _address(function: Any) -> int:
-    """The address of the C function behind one of `z3core`, which keeps it as a default argument."""
+    """Return the address of the C function that a `z3core` wrapper holds in a default argument."""
     for default in function.__defaults__ or ():
         if hasattr(default, "f"):
             return ctypes.cast(default.f, ctypes.c_void_p).value or 0
@@ -76,34 +76,34 @@ def _address(function: Any) -> int:
 
 
 KEPT_BYTES = 31 << 20
-"""Just below the largest block by which glibc's allocator adjusts its thresholds."""
+"""Just below the largest block size that makes glibc's allocator raise its thresholds."""
 
 
 def _keep_freed_memory() -> None:
-    """Let the allocator keep the memory of one context for the next.
+    """Make the allocator reuse the memory of one Z3 context for the next.
 
-    Each context fills 16 MB of tables.  glibc gives them back to the system, and to get them again takes longer than most
-    questions.  Once it has seen a larger block freed, it keeps up to twice that size (mallopt(3), M_MMAP_THRESHOLD).  The
-    block is never touched, and means nothing to other allocators.
+    Each context fills 16 MB of tables. glibc returns them to the system, and getting them back takes longer
+    than most queries. After a larger block has been freed, glibc keeps up to twice that size (see
+    M_MMAP_THRESHOLD in mallopt(3)). The block is never touched, so it has no effect on other allocators.
     """
     bytes(KEPT_BYTES)
 
 
 @cache
 def library() -> Library:
-    """Z3, loaded at the first call."""
+    """Return the Z3 bindings, loading them on the first call."""
     _keep_freed_memory()
     return Library()
 
 
 def version() -> str:
-    """Such as "5.4.1.0"."""
+    """Return the version of Z3, such as "5.4.1.0"."""
     text: str = library().get_full_version().decode()
     return text.removeprefix("Z3 ").split()[0]
 
 
 def answer(text: str, seed: int) -> str:
-    """What Z3 says to the assertions of an SMT-LIB text: "sat", "unsat", or "unknown" and why."""
+    """Run Z3 on an SMT-LIB script. Return "sat", "unsat", or "unknown" followed by the reason."""
     z3 = library()
     config = z3.mk_config()
     context = z3.mk_context(config)
@@ -116,8 +116,8 @@ def answer(text: str, seed: int) -> str:
     z3.solver_set_params(context, solver, params)
     z3.solver_from_string(context, solver, text.encode())
     z3.raise_error(context)
-    found: int = z3.solver_check_assumptions(context, solver, 0, None)
+    code: int = z3.solver_check_assumptions(context, solver, 0, None)
     z3.raise_error(context)
-    if found == 0:
+    if code == 0:
         return f"unknown {z3.solver_get_reason_unknown(context, solver).decode(errors='replace')}"
-    return "sat" if found > 0 else "unsat"
+    return "sat" if code > 0 else "unsat"

@@ -1,9 +1,8 @@
-"""Z3 as a solver for circuits, in this process.
+"""An in-process Z3 solver for circuits.
 
-Gates become Z3's own terms, one for one, and the solver is the one for finite domains (QF_FD), which
-turns them into clauses: of the ways that were measured the fastest to take formulas in and to solve
-them.  Each solver has a context of its own, which dies with it.  Time, memory and Ctrl-C end a check as
-`unknown` with the reason.  Nothing here knows what a literal means.
+Each gate becomes one Z3 term, and the finite-domain solver (QF_FD) converts the terms to clauses. Of the
+encodings that were measured, this was the fastest both to load and to solve. Each solver owns its Z3 context.
+A timeout, the memory limit or an interrupt ends a check as "unknown" with the reason.
 """
 
 from __future__ import annotations
@@ -20,20 +19,20 @@ from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Gate, Lit
 
 DEFAULT_MEMORY_MB = 4000
 _CHUNK = 20_000
-"""Gates taken in between two looks at the clock."""
+"""Number of gates to load between two checks of the clock."""
 _SAT, _UNSAT = 1, -1
 _MEMORY_WORDS = ("memory", "memout")
 
 
 class OutOfMemory(Exception):
-    """Raised where terms alone need more memory than is allowed."""
+    """Raised when building the terms alone exceeds the memory limit."""
 
 
 class Z3Solver:
-    """A `Solver`.  `memory_mb` bounds what Z3 holds in this process, all solvers together.
+    """A `Solver` backed by Z3. `memory_mb` limits the total memory of all Z3 solvers in this process.
 
-    `stopped` is asked some twenty times a second during a check; once it says yes, the check ends as
-    "unknown".  The same seed gives the same answers.
+    `stopped` is polled about twenty times a second during a check, which ends as "unknown" once it returns
+    True. Answers are deterministic for a given seed.
     """
 
     def __init__(
@@ -51,38 +50,40 @@ class Z3Solver:
         self._context: Address = _new_context(self._z3)
         self._terms = _Terms(self._z3, self._context, circuit)
         self._solver: Address = _new_solver(self._z3, self._context, seed, memory_mb)
-        self._waiting: list[Lit] = []
+        self._pending: list[Lit] = []
         self._proxies: dict[Lit, Address] = {}
-        self._watched: Watched[int] | None = None
+        self._thread: Watched[int] | None = None
 
     def require(self, lit: Lit) -> None:
-        """From now on this must hold.  Taken in by the next check."""
-        self._waiting.append(lit)
+        """Assert a literal for all later checks. The next check loads it into Z3."""
+        self._pending.append(lit)
 
     def check(self, assumptions: Sequence[Lit] = (), timeout_s: float | None = None) -> Answer:
-        """Whether all that is required and the assumptions can hold together; cores need not be minimal."""
+        """Check whether the required literals are satisfiable under the assumptions. Unsat cores need not be
+        minimal.
+        """
         if not self._context:
             raise InternalError("a solver is used after it was closed")
-        if self._watched and self._watched.running:
+        if self._thread and self._thread.running:
             raise InternalError("a solver is used while it runs")
         watch = Stopwatch(timeout_s, self._stopped)
         if FALSE in assumptions:
             return Answer("unsat", watch.seconds, core=(FALSE,))
-        wanted = list(dict.fromkeys(lit for lit in assumptions if lit != TRUE))
+        distinct = list(dict.fromkeys(lit for lit in assumptions if lit != TRUE))
         try:
-            reason = self._take_in([*self._waiting, *wanted], watch)
+            reason = self._take_in([*self._pending, *distinct], watch)
             if reason:
                 return Answer("unknown", watch.seconds, reason)
             self._assert_waiting()
-            proxies = {self._proxy(lit): lit for lit in wanted}
-            found, reason = self._run(list(proxies), watch)
-            return self._answer(found, reason, proxies, watch)
+            proxies = {self._proxy(lit): lit for lit in distinct}
+            code, reason = self._run(list(proxies), watch)
+            return self._answer(code, reason, proxies, watch)
         except (OutOfMemory, Z3Failed) as error:
             return Answer("unknown", watch.seconds, self._said(str(error)))
 
     def close(self) -> None:
-        """Give back the memory, unless Z3 did not react to Ctrl-C and still runs."""
-        if self._context and not (self._watched and self._watched.running):
+        """Release the Z3 context, unless Z3 ignored Ctrl-C and is still running."""
+        if self._context and not (self._thread and self._thread.running):
             self._z3.solver_dec_ref(self._context, self._solver)
             self._z3.del_context(self._context)
         self._context = 0
@@ -90,17 +91,17 @@ class Z3Solver:
     def __enter__(self) -> Z3Solver:
         return self
 
-    def __exit__(self, *raised: object) -> None:
+    def __exit__(self, *exc_info: object) -> None:
         self.close()
 
     def __del__(self) -> None:
         if getattr(self, "_context", 0):
             self.close()
 
-    # -- taking in --
+    # -- loading --
 
     def _take_in(self, lits: Iterable[Lit], watch: Stopwatch) -> str:
-        """The terms of what these depend on; why that ended early, if it did."""
+        """Build the terms that the literals depend on. Return the reason if that was interrupted."""
         numbers = gates_below(self._circuit, lits, self._terms.of)
         for start in range(0, len(numbers), _CHUNK):
             self._terms.make(numbers[start : start + _CHUNK])
@@ -112,13 +113,13 @@ class Z3Solver:
         return ""
 
     def _assert_waiting(self) -> None:
-        while self._waiting:
-            self._z3.solver_assert(self._context, self._solver, self._terms.term(self._waiting[-1]))
+        while self._pending:
+            self._z3.solver_assert(self._context, self._solver, self._terms.term(self._pending[-1]))
             self._z3.raise_error(self._context)
-            self._waiting.pop()
+            self._pending.pop()
 
     def _proxy(self, lit: Lit) -> Address:
-        """What is assumed for a literal: a gate's own constant, which implies the gate; Z3 assumes no terms."""
+        """Return the Z3 assumption for a literal. Z3 only assumes constants, so a gate gets a proxy that implies it."""
         if abs(lit) not in self._circuit.gates:
             return self._terms.term(lit)
         if lit not in self._proxies:
@@ -136,21 +137,21 @@ class Z3Solver:
         z3, context, solver = self._z3, self._context, self._solver
 
         def work() -> int:
-            found: int = z3.solver_check_assumptions(context, solver, len(assumed), array)
+            code: int = z3.solver_check_assumptions(context, solver, len(assumed), array)
             z3.raise_error(context)
-            return found
+            return code
 
-        self._watched = Watched(work, lambda: z3.interrupt(context))
-        return self._watched.result(watch)
+        self._thread = Watched(work, lambda: z3.interrupt(context))
+        return self._thread.result(watch)
 
-    def _answer(self, found: int, reason: str, proxies: dict[Address, Lit], watch: Stopwatch) -> Answer:
-        if found == _SAT:
+    def _answer(self, code: int, reason: str, proxies: dict[Address, Lit], watch: Stopwatch) -> Answer:
+        if code == _SAT:
             return Answer("sat", watch.seconds, assignment=self._assignment())
-        if found == _UNSAT:
+        if code == _UNSAT:
             return Answer("unsat", watch.seconds, core=self._core(proxies))
         if not reason:
-            said = self._z3.solver_get_reason_unknown(self._context, self._solver)
-            reason = self._said(said.decode(errors="replace"))
+            message = self._z3.solver_get_reason_unknown(self._context, self._solver)
+            reason = self._said(message.decode(errors="replace"))
         return Answer("unknown", watch.seconds, reason)
 
     def _said(self, text: str) -> str:
@@ -163,13 +164,13 @@ class Z3Solver:
         model = z3.solver_get_model(context, self._solver)
         z3.raise_error(context)
         z3.model_inc_ref(context, model)
-        found = {}
+        assignment = {}
         for number, declaration in self._terms.variables.items():
             value = z3.model_get_const_interp(context, model, declaration)
             if value:
-                found[number] = z3.get_bool_value(context, value) == _SAT
+                assignment[number] = z3.get_bool_value(context, value) == _SAT
         z3.model_dec_ref(context, model)
-        return found
+        return assignment
 
     def _core(self, proxies: dict[Address, Lit]) -> tuple[Lit, ...]:
         z3, context = self._z3, self._context
@@ -177,13 +178,13 @@ class Z3Solver:
         z3.raise_error(context)
         z3.ast_vector_inc_ref(context, vector)
         size = z3.ast_vector_size(context, vector)
-        core = [proxies[z3.ast_vector_get(context, vector, place)] for place in range(size)]
+        core = [proxies[z3.ast_vector_get(context, vector, index)] for index in range(size)]
         z3.ast_vector_dec_ref(context, vector)
         return tuple(sorted(core))
 
 
 class _Terms:
-    """Z3's term for each variable and gate, made when it is first needed."""
+    """The Z3 term for each variable and gate, built on demand."""
 
     def __init__(self, z3: Any, context: Address, circuit: Circuit) -> None:
         self._z3 = z3
@@ -193,36 +194,36 @@ class _Terms:
         self._arrays: dict[int, Any] = {}
         self.of: dict[Lit, Address] = {TRUE: z3.mk_true(context), FALSE: z3.mk_false(context)}
         self.variables: dict[int, Address] = {}
-        """The declaration of each variable's constant."""
+        """The Z3 declaration of each circuit variable."""
 
     def term(self, lit: Lit) -> Address:
-        """Of a literal whose gate is made."""
-        found = self.of.get(lit)
-        if found is None:
-            found = self.of[lit] = self._z3.mk_not(self._context, self.of[-lit])
-        return found
+        """Return the term for a literal whose gate has already been built."""
+        address = self.of.get(lit)
+        if address is None:
+            address = self.of[lit] = self._z3.mk_not(self._context, self.of[-lit])
+        return address
 
     def constant(self, name: str) -> Address:
-        """A constant that is no variable of the circuit, whose constants are numbered."""
+        """Return a named Boolean constant. It cannot clash with circuit variables, whose symbols are numbers."""
         symbol = self._z3.mk_string_symbol(self._context, name.encode())
-        made: Address = self._z3.mk_const(self._context, symbol, self._bool)
-        return made
+        address: Address = self._z3.mk_const(self._context, symbol, self._bool)
+        return address
 
     def make(self, numbers: Iterable[int]) -> None:
-        """Terms for these, whose inputs come before them."""
+        """Build the terms for the given variables and gates, which must be in topological order."""
         gates, known = self._circuit.gates, self.of
         for number in numbers:
             gate = gates.get(number)
-            made = self._variable(number) if gate is None else self._gate(gate)
-            if not made:
+            address = self._variable(number) if gate is None else self._gate(gate)
+            if not address:
                 self._z3.raise_error(self._context)
-            known[number] = made
+            known[number] = address
 
     def _variable(self, number: int) -> Address:
         z3, context = self._z3, self._context
-        made: Address = z3.mk_const(context, z3.mk_int_symbol(context, number), self._bool)
-        self.variables[number] = z3.get_app_decl(context, made)
-        return made
+        address: Address = z3.mk_const(context, z3.mk_int_symbol(context, number), self._bool)
+        self.variables[number] = z3.get_app_decl(context, address)
+        return address
 
     def _gate(self, gate: Gate) -> Address:
         arguments: Sequence[Any]
@@ -239,12 +240,12 @@ class _Terms:
             make, arguments = self._z3.mk_ite, inputs
         else:
             make, arguments = self._z3.mk_eq, inputs
-        made: Address = make(self._context, *arguments)
-        return made
+        address: Address = make(self._context, *arguments)
+        return address
 
 
 def _new_context(z3: Any) -> Address:
-    """A context whose terms live as long as it does, and that reports errors by codes."""
+    """Create a context that does not count references to terms, and that reports errors as codes."""
     config = z3.mk_config()
     context: Address = z3.mk_context(config)
     z3.del_config(config)

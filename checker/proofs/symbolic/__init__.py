@@ -1,1 +1,1 @@
-"""The IR as formulas: every value of a finite type as something that depends on truth values."""
+"""Symbolic evaluation of the IR at a fixed size: values of finite types are bit-blasted into a Boolean circuit."""

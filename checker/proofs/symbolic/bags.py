@@ -1,4 +1,4 @@
-"""Bags: copies counted, added, removed and compared."""
+"""Operations on symbolic bags (multisets)."""
 
 from __future__ import annotations
 
@@ -15,20 +15,20 @@ from checker.proofs.symbolic.lifting import countable, lift
 from checker.proofs.symbolic.values import BagOf, Number, SetOf, Value
 
 EXPANDED = 64
-"""A symbolic member that may be so many Python values becomes these, each with a number of copies."""
+"""A symbolic member with at most this many possible values is expanded into concrete members."""
 
 ZERO = integers.constant(0)
 
 
 def total(c: Circuit, bag: BagOf) -> Number:
-    """How many copies a bag holds in all."""
-    return integers.total(c, [(TRUE, number) for number in counts_of(bag)])
+    """Return the total number of copies in a bag."""
+    return integers.total(c, [(TRUE, copies) for copies in counts_of(bag)])
 
 
 def support(c: Circuit, bag: BagOf) -> SetOf:
-    """The set of different members."""
-    known = {item: -integers.equal(c, number, ZERO) for item, number in bag.known.items()}
-    loose = [(-integers.equal(c, number, ZERO), held) for held, number in bag.loose]
+    """Return the set of a bag's distinct members."""
+    known = {item: -integers.equal(c, copies, ZERO) for item, copies in bag.known.items()}
+    loose = [(-integers.equal(c, copies, ZERO), member) for member, copies in bag.loose]
     return SetOf(
         {item: lit for item, lit in known.items() if lit != FALSE},
         tuple(entry for entry in loose if entry[0] != FALSE),
@@ -36,73 +36,75 @@ def support(c: Circuit, bag: BagOf) -> SetOf:
 
 
 def number_of_different(c: Circuit, item: FiniteType, bag: BagOf) -> Number:
-    """How many different members a bag has."""
+    """Return the number of distinct members in a bag."""
     return integers.count(c, different(c, item, support(c, bag)))
 
 
-def added(c: Circuit, kind: FiniteType, bag: BagOf, item: Value, number: Number) -> BagOf:
-    """The bag with so many more copies of an item."""
-    few = 1 if bag.loose or countable(kind) > UNIVERSE // 4 else EXPANDED
-    expanded = expand(c, kind, item, few)
+def added(c: Circuit, kind: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
+    """Return the bag with `copies` more copies of an item."""
+    limit = 1 if bag.loose or countable(kind) > UNIVERSE // 4 else EXPANDED
+    expanded = expand(c, kind, item, limit)
     if expanded is None:
-        return _combined(c, bag, BagOf({}, ((item, number),)))
-    table = {value: integers.total(c, [(lit, number)]) for value, lit in expanded.items()}
+        return _combined(c, bag, BagOf({}, ((item, copies),)))
+    table = {value: integers.total(c, [(lit, copies)]) for value, lit in expanded.items()}
     return _combined(c, bag, BagOf(table))
 
 
 def sum_of(c: Circuit, _: FiniteType, left: BagOf, right: BagOf) -> BagOf:
-    """Two bags added."""
+    """Return the sum of two bags."""
     return _combined(c, left, right)
 
 
 def _combined(c: Circuit, left: BagOf, right: BagOf) -> BagOf:
     known = dict(left.known)
-    for item, number in right.known.items():
-        known[item] = integers.add(c, known[item], number) if item in known else number
+    for item, copies in right.known.items():
+        known[item] = integers.add(c, known[item], copies) if item in known else copies
     loose = loose_counts(c, BagOf({}, left.loose + right.loose))
     return _some(known, loose)
 
 
 def _some(known: dict[Any, Number], loose: dict[Value, Number]) -> BagOf:
     return BagOf(
-        {item: number for item, number in known.items() if number != ZERO},
-        tuple((held, number) for held, number in loose.items() if number != ZERO),
+        {item: copies for item, copies in known.items() if copies != ZERO},
+        tuple((member, copies) for member, copies in loose.items() if copies != ZERO),
     )
 
 
-def without(c: Circuit, kind: FiniteType, bag: BagOf, item: Value, number: Number) -> BagOf:
-    """The bag with so many fewer copies of an item, taken from one entry after the other."""
-    left = number
+def without(c: Circuit, kind: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
+    """Return the bag with `copies` fewer copies of an item, taking them from each matching entry in turn."""
+    wanted = copies
     known: dict[Any, Number] = {}
     loose: list[tuple[Value, Number]] = []
-    for value, held in bag.known.items():
-        known[value], left = _taken(c, equal(c, kind, item, lift(kind, value)), held, left)
-    for value, held in bag.loose:
-        remaining, left = _taken(c, equal(c, kind, item, value), held, left)
+    for value, count in bag.known.items():
+        known[value], wanted = _taken(c, equal(c, kind, item, lift(kind, value)), count, wanted)
+    for value, count in bag.loose:
+        remaining, wanted = _taken(c, equal(c, kind, item, value), count, wanted)
         loose.append((value, remaining))
     return BagOf(
-        {value: held for value, held in known.items() if held != ZERO},
-        tuple((value, held) for value, held in loose if held != ZERO),
+        {value: count for value, count in known.items() if count != ZERO},
+        tuple((value, count) for value, count in loose if count != ZERO),
     )
 
 
-def _taken(c: Circuit, here: Lit, held: Number, wanted: Number) -> tuple[Number, Number]:
-    """What is left of an entry, and what is still wanted, once as much as can be is taken from it."""
-    if here == FALSE:
-        return held, wanted
-    taken = integers.extreme(c, "min", [held, wanted])
-    kept = integers.subtract(c, held, taken)
-    still = integers.subtract(c, wanted, taken)
+def _taken(c: Circuit, matches: Lit, available: Number, wanted: Number) -> tuple[Number, Number]:
+    """Remove as many of the wanted copies as possible from one entry. Return the copies left and the copies
+    still wanted.
+    """
+    if matches == FALSE:
+        return available, wanted
+    taken = integers.extreme(c, "min", [available, wanted])
+    kept = integers.subtract(c, available, taken)
+    still_wanted = integers.subtract(c, wanted, taken)
     return (
-        integers.select(c, [(here, kept), (-here, held)]),
-        integers.select(c, [(here, still), (-here, wanted)]),
+        integers.select(c, [(matches, kept), (-matches, available)]),
+        integers.select(c, [(matches, still_wanted), (-matches, wanted)]),
     )
 
 
 def difference(c: Circuit, kind: FiniteType, left: BagOf, right: BagOf) -> BagOf:
-    """The copies of the left bag beyond those of the right one."""
-    found = left
-    for item, number in [*((lift(kind, known), n) for known, n in right.known.items()), *right.loose]:
-        most = integers.extreme(c, "min", [copies_of(c, kind, item, found), number])
-        found = without(c, kind, found, item, most)
-    return found
+    """Return the multiset difference of two bags."""
+    result = left
+    for item, copies in [*((lift(kind, known), n) for known, n in right.known.items()), *right.loose]:
+        removed = integers.extreme(c, "min", [copies_of(c, kind, item, result), copies])
+        result = without(c, kind, result, item, removed)
+    return result

@@ -1,10 +1,10 @@
-"""Symbolic integers as case lists: each possible value, with the condition under which the integer has that value.
+"""One-hot encoding of symbolic integers: a case for each possible value, with the condition for that value.
 
-One case of a number holds wherever the number has a meaning, so what all cases share is `TRUE`, and the
-condition of many cases may be written as that of the few others negated.  Elsewhere anything may come
-out, but never two cases at once: disjoint sets of cases get conditions that exclude each other.
+Exactly one case holds wherever the number is defined. So the union of all cases is `TRUE`, and a large set of
+cases can be encoded by negating the others. Where the number is undefined the result is unspecified, but
+disjoint sets of cases still get mutually exclusive conditions.
 
-Nothing here knows bits; what would have too many cases is left to them.
+An operation returns None if its result would have too many cases; the caller then uses bit vectors.
 """
 
 from __future__ import annotations
@@ -17,30 +17,30 @@ from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 from checker.proofs.symbolic.values import Cases
 
 MOST_CASES = 64
-"""The most cases that the result of an operation has."""
+"""Maximum number of cases in the result of an operation."""
 
 MOST_PAIRS = 4_096
-"""The most pairs of cases that an operation combines."""
+"""Maximum number of pairs of cases that an operation combines."""
 
 R = TypeVar("R", bound=Hashable)
 
 Rectangles = dict[frozenset[int], list[int]]
-"""Pairs of cases: sets of right ones, and the left ones that go with each."""
+"""A set of pairs of cases: maps each set of right values to the left values that pair with all of them."""
 
 
 def of(conditions: Mapping[int, Lit]) -> Cases:
-    """A number by its cases; those that never hold are dropped, and one that is left is known."""
+    """Build a number from its cases, dropping impossible ones. A single remaining case becomes a constant."""
     kept = {value: lit for value, lit in conditions.items() if lit != FALSE}
     return Cases(dict.fromkeys(kept, TRUE)) if len(kept) == 1 else Cases(kept)
 
 
 def known(number: Cases) -> int | None:
-    """The integer that it is, if that is known."""
+    """Return the value of a constant, or None if the number is not constant."""
     return next(iter(number.cases)) if len(number.cases) == 1 else None
 
 
 def some(c: Circuit, number: Cases, wanted: Collection[int]) -> Lit:
-    """Whether it is one of these, which are among its cases."""
+    """Return the condition that the number is in `wanted`, which must be a subset of its cases."""
     cases = number.cases
     if len(wanted) == len(cases):
         return TRUE if cases else FALSE
@@ -53,40 +53,47 @@ def some(c: Circuit, number: Cases, wanted: Collection[int]) -> Lit:
 def combined(
     c: Circuit, left: Cases, right: Cases, operation: Callable[[int, int], R], most: int = MOST_CASES
 ) -> dict[R, Lit] | None:
-    """The results of an operation with their conditions; nothing where they or the pairs are too many."""
-    found = _rectangles(left, right, operation, most)
-    if found is None:
+    """Apply an operation to every pair of cases. Return each result with its condition, or None if there are
+    too many.
+    """
+    groups = _rectangles(left, right, operation, most)
+    if groups is None:
         return None
     if left == right:
-        return {result: some(c, left, list(chain(*of_it.values()))) for result, of_it in found.items()}
-    return {result: _covered(c, left, right, of_it) for result, of_it in found.items()}
+        return {
+            result: some(c, left, list(chain(*rectangles.values()))) for result, rectangles in groups.items()
+        }
+    return {result: _covered(c, left, right, rectangles) for result, rectangles in groups.items()}
 
 
 def _rectangles(
     left: Cases, right: Cases, operation: Callable[[int, int], R], most: int
 ) -> dict[R, Rectangles] | None:
-    """Each result with the pairs of cases that lead to it; a number with itself pairs equal cases only."""
-    alike = left == right
-    if not alike and len(left.cases) * len(right.cases) > MOST_PAIRS:
+    """Group the pairs of cases by their result. If the operands are identical, only equal cases are paired."""
+    identical = left == right
+    if not identical and len(left.cases) * len(right.cases) > MOST_PAIRS:
         return None
-    found: dict[R, Rectangles] = {}
-    for one in left.cases:
+    groups: dict[R, Rectangles] = {}
+    for left_value in left.cases:
         row: dict[R, list[int]] = {}
-        for other in (one,) if alike else right.cases:
-            row.setdefault(operation(one, other), []).append(other)
-        for result, others in row.items():
-            found.setdefault(result, {}).setdefault(frozenset(others), []).append(one)
-        if len(found) > most:
+        for right_value in (left_value,) if identical else right.cases:
+            row.setdefault(operation(left_value, right_value), []).append(right_value)
+        for result, right_values in row.items():
+            groups.setdefault(result, {}).setdefault(frozenset(right_values), []).append(left_value)
+        if len(groups) > most:
             return None
-    return found
+    return groups
 
 
 def _covered(c: Circuit, left: Cases, right: Cases, rectangles: Rectangles) -> Lit:
-    return c.any(c.both(some(c, left, ones), some(c, right, others)) for others, ones in rectangles.items())
+    return c.any(
+        c.both(some(c, left, left_values), some(c, right, right_values))
+        for right_values, left_values in rectangles.items()
+    )
 
 
 def equal(c: Circuit, left: Cases, right: Cases) -> Lit:
-    """Whether the two are the same integer."""
+    """Return the condition that two numbers are equal."""
     if left == right:
         return TRUE
     common = [value for value in left.cases if value in right.cases]
@@ -96,7 +103,7 @@ def equal(c: Circuit, left: Cases, right: Cases) -> Lit:
 
 
 def less(c: Circuit, left: Cases, right: Cases, *, strict: bool) -> Lit:
-    """Whether the left one is less, or equal if not `strict`; gates are as many as cases, not as pairs."""
+    """Return the condition `left < right`, or `left <= right` if not `strict`, using a linear number of gates."""
     if left == right:
         return FALSE if strict else TRUE
     bottom, top = known(left), known(right)
@@ -114,7 +121,7 @@ def less(c: Circuit, left: Cases, right: Cases, *, strict: bool) -> Lit:
 
 
 def extreme(c: Circuit, numbers: Sequence[Cases], *, greatest: bool) -> Cases | None:
-    """The least or the greatest of some numbers; nothing where it has too many cases."""
+    """Return the minimum or maximum of the numbers, or None if it would have too many cases."""
     if not all(number.cases for number in numbers):
         return Cases({})
     sign = -1 if greatest else 1
@@ -124,47 +131,48 @@ def extreme(c: Circuit, numbers: Sequence[Cases], *, greatest: bool) -> Cases | 
         return None
     order = sorted(values, reverse=greatest)
     later = [_from_here_on(c, number, order, sign) for number in numbers]
-    reached = [c.all(chances[value] for chances in later) for value in order]
+    reached = [c.all(encoding[value] for encoding in later) for value in order]
     beyond = [*reached[1:], FALSE]
-    return of({v: c.both(here, -on) for v, here, on in zip(order, reached, beyond, strict=True)})
+    return of({v: c.both(at_least, -past) for v, at_least, past in zip(order, reached, beyond, strict=True)})
 
 
 def _from_here_on(c: Circuit, number: Cases, order: Sequence[int], sign: int) -> dict[int, Lit]:
-    """Of each value in an order, ascending for 1 and descending for -1: whether it is that or a later one.
+    """Return the order encoding: for each value, the condition that the number is at or past that value.
 
-    What lies beyond the order's last value counts as later.
+    `order` is ascending if `sign` is 1 and descending if it is -1. Cases beyond its last value count as past
+    it.
     """
-    waiting = sorted(number.cases, key=lambda value: sign * value)
-    found, reached = {}, FALSE
+    remaining = sorted(number.cases, key=lambda value: sign * value)
+    encoding, reached = {}, FALSE
     for value in reversed(order):
-        while waiting and sign * waiting[-1] >= sign * value:
-            reached = c.either(reached, number.cases[waiting.pop()])
-        found[value] = reached if waiting else TRUE
-    return found
+        while remaining and sign * remaining[-1] >= sign * value:
+            reached = c.either(reached, number.cases[remaining.pop()])
+        encoding[value] = reached if remaining else TRUE
+    return encoding
 
 
 def masked(c: Circuit, present: Lit, number: Cases) -> Cases:
-    """The number where it is present, otherwise 0."""
+    """Return the number if `present` holds, otherwise 0."""
     if present == TRUE:
         return number
-    others = [value for value in number.cases if value]
-    found = {value: c.both(present, some(c, number, [value])) for value in others}
-    return of({0: -c.any(found.values()), **found})
+    nonzero = [value for value in number.cases if value]
+    cases = {value: c.both(present, some(c, number, [value])) for value in nonzero}
+    return of({0: -c.any(cases.values()), **cases})
 
 
 def sums(numbers: Iterable[Cases]) -> set[int] | None:
-    """The sums that cases of these can have; nothing where they are too many."""
-    found = {0}
+    """Return the possible sums of the numbers, or None if there are too many."""
+    totals = {0}
     for number in numbers:
-        found = {one + other for one in found for other in number.cases}
-        if len(found) > MOST_CASES:
+        totals = {total + value for total in totals for value in number.cases}
+        if len(totals) > MOST_CASES:
             return None
-    return found
+    return totals
 
 
-def counted(c: Circuit, lits: Sequence[Lit], already: int) -> Cases:
-    """How many of these hold, and so many more."""
-    reached = [TRUE, *c.sums(lits)]
-    beyond = [*reached[1:], FALSE]
-    pairs = zip(reached, beyond, strict=True)
-    return of({already + number: c.both(here, -more) for number, (here, more) in enumerate(pairs)})
+def counted(c: Circuit, lits: Sequence[Lit], offset: int) -> Cases:
+    """Return `offset` plus the number of true literals."""
+    at_least = [TRUE, *c.sums(lits)]
+    beyond = [*at_least[1:], FALSE]
+    pairs = zip(at_least, beyond, strict=True)
+    return of({offset + number: c.both(enough, -more) for number, (enough, more) in enumerate(pairs)})

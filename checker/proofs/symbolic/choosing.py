@@ -1,8 +1,8 @@
-"""Selection: one of several symbolic values, by conditions of which no two hold at once.
+"""Multiplexers: select one of several symbolic values by mutually exclusive conditions.
 
-Where no condition holds, or only that of a value that is nowhere, the result means nothing: the caller
-has recorded that case.  Values that are equal are taken together first, so that choosing between states that
-differ in one field makes gates for that field only.
+If no condition holds, or the selected value is undefined, the result is unspecified; the caller records that
+case. Equal values are merged first, so selecting between states that differ in one field only creates gates
+for that field.
 """
 
 from __future__ import annotations
@@ -29,34 +29,34 @@ from checker.proofs.symbolic.values import (
 )
 
 Option = tuple[Lit, Value]
-"""A condition, and the value where it holds."""
+"""A condition, and the value that is selected when it holds."""
 
 Options = Sequence[tuple[Lit, Any]]
-"""Options that are all of one class."""
+"""Options whose values all have the same class."""
 
 
 def select(c: Circuit, options: Iterable[Option]) -> Value:
-    """The value whose condition holds; `NOWHERE` where none can."""
+    """Return the value whose condition holds, or `UNDEFINED` if no condition can hold."""
     grouped: dict[Value, list[Lit]] = {}
     for lit, value in options:
         if lit != FALSE and not isinstance(value, Nowhere):
             grouped.setdefault(value, []).append(lit)
     if len(grouped) < 2:
         return next(iter(grouped), NOWHERE)
-    given = [(c.any(lits), value) for value, lits in grouped.items()]
-    for lit, value in given:
+    merged = [(c.any(lits), value) for value, lits in grouped.items()]
+    for lit, value in merged:
         if lit == TRUE:
             return value
-    return SELECTIONS[type(given[0][1])](c, given)
+    return SELECTIONS[type(merged[0][1])](c, merged)
 
 
 def choose(c: Circuit, test: Lit, then: Value, other: Value) -> Value:
-    """`then` where the test holds, otherwise `other`."""
+    """Return `then` if `test` holds, otherwise `other`."""
     return select(c, [(test, then), (-test, other)])
 
 
 def pick(c: Circuit, options: Sequence[tuple[Lit, Lit]]) -> Lit:
-    """The truth value whose condition holds; false where none does."""
+    """Return the literal whose condition holds; false if no condition holds."""
     if len(options) == 2 and options[0][0] == -options[1][0]:
         return c.ite(options[0][0], options[0][1], options[1][1])
     return c.any([c.both(condition, lit) for condition, lit in options])
@@ -79,35 +79,42 @@ def _tables(c: Circuit, options: Sequence[tuple[Lit, dict[Any, Lit]]]) -> dict[A
 
 
 def _products(c: Circuit, options: Options) -> Value:
-    places = range(len(options[0][1].parts))
+    indices = range(len(options[0][1].parts))
     return Product(
-        tuple(select(c, [(lit, value.parts[place]) for lit, value in options]) for place in places)
+        tuple(select(c, [(lit, value.parts[place]) for lit, value in options]) for place in indices)
     )
 
 
 def _maps(c: Circuit, options: Options) -> Value:
-    places = range(len(options[0][1].values))
-    return Table(tuple(select(c, [(lit, value.values[place]) for lit, value in options]) for place in places))
+    indices = range(len(options[0][1].values))
+    return Table(
+        tuple(select(c, [(lit, value.values[place]) for lit, value in options]) for place in indices)
+    )
 
 
 def _unions(c: Circuit, options: Options) -> Value:
-    found = []
+    selected = []
     for place in range(len(options[0][1].options)):
-        at = [(lit, value.options[place]) for lit, value in options]
-        tag = pick(c, [(lit, tag) for lit, (tag, _) in at])
-        found.append((tag, select(c, [(lit, held) for lit, (tag, held) in at if tag != FALSE])))
-    return Union(tuple(found))
+        alternatives = [(lit, value.options[place]) for lit, value in options]
+        tag = pick(c, [(lit, tag) for lit, (tag, _) in alternatives])
+        selected.append((tag, select(c, [(lit, held) for lit, (tag, held) in alternatives if tag != FALSE])))
+    return Union(tuple(selected))
 
 
 def _sequences(c: Circuit, options: Options) -> Value:
-    """Place by place, whether dense or not: what is absent in the chosen one is absent."""
+    """Select entry by entry. The sequences need not be dense, because absent entries stay absent."""
     longest = max(len(value.entries) for _, value in options)
     entries: list[tuple[Lit, Value]] = []
     for place in range(longest):
-        at = [(lit, value.entries[place]) for lit, value in options if place < len(value.entries)]
+        alternatives = [(lit, value.entries[place]) for lit, value in options if place < len(value.entries)]
         missing = [(lit, FALSE) for lit, value in options if place >= len(value.entries)]
-        here = pick(c, [(lit, present) for lit, (present, _) in at] + missing)
-        entries.append((here, select(c, [(lit, value) for lit, (present, value) in at if present != FALSE])))
+        is_present = pick(c, [(lit, present) for lit, (present, _) in alternatives] + missing)
+        entries.append(
+            (
+                is_present,
+                select(c, [(lit, value) for lit, (present, value) in alternatives if present != FALSE]),
+            )
+        )
     return Seq(
         tuple(entry for entry in entries if entry[0] != FALSE), all(value.dense for _, value in options)
     )
@@ -121,11 +128,11 @@ def _sets(c: Circuit, options: Options) -> Value:
 
 
 def loose_members(c: Circuit, value: SetOf) -> dict[Value, Lit]:
-    """The symbolic members of a set, each once."""
-    found: dict[Value, Lit] = {}
+    """Return the symbolic members of a set, merging duplicates."""
+    members: dict[Value, Lit] = {}
     for lit, member in value.loose:
-        found[member] = c.either(found.get(member, FALSE), lit)
-    return found
+        members[member] = c.either(members.get(member, FALSE), lit)
+    return members
 
 
 def _bags(c: Circuit, options: Options) -> Value:
@@ -137,29 +144,29 @@ def _bags(c: Circuit, options: Options) -> Value:
 
 
 def _tidy_bags(c: Circuit, options: Options) -> Value:
-    """Place by place."""
-    none, found = integers.constant(0), []
+    """Select between normalised bags slot by slot."""
+    zero, slots = integers.constant(0), []
     for place in range(max(len(value.loose) for _, value in options)):
-        at = [(lit, value.loose[place]) for lit, value in options if place < len(value.loose)]
-        missing = [(lit, none) for lit, value in options if place >= len(value.loose)]
-        copies = integers.select(c, [*((lit, copies) for lit, (_, copies) in at), *missing])
-        found.append((select(c, [(lit, held) for lit, (held, _) in at]), copies))
-    return BagOf({}, tuple(found), tidy=True)
+        alternatives = [(lit, value.loose[place]) for lit, value in options if place < len(value.loose)]
+        missing = [(lit, zero) for lit, value in options if place >= len(value.loose)]
+        copies = integers.select(c, [*((lit, copies) for lit, (_, copies) in alternatives), *missing])
+        slots.append((select(c, [(lit, held) for lit, (held, _) in alternatives]), copies))
+    return BagOf({}, tuple(slots), tidy=True)
 
 
 def loose_counts(c: Circuit, value: BagOf) -> dict[Value, Number]:
-    """The symbolic members of a bag, each once, with their copies."""
-    found: dict[Value, Number] = {}
+    """Return the symbolic members of a bag with their counts, merging duplicates."""
+    counts: dict[Value, Number] = {}
     for member, copies in value.loose:
-        found[member] = integers.add(c, found[member], copies) if member in found else copies
-    return found
+        counts[member] = integers.add(c, counts[member], copies) if member in counts else copies
+    return counts
 
 
 def _counts(c: Circuit, options: Sequence[tuple[Lit, dict[Any, Number]]]) -> dict[Any, Number]:
-    none = integers.constant(0)
+    zero = integers.constant(0)
     keys = dict.fromkeys(key for _, table in options for key in table)
-    found = {key: select(c, [(lit, table.get(key, none)) for lit, table in options]) for key in keys}
-    return {key: cast(Number, copies) for key, copies in found.items() if copies != none}
+    counts = {key: select(c, [(lit, table.get(key, zero)) for lit, table in options]) for key in keys}
+    return {key: cast(Number, copies) for key, copies in counts.items() if copies != zero}
 
 
 SELECTIONS: dict[type[Any], Callable[[Circuit, Options], Value]] = {

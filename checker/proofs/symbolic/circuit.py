@@ -1,11 +1,9 @@
-"""A circuit: truth values that depend on variables, as shared gates.
+"""A Boolean circuit with structural hashing and constant folding.
 
-A truth value is a `Lit`, an integer other than 0: the number of a gate or variable, negative for its
-negation; `TRUE` is 1 and `FALSE` is -1.  Gates that compute the same from the same are one gate, and what
-is known folds: a formula about a state that is known altogether becomes `TRUE` or `FALSE` by being built.
-That is what keeps formulas over unrolled types small.
-
-Nothing here knows the IR, or a solver.
+A `Lit` is a non-zero integer: the number of a gate or variable, negative for its negation. `TRUE` is 1 and
+`FALSE` is -1. Gates with the same operator and inputs are shared, and constants are folded as gates are
+built, so a formula about a concrete state reduces to `TRUE` or `FALSE`. This keeps formulas over unrolled
+types small.
 """
 
 from __future__ import annotations
@@ -26,15 +24,15 @@ POLL_MASK = 1023
 
 
 class TooLarge(Exception):
-    """Raised where a formula outgrows its budget, or is given up; `str` says why."""
+    """Raised when a formula exceeds a size limit or its construction is interrupted. The message gives the reason."""
 
 
 @frozen
 class Gate:
-    """A gate: "and" of two or more inputs; "if" of three, as in `a ? b : c`; "same" of two.
+    """A gate: "and" with two or more inputs, "if" (if-then-else) with three, or "same" (equivalence) with two.
 
-    The inputs of "and" are sorted and of different gates; those of "same" are positive and sorted; the
-    first two of "if" are positive, and the last two of different gates.
+    Inputs are normalised. Those of "and" are sorted and refer to distinct gates. Those of "same" are positive
+    and sorted. The first two of "if" are positive, and the last two refer to distinct gates.
     """
 
     kind: Literal["and", "if", "same"]
@@ -42,10 +40,10 @@ class Gate:
 
 
 class Circuit:
-    """Variables and gates, numbered as they are made; a gate's inputs come before it.
+    """Variables and gates, numbered in order of creation, so a gate's inputs have smaller numbers than the gate.
 
-    `limit` is the largest number of variables and gates; one more raises `TooLarge`.  `poll` is asked now and
-    then for a reason to give up, which raises it too.
+    Creating more than `limit` of them raises `TooLarge`. `poll` is called periodically; if it returns a
+    reason to stop, that raises `TooLarge` too.
     """
 
     def __init__(self, limit: int = 20_000_000, poll: Callable[[], str] = lambda: "") -> None:
@@ -54,7 +52,7 @@ class Circuit:
         self.names: dict[int, str] = {}
         """The variables' names, which are unique."""
         self.gates: dict[int, Gate] = {}
-        self._known: dict[tuple[str, tuple[Lit, ...]], Lit] = {}
+        self._gate_by_key: dict[tuple[str, tuple[Lit, ...]], Lit] = {}
         self._last = 1  # TRUE is number 1
 
     @property
@@ -63,7 +61,7 @@ class Circuit:
         return self._last
 
     def variable(self, name: str) -> Lit:
-        """A new variable; the caller gives each variable a name of its own."""
+        """Create a variable. The caller must keep the names unique."""
         number = self._next()
         self.names[number] = name
         return number
@@ -71,7 +69,7 @@ class Circuit:
     # -- gates --
 
     def both(self, left: Lit, right: Lit) -> Lit:
-        """Whether both hold."""
+        """Return the conjunction of two literals."""
         if left == right or right == TRUE:
             return left
         if left == TRUE:
@@ -81,31 +79,31 @@ class Circuit:
         return self._gate("and", (left, right) if left < right else (right, left))
 
     def either(self, left: Lit, right: Lit) -> Lit:
-        """Whether at least one holds."""
+        """Return the disjunction of two literals."""
         return -self.both(-left, -right)
 
     def all(self, lits: Iterable[Lit]) -> Lit:
-        """Whether all hold; TRUE for none."""
-        wanted: set[Lit] = set()
+        """Return the conjunction of the literals; TRUE if there are none."""
+        inputs: set[Lit] = set()
         for lit in lits:
-            if lit == FALSE or -lit in wanted:
+            if lit == FALSE or -lit in inputs:
                 return FALSE
             if lit != TRUE:
-                wanted.add(lit)
-        if len(wanted) < 2:
-            return next(iter(wanted), TRUE)
-        return self._gate("and", tuple(sorted(wanted)))
+                inputs.add(lit)
+        if len(inputs) < 2:
+            return next(iter(inputs), TRUE)
+        return self._gate("and", tuple(sorted(inputs)))
 
     def any(self, lits: Iterable[Lit]) -> Lit:
-        """Whether at least one holds; FALSE for none."""
+        """Return the disjunction of the literals; FALSE if there are none."""
         return -self.all([-lit for lit in lits])
 
     def implies(self, left: Lit, right: Lit) -> Lit:
-        """Whether the right one holds if the left one does."""
+        """Return the condition that `left` implies `right`."""
         return -self.both(left, -right)
 
     def ite(self, test: Lit, then: Lit, other: Lit) -> Lit:
-        """`then` where the test holds, otherwise `other`."""
+        """Return `then` if `test` holds, otherwise `other`."""
         if test == TRUE or then == other:
             return then
         if test == FALSE:
@@ -127,7 +125,7 @@ class Circuit:
         return self._gate("if", (test, then, other))
 
     def same(self, left: Lit, right: Lit) -> Lit:
-        """Whether both hold or neither."""
+        """Return the condition that two literals are equivalent."""
         if left == right:
             return TRUE
         if left == -right:
@@ -149,41 +147,43 @@ class Circuit:
         return self._one(list(lits))[1]
 
     def exactly_one(self, lits: Iterable[Lit]) -> Lit:
-        """Whether one holds and no other does."""
-        some, single = self._one(list(lits))
-        return self.both(some, single)
+        """Return the condition that exactly one of the literals holds."""
+        at_least_one, at_most_one = self._one(list(lits))
+        return self.both(at_least_one, at_most_one)
 
     def _one(self, lits: list[Lit]) -> tuple[Lit, Lit]:
-        """Whether some hold, and whether no two do: by halves."""
+        """Return the conditions "at least one holds" and "at most one holds", by divide and conquer."""
         if len(lits) <= 4:
             pairs = [(lits[i], lits[j]) for i in range(len(lits)) for j in range(i)]
             return self.any(lits), self.all(-self.both(left, right) for left, right in pairs)
         middle = len(lits) // 2
         left, right = self._one(lits[:middle]), self._one(lits[middle:])
-        some = self.either(left[0], right[0])
-        return some, self.all((left[1], right[1], -self.both(left[0], right[0])))
+        at_least_one = self.either(left[0], right[0])
+        return at_least_one, self.all((left[1], right[1], -self.both(left[0], right[0])))
 
     def at_least(self, count: int, lits: Iterable[Lit]) -> Lit:
-        """Whether at least so many hold."""
+        """Return the condition that at least `count` of the literals hold."""
         return self.sums(lits, count)[count - 1] if count > 0 else TRUE
 
     def sums(self, lits: Iterable[Lit], most: int | None = None) -> list[Lit]:
-        """Whether at least 1, 2, … of them hold, up to `most` or all."""
-        given = list(lits)
-        most = len(given) if most is None else most
-        counted: list[Lit] = []
-        for lit in given:
-            longer = [*counted, FALSE]
-            counted = [
-                self.either(has, self.both(lit, longer[place - 1] if place else TRUE))
-                for place, has in enumerate(longer)
+        """Return a unary counter: item i is the condition that more than i literals hold. It has `most` items
+        if given.
+        """
+        inputs = list(lits)
+        most = len(inputs) if most is None else most
+        counter: list[Lit] = []
+        for lit in inputs:
+            padded = [*counter, FALSE]
+            counter = [
+                self.either(has, self.both(lit, padded[place - 1] if place else TRUE))
+                for place, has in enumerate(padded)
             ][:most]
-        return counted + [FALSE] * (most - len(counted))
+        return counter + [FALSE] * (most - len(counter))
 
     # -- evaluation --
 
-    def evaluate(self, known: Mapping[int, bool], wanted: Iterable[Lit]) -> dict[int, bool]:
-        """The values of these and all they depend on, given variables; those that are not given are false."""
+    def evaluate(self, assignment: Mapping[int, bool], wanted: Iterable[Lit]) -> dict[int, bool]:
+        """Evaluate the wanted literals and all gates below them under an assignment. Unassigned variables are false."""
         values: dict[int, bool] = {1: True}
         for root in wanted:
             stack = [abs(root)]
@@ -194,7 +194,7 @@ class Circuit:
                     continue
                 gate = self.gates.get(number)
                 if gate is None:
-                    values[number] = known.get(number, False)
+                    values[number] = assignment.get(number, False)
                     stack.pop()
                     continue
                 missing = [abs(lit) for lit in gate.inputs if abs(lit) not in values]
@@ -205,15 +205,15 @@ class Circuit:
                 stack.pop()
         return values
 
-    # -- making --
+    # -- construction --
 
     def _gate(self, kind: Literal["and", "if", "same"], inputs: tuple[Lit, ...]) -> Lit:
         key = (kind, inputs)
-        found = self._known.get(key)
-        if found is None:
-            found = self._known[key] = self._next()
-            self.gates[found] = Gate(kind, inputs)
-        return found
+        number = self._gate_by_key.get(key)
+        if number is None:
+            number = self._gate_by_key[key] = self._next()
+            self.gates[number] = Gate(kind, inputs)
+        return number
 
     def _next(self) -> int:
         if self._last >= self.limit:
@@ -225,7 +225,7 @@ class Circuit:
 
 
 def holds(values: Mapping[int, bool], lit: Lit) -> bool:
-    """The value of a literal where those of the gates are known."""
+    """Return the value of a literal, given the values of the gates."""
     return values[lit] if lit > 0 else not values[-lit]
 
 

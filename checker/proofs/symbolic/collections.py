@@ -40,14 +40,14 @@ from checker.proofs.symbolic.values import (
 )
 
 SUBSETS = 4096
-"""The most subsets of a set that are listed."""
+"""Maximum number of subsets of a set that are enumerated."""
 
 NUMBERS = 100_000
-"""The most numbers in a range."""
+"""Maximum number of integers in a range."""
 
 
 def item_of(kind: FiniteType) -> FiniteType:
-    """The type of what a collection holds."""
+    """Return the item type of a collection type, or the key type of a map."""
     return kind.key if isinstance(kind, MapType) else cast(SetType, kind).item
 
 
@@ -64,41 +64,43 @@ def _concat(m: Machine, _: nodes.Concat, *parts: Seq) -> Value:
     return Seq(tuple(entries), dense or len(entries) < 2)
 
 
-def _index(m: Machine, _: nodes.Index, given: Seq, index: Number) -> Value:
-    value, there = sequences.at_place(m.circuit, given, index)
-    m.fail(-there)
+def _index(m: Machine, _: nodes.Index, sequence: Seq, index: Number) -> Value:
+    value, in_range = sequences.at_place(m.circuit, sequence, index)
+    m.fail(-in_range)
     return value
 
 
-def _slice(m: Machine, _: nodes.Slice, given: Seq, low: Number | None, high: Number | None) -> Value:
-    return sequences.sliced(m.circuit, given, low, high)
+def _slice(m: Machine, _: nodes.Slice, sequence: Seq, low: Number | None, high: Number | None) -> Value:
+    return sequences.sliced(m.circuit, sequence, low, high)
 
 
 def _range(m: Machine, node: nodes.Range, low: Number, high: Number) -> Value:
-    """Without bounds that are known, one possible beginning after the other."""
+    """Unroll a range. If its start is symbolic and the step is not 1 or -1, each possible start is unrolled
+    separately.
+    """
     if not isinstance(low, Cases) or not isinstance(high, Cases):
         raise TooLarge("a range has ends of more than 64 possible values")
     c, step = m.circuit, node.step
     starts, ends = low.cases, high.cases
     if not starts or not ends:
         return Seq((), dense=True)
-    begins: list[tuple[int, Lit]] = list(starts.items())
-    if abs(step) == 1:  # one run through all numbers, of which the first ones may be absent
-        begins = [(min(starts) if step > 0 else max(starts), TRUE)]
+    first_values: list[tuple[int, Lit]] = list(starts.items())
+    if abs(step) == 1:  # a single pass over all values, of which the first few may be absent
+        first_values = [(min(starts) if step > 0 else max(starts), TRUE)]
     last = max(ends) if step > 0 else min(ends)
-    many = sum(max(0, -((begin - last) // step)) for begin, _ in begins)
-    if many > NUMBERS:
-        raise TooLarge(f"a range has up to {many:,} numbers")
+    count = sum(max(0, -((begin - last) // step)) for begin, _ in first_values)
+    if count > NUMBERS:
+        raise TooLarge(f"a range has up to {count:,} numbers")
     entries: list[tuple[Lit, Value]] = []
-    for begin, chosen in begins:
+    for begin, chosen in first_values:
         for number in range(begin, last, step):
-            at = integers.constant(number)
-            pair = (at, high) if step > 0 else (high, at)
+            value = integers.constant(number)
+            pair = (value, high) if step > 0 else (high, value)
             inside = integers.less(c, *pair, strict=True)
             if abs(step) == 1:
-                pair = (low, at) if step > 0 else (at, low)
+                pair = (low, value) if step > 0 else (value, low)
                 chosen = integers.less(c, *pair, strict=False)
-            entries.append((c.both(chosen, inside), at))
+            entries.append((c.both(chosen, inside), value))
     return Seq(tuple(entry for entry in entries if entry[0] != FALSE), dense=len(starts) == 1)
 
 
@@ -106,8 +108,11 @@ def _zip(m: Machine, node: nodes.Zip, *parts: Seq) -> Value:
     c, dense = m.circuit, [sequences.densified(m.circuit, part) for part in parts]
     shortest = min(len(part.entries) for part in dense)
     entries = [
-        (c.all(part.entries[at][0] for part in dense), Product(tuple(part.entries[at][1] for part in dense)))
-        for at in range(shortest)
+        (
+            c.all(part.entries[index][0] for part in dense),
+            Product(tuple(part.entries[index][1] for part in dense)),
+        )
+        for index in range(shortest)
     ]
     if node.strict:
         lengths = [sequences.length(c, part) for part in dense]
@@ -115,42 +120,44 @@ def _zip(m: Machine, node: nodes.Zip, *parts: Seq) -> Value:
     return Seq(tuple(entries), dense=True)
 
 
-def _enumerate(m: Machine, node: nodes.Enumerate, given: Seq) -> Value:
-    dense = sequences.densified(m.circuit, given)
+def _enumerate(m: Machine, node: nodes.Enumerate, sequence: Seq) -> Value:
+    dense = sequences.densified(m.circuit, sequence)
     return Seq(
         tuple(
-            (lit, Product((integers.constant(node.start + at), value)))
-            for at, (lit, value) in enumerate(dense.entries)
+            (lit, Product((integers.constant(node.start + index), value)))
+            for index, (lit, value) in enumerate(dense.entries)
         ),
         dense=True,
     )
 
 
-# -- all kinds ------------------------------------------------------------------------------------
+# -- all collections ------------------------------------------------------------------------------
 
 
-def _length(m: Machine, node: nodes.Length, given: Value) -> Value:
+def _length(m: Machine, node: nodes.Length, collection: Value) -> Value:
     c, kind = m.circuit, node.collection.type
-    match given:
+    match collection:
         case Seq():
-            return sequences.length(c, given)
+            return sequences.length(c, collection)
         case SetOf():
-            return integers.count(c, different(c, item_of(kind), given))
+            return integers.count(c, different(c, item_of(kind), collection))
         case BagOf():
-            return number_of_different(c, item_of(kind), given)
+            return number_of_different(c, item_of(kind), collection)
         case _:
             return integers.constant(len(members(item_of(kind))))
 
 
-def _member(m: Machine, node: nodes.Member, item: Value, given: Value) -> Value:
+def _member(m: Machine, node: nodes.Member, item: Value, collection: Value) -> Value:
     c, kind = m.circuit, item_of(node.collection.type)
-    match given:
+    match collection:
         case Seq():
-            return Truth(c.any(c.both(lit, equal(c, kind, item, held)) for lit, held in given.entries))
+            return Truth(
+                c.any(c.both(lit, equal(c, kind, item, element)) for lit, element in collection.entries)
+            )
         case SetOf():
-            return Truth(member(c, kind, item, given))
+            return Truth(member(c, kind, item, collection))
         case BagOf():
-            return Truth(member(c, kind, item, support(c, given)))
+            return Truth(member(c, kind, item, support(c, collection)))
         case _:
             return Truth(c.any(lit for _, lit in keyed(c, cast(MapType, node.collection.type), item)))
 
@@ -179,16 +186,16 @@ def _set_operation(m: Machine, node: nodes.SetOperation, left: SetOf, right: Set
 
 
 def kept(m: Machine, item: FiniteType, left: SetOf, right: SetOf, *, inside: bool) -> SetOf:
-    """The members of the left set that are in the right one, or those that are not."""
+    """Return the members of `left` that are in `right` (if `inside`) or not in `right` (otherwise)."""
     c = m.circuit
     known = {}
     for value, lit in left.known.items():
-        there = member(c, item, lift(item, value), right)
-        known[value] = c.both(lit, there if inside else -there)
+        in_right = member(c, item, lift(item, value), right)
+        known[value] = c.both(lit, in_right if inside else -in_right)
     loose = []
     for lit, held in left.loose:
-        there = member(c, item, held, right)
-        loose.append((c.both(lit, there if inside else -there), held))
+        in_right = member(c, item, held, right)
+        loose.append((c.both(lit, in_right if inside else -in_right), held))
     return SetOf(
         {value: lit for value, lit in known.items() if lit != FALSE},
         tuple(entry for entry in loose if entry[0] != FALSE),
@@ -197,10 +204,10 @@ def kept(m: Machine, item: FiniteType, left: SetOf, right: SetOf, *, inside: boo
 
 def _subset(m: Machine, node: nodes.Subset, left: SetOf, right: SetOf) -> Value:
     c, item = m.circuit, item_of(node.left.type)
-    found = included(c, item, left, right)
+    is_subset = included(c, item, left, right)
     if node.strict:
-        found = c.both(found, -included(c, item, right, left))
-    return Truth(found)
+        is_subset = c.both(is_subset, -included(c, item, right, left))
+    return Truth(is_subset)
 
 
 def _subsets(m: Machine, node: nodes.Subsets, base: SetOf, size: Number | None) -> Value:
@@ -209,7 +216,7 @@ def _subsets(m: Machine, node: nodes.Subsets, base: SetOf, size: Number | None) 
         m.fail(integers.less(c, size, integers.constant(0), strict=True))
     if base.loose or 1 << len(base.known) > SUBSETS:
         return _loose_subsets(m, inner, base, size)
-    found: dict[Any, Lit] = {}
+    subsets: dict[Any, Lit] = {}
     names = list(base.known)
     for count in range(len(names) + 1):
         wanted = TRUE if size is None else integers.equal(c, size, integers.constant(count))
@@ -218,19 +225,19 @@ def _subsets(m: Machine, node: nodes.Subsets, base: SetOf, size: Number | None) 
         for chosen in combinations(names, count):
             lit = c.all((wanted, *(base.known[name] for name in chosen)))
             if lit != FALSE:
-                found[frozenset(chosen)] = lit
-    return SetOf(found)
+                subsets[frozenset(chosen)] = lit
+    return SetOf(subsets)
 
 
 def _loose_subsets(m: Machine, inner: FiniteType, base: SetOf, size: Number | None) -> Value:
-    """Subsets of a set whose members are symbolic themselves."""
+    """Return the subsets of a set that has symbolic members."""
     c, item = m.circuit, item_of(inner)
-    some = entries_of(item, base)
-    if 1 << len(some) > SUBSETS:
-        raise TooLarge(f"a set of up to {len(some)} members has too many subsets")
+    entries = entries_of(item, base)
+    if 1 << len(entries) > SUBSETS:
+        raise TooLarge(f"a set of up to {len(entries)} members has too many subsets")
     loose = []
-    for count in range(len(some) + 1):
-        for chosen in combinations(some, count):
+    for count in range(len(entries) + 1):
+        for chosen in combinations(entries, count):
             subset = gather(c, item, [(TRUE, held) for _, held in chosen])
             lit = c.all(lit for lit, _ in chosen)
             if size is not None:
@@ -247,19 +254,19 @@ def _fill(_: Machine, node: nodes.Fill, value: Value) -> Value:
     return Table((value,) * len(members(cast(MapType, node.type).key)))
 
 
-def _get(m: Machine, node: nodes.Get, given: Table, key: Value) -> Value:
-    places = keyed(m.circuit, cast(MapType, node.map.type), key)
-    m.fail(-m.circuit.any(lit for _, lit in places))
-    return select(m.circuit, [(lit, given.values[place]) for place, lit in places])
+def _get(m: Machine, node: nodes.Get, table: Table, key: Value) -> Value:
+    slots = keyed(m.circuit, cast(MapType, node.map.type), key)
+    m.fail(-m.circuit.any(lit for _, lit in slots))
+    return select(m.circuit, [(lit, table.values[place]) for place, lit in slots])
 
 
-def _put(m: Machine, node: nodes.Put, given: Table, key: Value, value: Value) -> Value:
-    places = keyed(m.circuit, cast(MapType, node.map.type), key)
-    m.fail(-m.circuit.any(lit for _, lit in places))
-    if not places:
+def _put(m: Machine, node: nodes.Put, table: Table, key: Value, value: Value) -> Value:
+    slots = keyed(m.circuit, cast(MapType, node.map.type), key)
+    m.fail(-m.circuit.any(lit for _, lit in slots))
+    if not slots:
         return NOWHERE
-    values = list(given.values)
-    for place, lit in places:
+    values = list(table.values)
+    for place, lit in slots:
         values[place] = choose(m.circuit, lit, value, values[place])
     return Table(tuple(values))
 
@@ -281,13 +288,13 @@ def _bag_add(m: Machine, node: nodes.BagAdd, bag: BagOf, item: Value, copies: Nu
 
 
 def _bag_remove(m: Machine, node: nodes.BagRemove, bag: BagOf, item: Value, copies: Number) -> Value:
-    """A negative number of copies is added, as Python does it."""
+    """Remove copies from a bag. A negative count adds copies, as it does in CPython."""
     c, kind, zero = m.circuit, item_of(node.type), integers.constant(0)
     m.fail(integers.less(c, copies_of(c, kind, item, bag), copies, strict=True))
     fewer = integers.extreme(c, "max", [copies, zero])
     more = integers.extreme(c, "max", [integers.subtract(c, zero, copies), zero])
-    found = bags.without(c, kind, bag, item, fewer)
-    return found if more == zero else bags.added(c, kind, found, item, more)
+    result = bags.without(c, kind, bag, item, fewer)
+    return result if more == zero else bags.added(c, kind, result, item, more)
 
 
 def _bag_operation(m: Machine, node: nodes.BagOperation, left: BagOf, right: BagOf) -> Value:

@@ -1,7 +1,6 @@
-"""Questions about symbolic values: equality, order, membership, and whether bounds are kept.
+"""Predicates on symbolic values: equality, ordering, membership and bounds checks.
 
-Two values that are compared have one type; where parts of it are known Python values and others symbolic,
-the type says how to see the former as the latter.
+Both operands of a comparison have the same type, which is used to lift any concrete parts to symbolic values.
 """
 
 from __future__ import annotations
@@ -47,7 +46,7 @@ Compare = Callable[[Circuit, Any, Any, Any], Lit]
 
 
 def equal(c: Circuit, kind: FiniteType, left: Value, right: Value) -> Lit:
-    """Whether two values of one type are equal."""
+    """Return the condition that two values of the same type are equal."""
     if left == right:
         return TRUE
     if isinstance(left, Nowhere) or isinstance(right, Nowhere):
@@ -62,8 +61,8 @@ def _same_truth(c: Circuit, _: FiniteType, left: Truth, right: Truth) -> Lit:
 def _same_case(c: Circuit, kind: FiniteType, left: Number, right: Number) -> Lit:
     if isinstance(kind, IntType):
         return integers.equal(c, left, right)
-    one, other = cast(Cases, left).cases, cast(Cases, right).cases
-    return c.any(c.both(lit, other[value]) for value, lit in one.items() if value in other)
+    left_cases, right_cases = cast(Cases, left).cases, cast(Cases, right).cases
+    return c.any(c.both(lit, right_cases[value]) for value, lit in left_cases.items() if value in right_cases)
 
 
 def _same_product(c: Circuit, kind: RecordType | TupleType, left: Product, right: Product) -> Lit:
@@ -72,30 +71,32 @@ def _same_product(c: Circuit, kind: RecordType | TupleType, left: Product, right
 
 
 def parts_of(kind: RecordType | TupleType) -> tuple[FiniteType, ...]:
-    """The types of a record's fields or a tuple's items."""
+    """Return the types of a record's fields or a tuple's items."""
     if isinstance(kind, TupleType):
         return kind.items
     return tuple(part for _, part in kind.fields)
 
 
 def _same_option(c: Circuit, kind: UnionType, left: Union, right: Union) -> Lit:
-    found = []
-    for option, (one, held), (other, beside) in zip(kind.options, left.options, right.options, strict=True):
-        both = c.both(one, other)
+    matches = []
+    for option, (left_tag, left_value), (right_tag, right_value) in zip(
+        kind.options, left.options, right.options, strict=True
+    ):
+        both = c.both(left_tag, right_tag)
         if both != FALSE:
-            found.append(c.both(both, equal(c, option, held, beside)))
-    return c.any(found)
+            matches.append(c.both(both, equal(c, option, left_value, right_value)))
+    return c.any(matches)
 
 
 def _same_sequence(c: Circuit, kind: SeqType, left: Seq, right: Seq) -> Lit:
-    one, other = densified(c, left).entries, densified(c, right).entries
+    left_entries, right_entries = densified(c, left).entries, densified(c, right).entries
     conditions = []
-    for place in range(max(len(one), len(other))):
-        here, item = one[place] if place < len(one) else (FALSE, None)
-        there, beside = other[place] if place < len(other) else (FALSE, None)
-        conditions.append(c.same(here, there))
-        if item is not None and beside is not None:
-            conditions.append(c.implies(here, equal(c, kind.item, item, beside)))
+    for place in range(max(len(left_entries), len(right_entries))):
+        left_present, left_item = left_entries[place] if place < len(left_entries) else (FALSE, None)
+        right_present, right_item = right_entries[place] if place < len(right_entries) else (FALSE, None)
+        conditions.append(c.same(left_present, right_present))
+        if left_item is not None and right_item is not None:
+            conditions.append(c.implies(left_present, equal(c, kind.item, left_item, right_item)))
     return c.all(conditions)
 
 
@@ -112,12 +113,12 @@ def _same_set(c: Circuit, kind: SetType, left: SetOf, right: SetOf) -> Lit:
 
 
 def included(c: Circuit, item: FiniteType, left: SetOf, right: SetOf) -> Lit:
-    """Whether every member of the left set is one of the right set."""
+    """Return the condition that the left set is a subset of the right set."""
     return c.all(c.implies(lit, member(c, item, value, right)) for lit, value in entries_of(item, left))
 
 
 def entries_of(item: FiniteType, collection: SetOf) -> list[tuple[Lit, Value]]:
-    """The members of a set with their conditions; some may be equal."""
+    """Return the possible members of a set, each with its presence condition. Members may be equal."""
     return [*((lit, lift(item, value)) for value, lit in collection.known.items()), *collection.loose]
 
 
@@ -126,32 +127,32 @@ def _same_bag(c: Circuit, kind: BagType, left: BagOf, right: BagOf) -> Lit:
 
 
 def bag_included(c: Circuit, item: FiniteType, left: BagOf, right: BagOf) -> Lit:
-    """Whether the right bag has at least as many copies of everything as the left one."""
-    held = [*(lift(item, value) for value in left.known), *(value for value, _ in left.loose)]
+    """Return the condition that the left bag is a sub-bag of the right bag."""
+    values = [*(lift(item, value) for value in left.known), *(value for value, _ in left.loose)]
     return c.all(
         integers.less(c, copies_of(c, item, value, left), copies_of(c, item, value, right), strict=False)
-        for value in held
+        for value in values
     )
 
 
 def copies_of(c: Circuit, item: FiniteType, value: Value, bag: BagOf) -> Number:
-    """How many copies of a value a bag holds."""
+    """Return the number of copies of a value in a bag."""
     parts = [(lit, bag.known[known]) for known, lit in _matching(c, item, value, bag.known)]
     parts += [(equal(c, item, value, held), copies) for held, copies in bag.loose]
     return integers.total(c, [part for part in parts if part[0] != FALSE])
 
 
 def member(c: Circuit, item: FiniteType, value: Value, collection: SetOf) -> Lit:
-    """Whether a value is a member of a set."""
-    found = [
+    """Return the condition that a value is a member of a set."""
+    matches = [
         c.both(lit, collection.known[known]) for known, lit in _matching(c, item, value, collection.known)
     ]
-    found += [c.both(lit, equal(c, item, value, held)) for lit, held in collection.loose]
-    return c.any(found)
+    matches += [c.both(lit, equal(c, item, value, held)) for lit, held in collection.loose]
+    return c.any(matches)
 
 
 def _matching(c: Circuit, item: FiniteType, value: Value, known: dict[Any, Any]) -> list[tuple[Any, Lit]]:
-    """Which of some Python values a value may equal, with the condition."""
+    """Return the concrete keys that a symbolic value can equal, each with the condition for that."""
     expanded = expand(c, item, value, 2 * len(known) + 16)
     if expanded is not None:
         return [(key, lit) for key, lit in expanded.items() if key in known]
@@ -176,7 +177,7 @@ EQUALITIES: dict[type[Any], Compare] = {
 
 
 def less(c: Circuit, kind: FiniteType, left: Value, right: Value, *, strict: bool) -> Lit:
-    """Whether one value comes before another: integers, or tuples and sequences of them."""
+    """Return the condition `left < right` (`<=` if not `strict`). Tuples and sequences compare lexicographically."""
     match left, right:
         case Product(one), Product(other):
             return _less_product(c, parts_of(cast(TupleType, kind)), one, other, strict=strict)
@@ -196,34 +197,36 @@ def _less_product(
     *,
     strict: bool,
 ) -> Lit:
-    found = FALSE if strict else TRUE
+    result = FALSE if strict else TRUE
     for kind, one, other in reversed(list(zip(kinds, left, right, strict=True))):
         before = less(c, kind, one, other, strict=True)
-        found = c.either(before, c.both(equal(c, kind, one, other), found))
-    return found
+        result = c.either(before, c.both(equal(c, kind, one, other), result))
+    return result
 
 
 def _less_sequence(c: Circuit, item: FiniteType, left: Seq, right: Seq, *, strict: bool) -> Lit:
-    one, other = list(densified(c, left).entries), list(densified(c, right).entries)
-    found = FALSE if strict else TRUE
-    for place in reversed(range(max(len(one), len(other)))):
-        here, held = one[place] if place < len(one) else (FALSE, None)
-        there, beside = other[place] if place < len(other) else (FALSE, None)
-        ended = c.both(-here, TRUE if not strict else there)
-        if held is None or beside is None:
-            found = c.either(c.both(-here, there), c.both(c.both(-here, -there), found))
+    left_entries, right_entries = list(densified(c, left).entries), list(densified(c, right).entries)
+    result = FALSE if strict else TRUE
+    for place in reversed(range(max(len(left_entries), len(right_entries)))):
+        left_present, left_item = left_entries[place] if place < len(left_entries) else (FALSE, None)
+        right_present, right_item = right_entries[place] if place < len(right_entries) else (FALSE, None)
+        ended = c.both(-left_present, TRUE if not strict else right_present)
+        if left_item is None or right_item is None:
+            result = c.either(
+                c.both(-left_present, right_present), c.both(c.both(-left_present, -right_present), result)
+            )
             continue
-        before = less(c, item, held, beside, strict=True)
-        onward = c.either(before, c.both(equal(c, item, held, beside), found))
-        found = c.ite(here, c.both(there, onward), ended)
-    return found
+        before = less(c, item, left_item, right_item, strict=True)
+        onward = c.either(before, c.both(equal(c, item, left_item, right_item), result))
+        result = c.ite(left_present, c.both(right_present, onward), ended)
+    return result
 
 
 # -- bounds ---------------------------------------------------------------------------------------
 
 
 def within(c: Circuit, kind: FiniteType, value: Value) -> Lit:
-    """Whether a value keeps the bounds of a type that it has but for them."""
+    """Return the condition that an otherwise well-typed value is within the bounds of its type."""
     return BOUNDS[type(value)](c, kind, value) if type(value) in BOUNDS else TRUE
 
 
@@ -260,26 +263,28 @@ def _set_within(c: Circuit, kind: SetType, value: SetOf) -> Lit:
 
 
 def different(c: Circuit, item: FiniteType, collection: SetOf) -> list[Lit]:
-    """A condition for each member of a set, of which as many hold as the set has members."""
-    found = list(collection.known.values())
-    before = SetOf(collection.known)
+    """Return one literal per distinct possible member of a set, so that the number of true literals is its size."""
+    lits = list(collection.known.values())
+    earlier = SetOf(collection.known)
     for lit, held in collection.loose:
-        found.append(c.both(lit, -member(c, item, held, before)))
-        before = SetOf(before.known, (*before.loose, (lit, held)))
-    return [lit for lit in found if lit != FALSE]
+        lits.append(c.both(lit, -member(c, item, held, earlier)))
+        earlier = SetOf(earlier.known, (*earlier.loose, (lit, held)))
+    return [lit for lit in lits if lit != FALSE]
 
 
 def _bag_within(c: Circuit, kind: BagType, value: BagOf) -> Lit:
-    some = [(lift(kind.item, known), copies) for known, copies in value.known.items()] + list(value.loose)
+    entries = [(lift(kind.item, known), copies) for known, copies in value.known.items()] + list(value.loose)
     zero = integers.constant(0)
-    items = [c.implies(-integers.equal(c, copies, zero), within(c, kind.item, held)) for held, copies in some]
+    items = [
+        c.implies(-integers.equal(c, copies, zero), within(c, kind.item, held)) for held, copies in entries
+    ]
     if kind.capacity is not None:
-        copies = integers.total(c, [(TRUE, copies) for _, copies in some])
+        copies = integers.total(c, [(TRUE, copies) for _, copies in entries])
         items.append(integers.between(c, copies, None, kind.capacity))
     if kind.max_count is not None:
         items += [
             integers.between(c, copies_of(c, kind.item, held, value), None, kind.max_count)
-            for held, _ in some
+            for held, _ in entries
         ]
     return c.all(items)
 
@@ -297,6 +302,6 @@ BOUNDS: dict[type[Any], Callable[[Circuit, Any, Any], Lit]] = {
 
 
 def keyed(c: Circuit, kind: MapType, key: Value) -> list[tuple[int, Lit]]:
-    """The places in a `Table` that a key may stand for, each with its condition."""
-    places = {known: place for place, known in enumerate(members(kind.key))}
-    return [(places[known], lit) for known, lit in _matching(c, kind.key, key, places)]
+    """Return the indices in a `Table` that a symbolic key can refer to, each with its condition."""
+    index_of = {known: place for place, known in enumerate(members(kind.key))}
+    return [(index_of[known], lit) for known, lit in _matching(c, kind.key, key, index_of)]

@@ -1,4 +1,4 @@
-"""The same symbolic value at another type that has it too."""
+"""Coerce a symbolic value to another type that includes it."""
 
 from __future__ import annotations
 
@@ -20,58 +20,58 @@ from checker.proofs.symbolic.values import NOWHERE, BagOf, Nowhere, Product, Seq
 
 
 def option_place(kind: UnionType, option: FiniteType) -> int:
-    """Which option of a union a type is."""
+    """Return the index of an option in a union type."""
     return kind.options.index(option)
 
 
-def converted(c: Circuit, value: Value, given: FiniteType, wanted: FiniteType) -> Value:
-    """A value of one type as one of another; Python values within it need no conversion."""
-    if given == wanted or isinstance(value, Nowhere):
+def converted(c: Circuit, value: Value, source: FiniteType, target: FiniteType) -> Value:
+    """Coerce a value from one type to another. Concrete members of sets and bags need no conversion."""
+    if source == target or isinstance(value, Nowhere):
         return value
-    if isinstance(wanted, UnionType):
-        return _to_union(c, value, given, wanted)
-    match value, wanted:
+    if isinstance(target, UnionType):
+        return _to_union(c, value, source, target)
+    match value, target:
         case Product(parts), SeqType(item):
-            given_parts = zip(parts, cast(TupleType, given).items, strict=True)
+            typed_parts = zip(parts, cast(TupleType, source).items, strict=True)
             return Seq(
-                tuple((TRUE, converted(c, part, kind, item)) for part, kind in given_parts), dense=True
+                tuple((TRUE, converted(c, part, kind, item)) for part, kind in typed_parts), dense=True
             )
         case Product(parts), RecordType() | TupleType():
-            kinds = zip(parts_of(cast(TupleType, given)), parts_of(wanted), strict=True)
+            kinds = zip(parts_of(cast(TupleType, source)), parts_of(target), strict=True)
             return Product(tuple(converted(c, p, *pair) for p, pair in zip(parts, kinds, strict=True)))
         case Seq(entries, dense), SeqType(item):
-            old = cast(SeqType, given).item
+            old = cast(SeqType, source).item
             return Seq(tuple((lit, converted(c, held, old, item)) for lit, held in entries), dense)
         case Table(values), MapType():
-            old = cast(MapType, given).value
-            return Table(tuple(converted(c, held, old, wanted.value) for held in values))
+            old = cast(MapType, source).value
+            return Table(tuple(converted(c, held, old, target.value) for held in values))
         case SetOf(known, loose), SetType():
-            old = cast(SetType, given).item
-            return SetOf(known, tuple((lit, converted(c, held, old, wanted.item)) for lit, held in loose))
+            old = cast(SetType, source).item
+            return SetOf(known, tuple((lit, converted(c, held, old, target.item)) for lit, held in loose))
         case BagOf(counts, copies), BagType():
-            old = cast(BagType, given).item
-            return BagOf(counts, tuple((converted(c, held, old, wanted.item), n) for held, n in copies))
+            old = cast(BagType, source).item
+            return BagOf(counts, tuple((converted(c, held, old, target.item), n) for held, n in copies))
         case _:
             return value
 
 
-def _to_union(c: Circuit, value: Value, given: FiniteType, wanted: UnionType) -> Value:
-    found: list[tuple[int, Value]] = [(FALSE, NOWHERE)] * len(wanted.options)
-    if isinstance(given, UnionType):
-        for option, (lit, held) in zip(given.options, cast(Union, value).options, strict=True):
-            place = _like(wanted, option)
-            found[place] = (lit, converted(c, held, option, wanted.options[place]))
+def _to_union(c: Circuit, value: Value, source: FiniteType, target: UnionType) -> Value:
+    options: list[tuple[int, Value]] = [(FALSE, NOWHERE)] * len(target.options)
+    if isinstance(source, UnionType):
+        for option, (lit, held) in zip(source.options, cast(Union, value).options, strict=True):
+            place = _like(target, option)
+            options[place] = (lit, converted(c, held, option, target.options[place]))
     else:
-        place = _like(wanted, given)
-        found[place] = (TRUE, converted(c, value, given, wanted.options[place]))
-    return Union(tuple(found))
+        place = _like(target, source)
+        options[place] = (TRUE, converted(c, value, source, target.options[place]))
+    return Union(tuple(options))
 
 
-def _like(wanted: UnionType, option: FiniteType) -> int:
-    """Which option of a union has the values of a type: the same, or the one of its kind."""
-    if option in wanted.options:
-        return wanted.options.index(option)
-    return next(at for at, other in enumerate(wanted.options) if _one_kind(option, other))
+def _like(union: UnionType, option: FiniteType) -> int:
+    """Return the index of the union option that equals the given type, or else is compatible with it."""
+    if option in union.options:
+        return union.options.index(option)
+    return next(index for index, other in enumerate(union.options) if _one_kind(option, other))
 
 
 def _one_kind(left: FiniteType, right: FiniteType) -> bool:

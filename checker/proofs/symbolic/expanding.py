@@ -1,4 +1,4 @@
-"""Expands a symbolic value into its possible Python values, each with the condition under which it applies."""
+"""Expand a symbolic value into its possible concrete values, each with the condition under which it applies."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ Expansion = dict[Any, Lit]
 
 
 def expand(c: Circuit, kind: FiniteType, value: Value, limit: int) -> Expansion | None:
-    """Every Python value that a value may be, with its condition; None for more than `limit` of them."""
+    """Return each possible concrete value with its condition, or None if there are more than `limit`."""
     row = ROWS.get(type(value))
-    found = None if row is None else row(c, kind, value, limit)
-    return None if found is None or len(found) > limit else found
+    expansion = None if row is None else row(c, kind, value, limit)
+    return None if expansion is None or len(expansion) > limit else expansion
 
 
 def gathered(c: Circuit, pairs: Iterable[tuple[Any, Lit]]) -> Expansion:
-    """Conditions taken together by value, without those that cannot hold."""
-    found: Expansion = {}
+    """Merge the conditions of equal values, dropping impossible ones."""
+    expansion: Expansion = {}
     for value, lit in pairs:
         if lit != FALSE:
-            found[value] = c.either(found.get(value, FALSE), lit)
-    return found
+            expansion[value] = c.either(expansion.get(value, FALSE), lit)
+    return expansion
 
 
 def _truth(_: Circuit, __: FiniteType, value: Truth, ___: int) -> Expansion:
@@ -50,28 +50,32 @@ def _bits(c: Circuit, kind: FiniteType, value: Bits, limit: int) -> Expansion | 
 def _parts(
     c: Circuit, parts: Iterable[tuple[FiniteType, Value]], limit: int
 ) -> list[tuple[tuple[Any, ...], Lit]] | None:
-    """Every combination of what some parts may be."""
-    found: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
+    """Return every combination of the parts' possible values with its condition, or None if there are too many."""
+    combinations: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
     for kind, part in parts:
         expanded = expand(c, kind, part, limit)
-        if expanded is None or len(found) * len(expanded) > limit:
+        if expanded is None or len(combinations) * len(expanded) > limit:
             return None
-        found = [
-            ((*before, known), both)
-            for before, given in found
+        combinations = [
+            ((*prefix, known), both)
+            for prefix, condition in combinations
             for known, lit in expanded.items()
-            if (both := c.both(given, lit)) != FALSE
+            if (both := c.both(condition, lit)) != FALSE
         ]
-    return found
+    return combinations
 
 
 def _product(c: Circuit, kind: RecordType | TupleType, value: Product, limit: int) -> Expansion | None:
     if isinstance(kind, TupleType):
-        found = _parts(c, zip(kind.items, value.parts, strict=True), limit)
-        return None if found is None else gathered(c, found)
+        combinations = _parts(c, zip(kind.items, value.parts, strict=True), limit)
+        return None if combinations is None else gathered(c, combinations)
     kinds = [part for _, part in kind.fields]
-    found = _parts(c, zip(kinds, value.parts, strict=True), limit)
-    return None if found is None else gathered(c, ((build(kind, parts), lit) for parts, lit in found))
+    combinations = _parts(c, zip(kinds, value.parts, strict=True), limit)
+    return (
+        None
+        if combinations is None
+        else gathered(c, ((build(kind, parts), lit) for parts, lit in combinations))
+    )
 
 
 def _union(c: Circuit, kind: UnionType, value: Union, limit: int) -> Expansion | None:
@@ -87,44 +91,44 @@ def _union(c: Circuit, kind: UnionType, value: Union, limit: int) -> Expansion |
 
 
 def _sequence(c: Circuit, kind: SeqType, value: Seq, limit: int) -> Expansion | None:
-    found: Expansion = {}
-    so_far: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
-    for here, held in densified(c, value).entries:
-        found |= {known: both for known, lit in so_far if (both := c.both(lit, -here)) != FALSE}
+    finished: Expansion = {}
+    prefixes: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
+    for present, held in densified(c, value).entries:
+        finished |= {known: both for known, lit in prefixes if (both := c.both(lit, -present)) != FALSE}
         expanded = expand(c, kind.item, held, limit)
-        if expanded is None or len(so_far) * len(expanded) > limit:
+        if expanded is None or len(prefixes) * len(expanded) > limit:
             return None
-        so_far = [
+        prefixes = [
             ((*known, item), both)
-            for known, before in so_far
+            for known, before in prefixes
             for item, lit in expanded.items()
-            if (both := c.all((before, here, lit))) != FALSE
+            if (both := c.all((before, present, lit))) != FALSE
         ]
-    return gathered(c, [*found.items(), *so_far])
+    return gathered(c, [*finished.items(), *prefixes])
 
 
 def _map(c: Circuit, kind: MapType, value: Table, limit: int) -> Expansion | None:
-    found = _parts(c, [(kind.value, held) for held in value.values], limit)
+    combinations = _parts(c, [(kind.value, held) for held in value.values], limit)
     keys = members(kind.key)
-    if found is None:
+    if combinations is None:
         return None
-    return gathered(c, ((Map(dict(zip(keys, held, strict=True))), lit) for held, lit in found))
+    return gathered(c, ((Map(dict(zip(keys, held, strict=True))), lit) for held, lit in combinations))
 
 
 def _set(c: Circuit, kind: FiniteType, value: SetOf, limit: int) -> Expansion | None:
     if value.loose:
         return None
-    found: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
+    subsets: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
     for known, lit in value.known.items():
-        if 2 * len(found) > limit and lit != TRUE:
+        if 2 * len(subsets) > limit and lit != TRUE:
             return None
-        found = [
+        subsets = [
             (members, both)
-            for before, given in found
-            for members, condition in (((*before, known), lit), (before, -lit))
+            for prefix, given in subsets
+            for members, condition in (((*prefix, known), lit), (prefix, -lit))
             if (both := c.both(given, condition)) != FALSE
         ]
-    return {frozenset(members): lit for members, lit in found}
+    return {frozenset(members): lit for members, lit in subsets}
 
 
 ROWS: dict[type[Any], Callable[[Circuit, Any, Any, int], Expansion | None]] = {

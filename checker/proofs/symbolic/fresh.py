@@ -1,8 +1,8 @@
-"""Creates a fresh symbolic value of a type, with the condition under which its variables encode a valid value.
+"""Create a fresh symbolic value of a type, with the condition under which its variables encode a valid value.
 
-Sets and bags over a small universe have a condition for each possible member; over a larger one as many
-symbolic members as their capacity.  Variables are named after the part of the value that they decide, so
-that a formula given to another solver can be read.
+A set or bag over a small universe is encoded per possible member. Over a larger universe it has one symbolic
+slot per unit of capacity. Variables are named after the component that they encode, which makes exported
+formulas readable.
 """
 
 from __future__ import annotations
@@ -43,17 +43,19 @@ from checker.proofs.symbolic.values import (
 )
 
 UNIVERSE = 1024
-"""Up to so many possible members a set or bag has a condition for each of them."""
+"""Maximum size of an item type for which a set has one variable per possible member; a quarter of this for bags."""
 
 SPARSE = 64
-"""With so many possible members for each place of its capacity, a set has a symbolic member for each place instead."""
+"""A set uses symbolic slots if its item type has more than this many values per slot."""
 
 KEYS = 4096
-"""The most keys that a map may have."""
+"""Maximum number of keys in a map."""
 
 
 def fresh(c: Circuit, kind: FiniteType, name: str) -> tuple[Value, Lit]:
-    """A new value of a type, whose variables are named after it; and whether they make sense."""
+    """Return an unconstrained value of a type and its validity condition. `name` prefixes the names of its
+    variables.
+    """
     match kind:
         case BoolType():
             return Truth(c.variable(name)), TRUE
@@ -78,7 +80,7 @@ def fresh(c: Circuit, kind: FiniteType, name: str) -> tuple[Value, Lit]:
 
 
 def one_of(c: Circuit, values: list[Any], name: str) -> tuple[Cases, Lit]:
-    """One of some known values."""
+    """Return a fresh choice among concrete values, and the condition that exactly one is chosen."""
     if not values:
         return Cases({}), FALSE
     if len(values) == 1:
@@ -91,7 +93,7 @@ def one_of(c: Circuit, values: list[Any], name: str) -> tuple[Cases, Lit]:
 
 
 def shown(value: Any) -> str:
-    """A value in the name of a variable."""
+    """Format a value for use in a variable name."""
     return value.name if isinstance(value, Enum) else str(value)
 
 
@@ -102,38 +104,38 @@ def _fresh_integer(c: Circuit, kind: IntType, name: str) -> tuple[Value, Lit]:
 
 
 def _fresh_product(c: Circuit, parts: list[tuple[FiniteType, str]]) -> tuple[Value, Lit]:
-    made = [fresh(c, part, name) for part, name in parts]
-    return Product(tuple(value for value, _ in made)), c.all(valid for _, valid in made)
+    components = [fresh(c, part, name) for part, name in parts]
+    return Product(tuple(value for value, _ in components)), c.all(valid for _, valid in components)
 
 
 def _fresh_union(c: Circuit, kind: UnionType, name: str) -> tuple[Value, Lit]:
     tag, valid = one_of(c, list(range(len(kind.options))), f"{name} kind")
     options, conditions = [], [valid]
     for place, option in enumerate(kind.options):
-        value, makes_sense = fresh(c, option, name if len(kind.options) == 1 else f"{name}({option})")
+        value, option_valid = fresh(c, option, name if len(kind.options) == 1 else f"{name}({option})")
         options.append((tag.cases[place], value))
-        conditions.append(c.implies(tag.cases[place], makes_sense))
+        conditions.append(c.implies(tag.cases[place], option_valid))
     return Union(tuple(options)), c.all(conditions)
 
 
 def _fresh_sequence(c: Circuit, kind: SeqType, name: str) -> tuple[Value, Lit]:
     if kind.limit is None:
         raise TooLarge(f"{name} is a sequence without a largest length")
-    entries, conditions, before = [], [], TRUE
+    entries, conditions, previous = [], [], TRUE
     for place in range(kind.limit):
-        here = c.variable(f"{name} has [{place}]")
+        present = c.variable(f"{name} has [{place}]")
         value, valid = fresh(c, kind.item, f"{name}[{place}]")
-        conditions += [c.implies(here, before), c.implies(here, valid)]
-        entries.append((here, value))
-        before = here
+        conditions += [c.implies(present, previous), c.implies(present, valid)]
+        entries.append((present, value))
+        previous = present
     return Seq(tuple(entries), dense=True), c.all(conditions)
 
 
 def _fresh_map(c: Circuit, kind: MapType, name: str) -> tuple[Value, Lit]:
     if countable(kind.key) > KEYS:
         raise TooLarge(f"{name} has more than {KEYS:,} keys")
-    made = [fresh(c, kind.value, f"{name}[{shown(key)}]") for key in members(kind.key)]
-    return Table(tuple(value for value, _ in made)), c.all(valid for _, valid in made)
+    entries = [fresh(c, kind.value, f"{name}[{shown(key)}]") for key in members(kind.key)]
+    return Table(tuple(value for value, _ in entries)), c.all(valid for _, valid in entries)
 
 
 def _fresh_set(c: Circuit, kind: SetType, name: str) -> tuple[Value, Lit]:
@@ -141,28 +143,28 @@ def _fresh_set(c: Circuit, kind: SetType, name: str) -> tuple[Value, Lit]:
     sparse = kind.capacity is not None and possible > max(UNIVERSE // 4, SPARSE * kind.capacity)
     if possible <= UNIVERSE and not sparse:
         known = {member: c.variable(f"{shown(member)} in {name}") for member in members(kind.item)}
-        few = TRUE
+        within_capacity = TRUE
         if kind.capacity is not None and kind.capacity < len(known):
-            few = -c.at_least(kind.capacity + 1, known.values())
-        return SetOf(known), few
+            within_capacity = -c.at_least(kind.capacity + 1, known.values())
+        return SetOf(known), within_capacity
     if kind.capacity is None:
         raise TooLarge(f"{name} may have any of {countable(kind.item):,} members, and has no capacity")
     slots, valid = _slots(c, kind.item, kind.capacity, name)
     return SetOf({}, slots), valid
 
 
-def _slots(c: Circuit, item: FiniteType, number: int, name: str) -> tuple[tuple[tuple[Lit, Value], ...], Lit]:
-    """So many symbolic members, those that are there first and different from each other."""
+def _slots(c: Circuit, item: FiniteType, count: int, name: str) -> tuple[tuple[tuple[Lit, Value], ...], Lit]:
+    """Create `count` symbolic slots, constrained so that the occupied ones come first and are distinct."""
     slots: list[tuple[Lit, Value]] = []
     conditions = []
-    for place in range(number):
-        here = c.variable(f"{name} has #{place + 1}")
+    for place in range(count):
+        present = c.variable(f"{name} has #{place + 1}")
         value, valid = fresh(c, item, f"{name}#{place + 1}")
-        conditions.append(c.implies(here, valid))
+        conditions.append(c.implies(present, valid))
         if slots:
-            conditions.append(c.implies(here, slots[-1][0]))
-        conditions += [-c.both(here, equal(c, item, value, other)) for _, other in slots]
-        slots.append((here, value))
+            conditions.append(c.implies(present, slots[-1][0]))
+        conditions += [-c.both(present, equal(c, item, value, other)) for _, other in slots]
+        slots.append((present, value))
     return tuple(slots), c.all(conditions)
 
 
@@ -170,23 +172,23 @@ def _fresh_bag(c: Circuit, kind: BagType, name: str) -> tuple[Value, Lit]:
     limits = [limit for limit in (kind.capacity, kind.max_count) if limit is not None]
     if not limits:
         raise TooLarge(f"{name} is a bag without bounds")
-    each = min(limits)
+    max_copies = min(limits)
     if countable(kind.item) <= UNIVERSE // 4:
-        made = {
-            item: integers.fresh(c, 0, each, f"copies of {shown(item)} in {name}")
+        counts = {
+            item: integers.fresh(c, 0, max_copies, f"copies of {shown(item)} in {name}")
             for item in members(kind.item)
         }
-        bag = BagOf({item: number for item, (number, _) in made.items()})
-        conditions = [valid for _, valid in made.values()]
+        bag = BagOf({item: number for item, (number, _) in counts.items()})
+        conditions = [valid for _, valid in counts.values()]
     else:
         if kind.capacity is None:
             raise TooLarge(f"{name} may have any of {countable(kind.item):,} members, and has no capacity")
         slots, valid = _slots(c, kind.item, kind.capacity, name)
         conditions, loose = [valid], []
-        for place, (here, value) in enumerate(slots):
-            copies, valid = integers.fresh(c, 1, each, f"copies of {name}#{place + 1}")
-            conditions.append(c.implies(here, valid))
-            loose.append((value, integers.total(c, [(here, copies)])))
+        for place, (present, value) in enumerate(slots):
+            copies, valid = integers.fresh(c, 1, max_copies, f"copies of {name}#{place + 1}")
+            conditions.append(c.implies(present, valid))
+            loose.append((value, integers.total(c, [(present, copies)])))
         bag = BagOf({}, tuple(loose), tidy=True)
     if kind.capacity is not None:
         copies = integers.total(c, [(TRUE, number) for number in counts_of(bag)])
@@ -195,5 +197,5 @@ def _fresh_bag(c: Circuit, kind: BagType, name: str) -> tuple[Value, Lit]:
 
 
 def counts_of(bag: BagOf) -> list[Number]:
-    """The numbers of copies in a bag, which add up to its total."""
+    """Return the count of each entry in a bag."""
     return [*bag.known.values(), *(copies for _, copies in bag.loose)]

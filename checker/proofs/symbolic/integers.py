@@ -1,10 +1,8 @@
-"""The operations on symbolic integers, with Python's meaning: exact, and rounding down.
+"""Arithmetic on symbolic integers with Python's semantics: no overflow, and floor division.
 
-A result has cases while they are few (`casewise.MOST_CASES`, `casewise.MOST_PAIRS`), otherwise bits, as
-many as the integers that can come out need: nothing overflows.  What is known altogether is one case that
-is `TRUE`.  Where an operand has no meaning anything may come out, and where an operation is stuck.
-
-Nothing here knows the types of integers, or the IR.
+A result is one-hot encoded while it has few cases (`casewise.MAX_CASES`, `casewise.MAX_PAIRS`). Otherwise it
+is a bit vector wide enough for every possible value. A constant is a single case with condition `TRUE`. The
+result is unspecified if an operand is undefined or the operation raises.
 """
 
 from __future__ import annotations
@@ -24,21 +22,21 @@ from checker.proofs.symbolic.values import Bits, Cases, Number
 Operation = Callable[[int, int], int]
 
 MOST_INDICES = 1_000_000
-"""The longest range of integers that `cases_of` tells apart."""
+"""Maximum size of the range that `cases_of` enumerates."""
 
 
 def constant(value: int) -> Cases:
-    """An integer that is known."""
+    """Return a constant as a symbolic integer."""
     return Cases({value: TRUE})
 
 
 def to_bits(c: Circuit, number: Number) -> Bits:
-    """The same integer by its bits; 0 where none of its cases holds."""
+    """Convert a number to a bit vector, which is 0 if none of its cases holds."""
     if isinstance(number, Bits):
         return number
     size = binary.width(*_bounds(number))
-    places = ([value for value in number.cases if value >> place & 1] for place in range(size))
-    return Bits(tuple(casewise.some(c, number, wanted) for wanted in places))
+    values_by_bit = ([value for value in number.cases if value >> place & 1] for place in range(size))
+    return Bits(tuple(casewise.some(c, number, wanted) for wanted in values_by_bit))
 
 
 def _word(c: Circuit, number: Number) -> Word:
@@ -46,14 +44,14 @@ def _word(c: Circuit, number: Number) -> Word:
 
 
 def _bounds(number: Number) -> tuple[int, int]:
-    """The least and the greatest integer that it can be."""
+    """Return the minimum and maximum possible value of a number."""
     if isinstance(number, Bits):
         return binary.bounds(number.bits)
     return min(number.cases, default=0), max(number.cases, default=0)
 
 
 def _within(word: Word, results: Collection[int]) -> Number:
-    """The integer with these bits, which lies between some results, in as few bits as it needs."""
+    """Narrow a word to the fewest bits that cover the range of `results`. A constant word becomes a constant."""
     size = binary.width(min(results), max(results))
     word = binary.trimmed(binary.resized(word, size))
     low, high = binary.bounds(word)
@@ -61,45 +59,45 @@ def _within(word: Word, results: Collection[int]) -> Number:
 
 
 def _corners(left: Number, right: Number, operation: Operation) -> list[int]:
-    """What comes out for the least and greatest operands."""
+    """Apply an operation to each combination of the operands' minimum and maximum values."""
     return [operation(one, other) for one, other in product(_bounds(left), _bounds(right))]
 
 
 def _by_cases(c: Circuit, left: Number, right: Number, operation: Operation) -> Cases | None:
-    """The result by cases, where it and both operands have few enough."""
+    """Compute the result case by case, or return None if it or an operand has too many cases."""
     if isinstance(left, Bits) or isinstance(right, Bits):
         return None
-    found = casewise.combined(c, left, right, operation)
-    return None if found is None else casewise.of(found)
+    cases = casewise.combined(c, left, right, operation)
+    return None if cases is None else casewise.of(cases)
 
 
 # -- sums and products ----------------------------------------------------------------------------
 
 
 def add(c: Circuit, left: Number, right: Number) -> Number:
-    """The sum."""
+    """Return `left + right`."""
     return _linear(c, left, right, operator.add, 1)
 
 
 def subtract(c: Circuit, left: Number, right: Number) -> Number:
-    """The difference."""
+    """Return `left - right`."""
     return constant(0) if left == right else _linear(c, left, right, operator.sub, -1)
 
 
 def _linear(c: Circuit, left: Number, right: Number, operation: Operation, factor: int) -> Number:
-    found = _by_cases(c, left, right, operation)
-    if found is not None:
-        return found
+    cases = _by_cases(c, left, right, operation)
+    if cases is not None:
+        return cases
     results = _corners(left, right, operation)
     terms = binary.weighed(_word(c, left)) + binary.weighed(_word(c, right), factor)
     return _within(binary.summed(c, terms, binary.width(min(results), max(results))), results)
 
 
 def multiply(c: Circuit, left: Number, right: Number) -> Number:
-    """The product."""
-    found = _by_cases(c, left, right, operator.mul)
-    if found is not None:
-        return found
+    """Return `left * right`."""
+    cases = _by_cases(c, left, right, operator.mul)
+    if cases is not None:
+        return cases
     results = _corners(left, right, operator.mul)
     if left == right:
         results = [0, *(end * end for end in _bounds(left))]
@@ -108,24 +106,24 @@ def multiply(c: Circuit, left: Number, right: Number) -> Number:
 
 
 def total(c: Circuit, parts: Sequence[tuple[Lit, Number]]) -> Number:
-    """The sum of those that are present."""
-    there = [(present, number) for present, number in parts if present != FALSE]
-    cases = [casewise.masked(c, present, n) for present, n in there if isinstance(n, Cases)]
-    if len(cases) == len(there) and casewise.sums(cases) is not None:
+    """Return the sum of the numbers whose conditions hold."""
+    possible = [(present, number) for present, number in parts if present != FALSE]
+    cases = [casewise.masked(c, present, n) for present, n in possible if isinstance(n, Cases)]
+    if len(cases) == len(possible) and casewise.sums(cases) is not None:
         return _halved(c, cases)
-    ranges = [(*_bounds(number), present == TRUE) for present, number in there]
-    low = sum(least if always else min(least, 0) for least, _, always in ranges)
-    high = sum(most if always else max(most, 0) for _, most, always in ranges)
+    ranges = [(*_bounds(number), present == TRUE) for present, number in possible]
+    low = sum(minimum if always else min(minimum, 0) for minimum, _, always in ranges)
+    high = sum(maximum if always else max(maximum, 0) for _, maximum, always in ranges)
     terms = [
         (weight, c.both(present, bit))
-        for present, number in there
+        for present, number in possible
         for weight, bit in binary.weighed(_word(c, number))
     ]
     return _within(binary.summed(c, terms, binary.width(low, high)), (low, high))
 
 
 def _halved(c: Circuit, numbers: Sequence[Cases]) -> Number:
-    """The sum, by halves: few cases are combined with few."""
+    """Sum the numbers as a balanced tree, which keeps the intermediate results small."""
     if len(numbers) < 2:
         return numbers[0] if numbers else constant(0)
     middle = len(numbers) // 2
@@ -133,25 +131,25 @@ def _halved(c: Circuit, numbers: Sequence[Cases]) -> Number:
 
 
 def count(c: Circuit, lits: Sequence[Lit]) -> Number:
-    """How many hold."""
-    already = sum(lit == TRUE for lit in lits)
-    open_ = [lit for lit in lits if lit not in (TRUE, FALSE)]
-    if len(open_) < MOST_CASES:
-        return casewise.counted(c, open_, already)
-    results = (already, already + len(open_))
-    terms = [(1, lit) for lit in open_]
-    return _within(binary.summed(c, terms, binary.width(*results), already), results)
+    """Return the number of true literals."""
+    true_count = sum(lit == TRUE for lit in lits)
+    symbolic = [lit for lit in lits if lit not in (TRUE, FALSE)]
+    if len(symbolic) < MOST_CASES:
+        return casewise.counted(c, symbolic, true_count)
+    results = (true_count, true_count + len(symbolic))
+    terms = [(1, lit) for lit in symbolic]
+    return _within(binary.summed(c, terms, binary.width(*results), true_count), results)
 
 
 # -- quotients and powers -------------------------------------------------------------------------
 
 
 def floor_divide(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
-    """The quotient rounded down, and whether the divisor is 0."""
+    """Return `left // right`, and the condition that the divisor is 0."""
     divisor, stuck = _without(c, right, lambda value: value == 0)
-    found = _by_cases(c, left, divisor, operator.floordiv)
-    if found is not None:
-        return found, stuck
+    cases = _by_cases(c, left, divisor, operator.floordiv)
+    if cases is not None:
+        return cases, stuck
     low, high = _bounds(divisor)
     divisors = [value for value in (low, high, -1, 1) if value and low <= value <= high]
     results = [one // other for one, other in product(_bounds(left), divisors)] or [0]
@@ -159,11 +157,11 @@ def floor_divide(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
 
 
 def modulo(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
-    """The remainder, with the divisor's sign, and whether the divisor is 0."""
+    """Return `left % right`, and the condition that the divisor is 0."""
     divisor, stuck = _without(c, right, lambda value: value == 0)
-    found = _by_cases(c, left, divisor, operator.mod)
-    if found is not None:
-        return found, stuck
+    cases = _by_cases(c, left, divisor, operator.mod)
+    if cases is not None:
+        return cases, stuck
     (least, most), (low, high) = _bounds(left), _bounds(divisor)
     results = [min(low + 1, 0), max(high - 1, 0)]
     results[1] = min(results[1], most) if least >= 0 and low >= 0 else results[1]
@@ -171,16 +169,19 @@ def modulo(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
 
 
 def _without(c: Circuit, number: Number, excluded: Callable[[int], bool]) -> tuple[Number, Lit]:
-    """The number without what an operation is stuck for, and whether it is that; of bits, 0."""
+    """Remove the excluded cases from a number, and return the condition that one of them holds.
+
+    A bit vector is returned unchanged, with the condition that it is 0.
+    """
     if isinstance(number, Bits):
         return number, equal(c, number, constant(0))
-    wrong = [value for value in number.cases if excluded(value)]
-    kept = {value: lit for value, lit in number.cases.items() if value not in wrong}
-    return casewise.of(kept), casewise.some(c, number, wrong)
+    invalid = [value for value in number.cases if excluded(value)]
+    kept = {value: lit for value, lit in number.cases.items() if value not in invalid}
+    return casewise.of(kept), casewise.some(c, number, invalid)
 
 
 def power(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
-    """The power, and whether the exponent is negative; `TooLarge` where it has too many cases."""
+    """Return `left ** right`, and the condition that the exponent is negative. Raises `TooLarge` for huge results."""
     if isinstance(right, Bits):
         raise TooLarge(f"a power has an exponent with more than {MOST_CASES} possible values")
     exponent, stuck = _without(c, right, lambda value: value < 0)
@@ -189,16 +190,16 @@ def power(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
         if abs(base) > 1 and times * (base.bit_length() - 1) > binary.WIDEST:
             raise TooLarge(f"a power has more than {binary.WIDEST:,} bits")
     if isinstance(left, Cases):
-        found = casewise.combined(c, left, exponent, operator.pow, most=casewise.MOST_PAIRS)
-        if found is not None:
-            cases = casewise.of(found)
-            return cases if len(found) <= MOST_CASES else to_bits(c, cases), stuck
+        results = casewise.combined(c, left, exponent, operator.pow, most=casewise.MOST_PAIRS)
+        if results is not None:
+            cases = casewise.of(results)
+            return cases if len(results) <= MOST_CASES else to_bits(c, cases), stuck
     return select(c, _powers(c, left, exponent)), stuck
 
 
 def _powers(c: Circuit, base: Number, exponent: Cases) -> list[tuple[Lit, Number]]:
-    """For each exponent its condition and the power."""
-    found: list[tuple[Lit, Number]] = []
+    """Return the condition and the power for each possible exponent."""
+    powers: list[tuple[Lit, Number]] = []
     running: Number = constant(1)
     times, ends = 0, _bounds(base)
     for wanted in sorted(exponent.cases):
@@ -207,15 +208,15 @@ def _powers(c: Circuit, base: Number, exponent: Cases) -> list[tuple[Lit, Number
         while times < wanted:
             times += 1
             running = _within(_word(c, multiply(c, running, base)), [0, *(end**times for end in ends)])
-        found.append((casewise.some(c, exponent, [wanted]), running))
-    return found
+        powers.append((casewise.some(c, exponent, [wanted]), running))
+    return powers
 
 
 # -- comparisons ----------------------------------------------------------------------------------
 
 
 def equal(c: Circuit, left: Number, right: Number) -> Lit:
-    """Whether the two are the same integer."""
+    """Return the condition that two numbers are equal."""
     if isinstance(left, Cases) and isinstance(right, Cases):
         return casewise.equal(c, left, right)
     (least, most), (other_least, other_most) = _bounds(left), _bounds(right)
@@ -225,7 +226,7 @@ def equal(c: Circuit, left: Number, right: Number) -> Lit:
 
 
 def less(c: Circuit, left: Number, right: Number, strict: bool) -> Lit:
-    """Whether the left one is less, or equal if not `strict`."""
+    """Return the condition `left < right`, or `left <= right` if not `strict`."""
     (least, most), (other_least, other_most) = _bounds(left), _bounds(right)
     if most < other_least or (most == other_least and not strict):
         return TRUE
@@ -237,7 +238,7 @@ def less(c: Circuit, left: Number, right: Number, strict: bool) -> Lit:
 
 
 def between(c: Circuit, number: Number, low: int | None, high: int | None) -> Lit:
-    """Whether it is at least `low` and at most `high`, each if given."""
+    """Return the condition `low <= number <= high`. A bound of None is omitted."""
     if isinstance(number, Cases):
         wanted = [v for v in number.cases if (low is None or low <= v) and (high is None or v <= high)]
         return casewise.some(c, number, wanted)
@@ -246,22 +247,22 @@ def between(c: Circuit, number: Number, low: int | None, high: int | None) -> Li
 
 
 def extreme(c: Circuit, which: Literal["min", "max"], numbers: Sequence[Number]) -> Number:
-    """The least or the greatest of one or more numbers."""
+    """Return the minimum or maximum of one or more numbers."""
     if not numbers:
         raise InternalError(f"the {which} of no numbers")
-    different = list(dict.fromkeys(numbers))
-    cases = [number for number in different if isinstance(number, Cases)]
-    if len(cases) == len(different):
-        found = casewise.extreme(c, cases, greatest=which == "max")
-        if found is not None:
-            return found
-    best = _word(c, different[0])
-    for number in different[1:]:
+    distinct = list(dict.fromkeys(numbers))
+    cases = [number for number in distinct if isinstance(number, Cases)]
+    if len(cases) == len(distinct):
+        result = casewise.extreme(c, cases, greatest=which == "max")
+        if result is not None:
+            return result
+    best = _word(c, distinct[0])
+    for number in distinct[1:]:
         word = _word(c, number)
         pair = (best, word) if which == "max" else (word, best)
         best = binary.chosen(c, binary.less(c, *pair, strict=True), word, best)
     choose = min if which == "min" else max
-    results = [choose(ends) for ends in zip(*map(_bounds, different), strict=True)]
+    results = [choose(ends) for ends in zip(*map(_bounds, distinct), strict=True)]
     return _within(best, results)
 
 
@@ -269,7 +270,7 @@ def extreme(c: Circuit, which: Literal["min", "max"], numbers: Sequence[Number])
 
 
 def select(c: Circuit, options: Sequence[tuple[Lit, Number]]) -> Number:
-    """The one whose condition holds; no two conditions hold at once.  Where none does, anything."""
+    """Return the number whose condition holds. The conditions must be exclusive; if none holds, any value results."""
     conditions: dict[Number, list[Lit]] = {}
     for condition, number in options:
         if condition != FALSE:
@@ -281,8 +282,10 @@ def select(c: Circuit, options: Sequence[tuple[Lit, Number]]) -> Number:
     values = list(dict.fromkeys(value for _, number in cases for value in number.cases))
     if len(cases) == len(merged) and len(values) <= MOST_CASES:
         parts = [(lit, _shown(number)) for lit, number in cases]
-        found = {v: _one_of(c, [(lit, shown.get(v, FALSE)) for lit, shown in parts]) for v in values}
-        return casewise.of(found)
+        selected = {
+            v: _one_of(c, [(lit, case_lits.get(v, FALSE)) for lit, case_lits in parts]) for v in values
+        }
+        return casewise.of(selected)
     words = [(condition, _word(c, number)) for condition, number in merged]
     size = max(len(word) for _, word in words)
     wide = [(condition, binary.resized(word, size)) for condition, word in words]
@@ -292,12 +295,12 @@ def select(c: Circuit, options: Sequence[tuple[Lit, Number]]) -> Number:
 
 
 def _shown(number: Cases) -> Mapping[int, Lit]:
-    """The conditions of the cases; that of a single one is TRUE."""
+    """Return the condition of each case, simplified to TRUE if there is only one."""
     return casewise.of(number.cases).cases
 
 
 def _one_of(c: Circuit, options: Sequence[tuple[Lit, Lit]]) -> Lit:
-    """What stands with the condition that holds; of two conditions, one does."""
+    """Return the literal whose condition holds. With two options, the second is the default."""
     if len(options) == 2:
         (test, then), (_, other) = options
         return c.ite(test, then, other)
@@ -305,18 +308,20 @@ def _one_of(c: Circuit, options: Sequence[tuple[Lit, Lit]]) -> Lit:
 
 
 def cases_of(c: Circuit, number: Number, low: int, high: int) -> dict[int, Lit]:
-    """The condition for each integer from `low` to `high`, in their order."""
+    """Return the condition for each value from `low` to `high`, in ascending order."""
     if high - low >= MOST_INDICES:
         raise TooLarge(f"an integer is one of more than {MOST_INDICES:,} indices")
-    found = binary.spread(c, number.bits, low, high) if isinstance(number, Bits) else dict(_shown(number))
-    return {value: found.get(value, FALSE) for value in range(low, high + 1)}
+    conditions = (
+        binary.spread(c, number.bits, low, high) if isinstance(number, Bits) else dict(_shown(number))
+    )
+    return {value: conditions.get(value, FALSE) for value in range(low, high + 1)}
 
 
 # -- variables ------------------------------------------------------------------------------------
 
 
 def fresh(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit]:
-    """An integer from `low` to `high` in new variables, and which of their values make one."""
+    """Return an unconstrained integer from `low` to `high`, and the validity condition for its variables."""
     if low == high:
         return constant(low), TRUE
     if high - low >= MOST_CASES:
@@ -329,7 +334,7 @@ def fresh(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit]:
 
 
 def _fresh_bits(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit]:
-    """Variables for the lowest bits, up to the highest in which integers of the range differ."""
+    """Create variables for the low bits that vary within the range. The higher bits are constants."""
     size = binary.width(low, high)
     differing = size if low < 0 <= high else (low ^ high).bit_length()
     variables = [c.variable(f"{name} bit {place}") for place in range(differing)]
@@ -338,11 +343,11 @@ def _fresh_bits(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit
 
 
 def decode(values: Mapping[int, bool], number: Number) -> int:
-    """Which integer it is, by the values of the gates; a number without a meaning is our own fault."""
+    """Return the value of a number, given the values of the gates. Raises InternalError if it is undefined."""
     if isinstance(number, Bits):
-        *places, sign = (holds(values, bit) for bit in number.bits)
-        return sum(1 << place for place, bit in enumerate(places) if bit) - (sign << len(places))
-    found: list[int] = [value for value, lit in number.cases.items() if holds(values, lit)]
-    if len(found) != 1:
-        raise InternalError(f"an integer has {len(found)} values at once: {found}")
-    return found[0]
+        *magnitude, sign = (holds(values, bit) for bit in number.bits)
+        return sum(1 << place for place, bit in enumerate(magnitude) if bit) - (sign << len(magnitude))
+    matches: list[int] = [value for value, lit in number.cases.items() if holds(values, lit)]
+    if len(matches) != 1:
+        raise InternalError(f"an integer has {len(matches)} values at once: {matches}")
+    return matches[0]

@@ -1,7 +1,4 @@
-"""Converts Python values to symbolic values and back.
-
-`lift` gives the symbolic value of a Python value, `decode` the Python value under an assignment.
-"""
+"""Convert concrete Python values to symbolic values (`lift`), and back under an assignment (`decode`)."""
 
 from __future__ import annotations
 
@@ -43,12 +40,12 @@ from checker.proofs.symbolic.values import (
     Value,
 )
 
-# -- known values ---------------------------------------------------------------------------------
+# -- concrete values ------------------------------------------------------------------------------
 
 
 @lru_cache(maxsize=200_000)
 def lift(kind: FiniteType, value: Any) -> Value:
-    """The symbolic value of a known one."""
+    """Return the symbolic constant for a Python value."""
     match kind:
         case BoolType():
             return Truth(TRUE if value else FALSE)
@@ -71,7 +68,7 @@ def lift(kind: FiniteType, value: Any) -> Value:
 
 
 def _lift_option(kind: UnionType, value: Any) -> Value:
-    """A value of a union; its bounds do not matter here, for they may be left on the way."""
+    """Lift a value of a union type. Bounds are ignored, because intermediate values may exceed them."""
     place = option_of(kind, value)
     return Union(
         tuple(
@@ -82,7 +79,7 @@ def _lift_option(kind: UnionType, value: Any) -> Value:
 
 
 def option_of(kind: UnionType, value: Any) -> int:
-    """Which option a value belongs to, whether or not it is within its bounds."""
+    """Return the index of the union option that a value belongs to, ignoring bounds."""
     for place, option in enumerate(kind.options):
         fault = option.fault(value)
         if fault is None or fault.bound:
@@ -92,14 +89,14 @@ def option_of(kind: UnionType, value: Any) -> int:
 
 @lru_cache(maxsize=10_000)
 def members(kind: FiniteType) -> tuple[Any, ...]:
-    """All values of a type, of which there must not be too many."""
+    """Return all values of a type. Raises `TooLarge` if there are too many to enumerate."""
     if countable(kind) > 100_000:
         raise TooLarge(f"{kind} has more than 100,000 values, which would have to be listed")
     return tuple(kind.members())
 
 
 def countable(kind: FiniteType) -> int:
-    """How many values a type has; a very large number where that is unknown."""
+    """Return the number of values of a type, or a very large number if it is unbounded."""
     try:
         return kind.count()
     except OverflowError:
@@ -110,7 +107,7 @@ def countable(kind: FiniteType) -> int:
 
 
 def decode(values: Mapping[int, bool], kind: FiniteType, value: Value) -> Any:
-    """The Python value where the gates (all of `lits_of(value)`) have these values."""
+    """Return the Python value of a symbolic value. `values` must cover every literal in `lits_of(value)`."""
     match value:
         case Truth(lit):
             return holds(values, lit)
@@ -131,31 +128,35 @@ def decode(values: Mapping[int, bool], kind: FiniteType, value: Value) -> Any:
             item = cast(SeqType, kind).item
             return tuple(decode(values, item, held) for lit, held in entries if holds(values, lit))
         case Table(held):
-            of = cast(MapType, kind)
-            keys = members(of.key)
-            return Map({key: decode(values, of.value, each) for key, each in zip(keys, held, strict=True)})
+            map_type = cast(MapType, kind)
+            keys = members(map_type.key)
+            return Map(
+                {key: decode(values, map_type.value, each) for key, each in zip(keys, held, strict=True)}
+            )
         case SetOf(known, loose):
             item = cast(SetType, kind).item
-            some = [member for member, lit in known.items() if holds(values, lit)]
+            present = [member for member, lit in known.items() if holds(values, lit)]
             return frozenset(
-                [*some, *(decode(values, item, held) for lit, held in loose if holds(values, lit))]
+                [*present, *(decode(values, item, held) for lit, held in loose if holds(values, lit))]
             )
         case BagOf():
             return _decode_bag(values, cast(BagType, kind), value)
         case _:
-            raise ValueError("what is nowhere has no value")
+            raise ValueError("cannot decode an undefined value")
 
 
 def _decode_product(values: Mapping[int, bool], kind: FiniteType, parts: tuple[Value, ...]) -> Any:
     if isinstance(kind, TupleType):
         return tuple(decode(values, item, part) for item, part in zip(kind.items, parts, strict=True))
     record = cast(RecordType, kind)
-    held = [decode(values, field, part) for (_, field), part in zip(record.fields, parts, strict=True)]
-    return build(record, held)
+    field_values = [
+        decode(values, field, part) for (_, field), part in zip(record.fields, parts, strict=True)
+    ]
+    return build(record, field_values)
 
 
 def build(record: RecordType, values: Iterable[Any]) -> Any:
-    """A record of a class, from its fields in order."""
+    """Construct a record from its field values in declaration order."""
     names = [attribute.alias for attribute in attrs.fields(record.cls)]
     return record.cls(**dict(zip(cast(list[str], names), values, strict=True)))
 
@@ -173,7 +174,7 @@ def _decode_bag(values: Mapping[int, bool], kind: BagType, bag: BagOf) -> Any:
 
 
 def lits_of(value: Value) -> Iterator[Lit]:
-    """Every condition in a value."""
+    """Yield every literal that occurs in a symbolic value."""
     match value:
         case Truth(lit):
             yield lit

@@ -1,12 +1,11 @@
-"""The symbolic evaluator: what each node of the IR means for values that depend on truth values.
+"""The symbolic evaluator for IR expressions.
 
-`Machine.value` gives the symbolic value of an expression whose variables have symbolic values.  Where
-evaluating it is stuck, it has none: under which condition that happens is gathered in `Machine.stuck`, and
-whatever the value says there means nothing.  `Machine.path` is the condition under which the expression is
-evaluated at all, so that a division behind a test for zero is never stuck.
+`Evaluator.value` returns the symbolic value of an expression. Evaluation is *stuck* where the Python code
+would raise. `Evaluator.stuck` accumulates the condition for that, and the value is unspecified under it.
+`Evaluator.path` is the current path condition, so a division guarded by a test for zero is never stuck.
 
-The rows are in `scalars`, `collections` and `ranging`; a test fails while one is missing.  Models, states
-and solvers are unknown here.
+The handlers for the node classes are in `scalars`, `collections` and `iteration`; a test checks that none is
+missing.
 """
 
 from __future__ import annotations
@@ -25,36 +24,36 @@ Row = Callable[["Machine", Any, Environment], Value]
 
 
 class Machine:
-    """Evaluates the expressions of one program over one circuit."""
+    """Evaluates the expressions of one program into gates of one circuit."""
 
-    def __init__(self, program: Program, circuit: Circuit, rows: dict[type[Any], Row]) -> None:
+    def __init__(self, program: Program, circuit: Circuit, handlers: dict[type[Any], Row]) -> None:
         self.circuit = circuit
         self.constants = {name: (kind, value) for name, kind, value in program.constants}
         self.functions = {function.name: function for function in program.functions}
         self.path: Lit = TRUE
         self.stuck: Lit = FALSE
-        self._rows = rows
-        self._called: dict[tuple[str, tuple[Value, ...]], tuple[Value, Lit]] = {}
+        self._handlers = handlers
+        self._call_cache: dict[tuple[str, tuple[Value, ...]], tuple[Value, Lit]] = {}
 
     def value(self, node: Expr, env: Environment) -> Value:
-        """The value of an expression; `NOWHERE` where nothing evaluates it."""
+        """Return the value of an expression, or `UNDEFINED` if the path condition is false."""
         if self.path == FALSE:
             return NOWHERE
-        return self._rows[type(node)](self, node, env)
+        return self._handlers[type(node)](self, node, env)
 
     def truth(self, node: Expr, env: Environment) -> Lit:
-        """The condition under which an expression holds; false where it is stuck."""
-        found = self.value(node, env)
-        return found.lit if isinstance(found, Truth) else FALSE
+        """Return the literal for a Boolean expression; FALSE if its value is undefined."""
+        result = self.value(node, env)
+        return result.lit if isinstance(result, Truth) else FALSE
 
     def under(self, condition: Lit, node: Expr, env: Environment) -> Value:
-        """The value of an expression that is evaluated only where the condition holds."""
+        """Evaluate an expression with `condition` added to the path condition."""
         with self.where(condition):
             return self.value(node, env)
 
     @contextmanager
     def where(self, condition: Lit) -> Iterator[None]:
-        """What is evaluated here is evaluated only where the condition holds."""
+        """Add `condition` to the path condition for the duration of the block."""
         before = self.path
         self.path = self.circuit.both(before, condition)
         try:
@@ -63,24 +62,26 @@ class Machine:
             self.path = before
 
     def fail(self, condition: Lit) -> None:
-        """Note that the evaluation is stuck where the condition holds."""
+        """Record that evaluation is stuck when both the path condition and `condition` hold."""
         self.stuck = self.circuit.either(self.stuck, self.circuit.both(self.path, condition))
 
     def call(self, function: str, arguments: tuple[Value, ...]) -> Value:
-        """What a function returns; the same call is evaluated once, for any path."""
+        """Return the result of a function call. Results are cached by arguments, independently of the path
+        condition.
+        """
         if any(isinstance(argument, Nowhere) for argument in arguments):
             return NOWHERE
-        found = self._called.get((function, arguments))
-        if found is None:
+        result = self._call_cache.get((function, arguments))
+        if result is None:
             definition = self.functions[function]
             names = [parameter.name for parameter in definition.parameters]
-            found = self.alone(definition.body, dict(zip(names, arguments, strict=True)))
-            self._called[function, arguments] = found
-        self.fail(found[1])
-        return found[0]
+            result = self.alone(definition.body, dict(zip(names, arguments, strict=True)))
+            self._call_cache[function, arguments] = result
+        self.fail(result[1])
+        return result[0]
 
     def alone(self, node: Expr, env: Environment) -> tuple[Value, Lit]:
-        """The value of an expression evaluated by itself, and where that is stuck."""
+        """Evaluate an expression under a true path condition. Return its value and its own stuck condition."""
         path, stuck = self.path, self.stuck
         self.path, self.stuck = TRUE, FALSE
         try:

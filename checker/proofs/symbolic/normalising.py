@@ -1,8 +1,8 @@
-"""Symbolic values in the shape in which new ones are made: as few items and symbolic members as bounds allow.
+"""Normalise a symbolic value to the layout of a fresh value, with no more slots than its type's bounds allow.
 
-Evaluating an action leaves one symbolic member for each message that it may send in each of its branches,
-though few can be under way at once.  Putting those that are there into as many places as the type allows
-keeps what is said about the next state small.  Only for values within their bounds: what is beyond is cut.
+Evaluating an action leaves one symbolic member for every message that any branch may send, although few can
+be in flight at once. Compacting the present members into the type's slots keeps formulas about the next state
+small. This is only valid for values within their bounds: any excess is truncated.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ from checker.proofs.symbolic.values import BagOf, Number, Product, Seq, SetOf, T
 ZERO = integers.constant(0)
 
 Copies = tuple[Value, Number]
-"""A member of a bag, and how many copies of it."""
+"""A bag member and its count."""
 
 
 def tidied(c: Circuit, kind: FiniteType, value: Value) -> Value:
-    """An equal value, for values that keep the bounds of their type."""
+    """Return an equal value in normal form. The value must be within the bounds of its type."""
     row = ROWS.get(type(value))
     return value if row is None else row(c, kind, value)
 
@@ -73,9 +73,11 @@ def _set(c: Circuit, kind: SetType, value: SetOf) -> Value:
     return SetOf({}, slots)
 
 
-def _into_places(c: Circuit, entries: list[tuple[Lit, Value]], most: int) -> tuple[tuple[Lit, Value], ...]:
+def _into_places(
+    c: Circuit, entries: list[tuple[Lit, Value]], capacity: int
+) -> tuple[tuple[Lit, Value], ...]:
     return densified(c, Seq(tuple(entry for entry in entries if entry[0] != FALSE), dense=False)).entries[
-        :most
+        :capacity
     ]
 
 
@@ -87,43 +89,45 @@ def _bag(c: Circuit, kind: BagType, value: BagOf) -> Value:
         return _listed(c, kind, value, loose) if loose else value
     if kind.capacity is None:
         return value
-    some = [*((lift(kind.item, item), copies) for item, copies in value.known.items()), *loose.items()]
-    slots = _merged(c, kind.item, _placed(c, some)[: kind.capacity])
+    entries = [*((lift(kind.item, item), copies) for item, copies in value.known.items()), *loose.items()]
+    slots = _merged(c, kind.item, _placed(c, entries)[: kind.capacity])
     return BagOf({}, tuple(slots), tidy=True)
 
 
-def _placed(c: Circuit, some: list[Copies]) -> list[Copies]:
-    """The same members, with those that are there first."""
+def _placed(c: Circuit, counts: list[Copies]) -> list[Copies]:
+    """Compact the entries so that those with a non-zero count come first."""
     entries = tuple(
-        (-integers.equal(c, copies, ZERO), cast(Value, Product((held, copies)))) for held, copies in some
+        (-integers.equal(c, copies, ZERO), cast(Value, Product((held, copies)))) for held, copies in counts
     )
-    placed = densified(c, Seq(tuple(entry for entry in entries if entry[0] != FALSE), dense=len(entries) < 2))
+    compacted = densified(
+        c, Seq(tuple(entry for entry in entries if entry[0] != FALSE), dense=len(entries) < 2)
+    )
     slots = []
-    for lit, held in placed.entries:
+    for lit, held in compacted.entries:
         item, copies = cast(Product, held).parts
         slots.append((item, integers.total(c, [(lit, cast(Number, copies))])))
     return slots
 
 
 def _merged(c: Circuit, item: FiniteType, slots: list[Copies]) -> list[Copies]:
-    """The same copies of members that differ: those of a later place go to an earlier one that equals it."""
-    found, moved = list(slots), FALSE
-    for later in range(1, len(found)):
+    """Make the members distinct, by moving the copies in each slot to an earlier slot with an equal member."""
+    result, moved = list(slots), FALSE
+    for later in range(1, len(result)):
         for earlier in range(later):
-            held, copies = found[earlier]
-            other, more = found[later]
-            there = c.both(-integers.equal(c, copies, ZERO), -integers.equal(c, more, ZERO))
-            alike = c.both(there, equal(c, item, held, other))
-            if alike == FALSE:
+            member, copies = result[earlier]
+            other, more = result[later]
+            both_present = c.both(-integers.equal(c, copies, ZERO), -integers.equal(c, more, ZERO))
+            duplicate = c.both(both_present, equal(c, item, member, other))
+            if duplicate == FALSE:
                 continue
-            moved = c.either(moved, alike)
-            found[earlier] = held, integers.total(c, [(TRUE, copies), (alike, more)])
-            found[later] = other, integers.total(c, [(-alike, more)])
-    return found if moved == FALSE else _placed(c, found)
+            moved = c.either(moved, duplicate)
+            result[earlier] = member, integers.total(c, [(TRUE, copies), (duplicate, more)])
+            result[later] = other, integers.total(c, [(-duplicate, more)])
+    return result if moved == FALSE else _placed(c, result)
 
 
 def _listed(c: Circuit, kind: BagType, value: BagOf, loose: dict[Value, Any]) -> Value:
-    """A bag over a small universe, with a number of copies for each member that it may have."""
+    """Convert a bag over a small universe to one count per concrete member."""
     parts: dict[Any, list[tuple[Lit, Any]]] = {item: [(1, copies)] for item, copies in value.known.items()}
     for held, copies in loose.items():
         expanded = expand(c, kind.item, held, UNIVERSE)
@@ -131,7 +135,7 @@ def _listed(c: Circuit, kind: BagType, value: BagOf, loose: dict[Value, Any]) ->
             return value
         for item, lit in expanded.items():
             parts.setdefault(item, []).append((lit, copies))
-    counts = {item: integers.total(c, given) for item, given in parts.items()}
+    counts = {item: integers.total(c, summands) for item, summands in parts.items()}
     return BagOf({item: copies for item, copies in counts.items() if copies != ZERO})
 
 

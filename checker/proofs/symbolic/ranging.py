@@ -1,7 +1,7 @@
-"""Symbolic evaluation of quantifiers, comprehensions, aggregates and loops: all of them unrolled.
+"""Symbolic evaluation of quantifiers, comprehensions, aggregates and loops, by unrolling.
 
-A collection gives its possible items, each with the condition under which it is one.  What is evaluated
-for an item is evaluated under that condition.
+A collection yields its possible items, each with a presence condition. The body is evaluated for each item
+with that condition added to the path condition.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from checker.proofs.symbolic.values import (
 
 
 def items(c: Circuit, kind: FiniteType, collection: Value) -> list[tuple[Lit, Value]]:
-    """What a loop over a collection visits, each once: items with the condition that they are visited."""
+    """Return the items that a loop over a collection visits, each with the condition that it is visited."""
     match collection:
         case Seq(entries):
             return list(entries)
@@ -56,36 +56,36 @@ def items(c: Circuit, kind: FiniteType, collection: Value) -> list[tuple[Lit, Va
 
 
 def once(c: Circuit, item: FiniteType, collection: SetOf) -> list[tuple[Lit, Value]]:
-    """The members of a set, none of them twice."""
+    """Return the members of a set, with conditions that make each distinct value present at most once."""
     entries = entries_of(item, collection)
     if not collection.loose:
         return entries
     known = len(collection.known)
-    found, before = entries[:known], SetOf(collection.known)
+    distinct, earlier = entries[:known], SetOf(collection.known)
     for lit, held in collection.loose:
-        longer = SetOf(before.known, (*before.loose, (lit, held)))
-        alone = different(c, item, longer)
-        found.append((alone[-1] if len(alone) > len(different(c, item, before)) else FALSE, held))
-        before = longer
-    return [entry for entry in found if entry[0] != FALSE]
+        extended = SetOf(earlier.known, (*earlier.loose, (lit, held)))
+        lits = different(c, item, extended)
+        distinct.append((lits[-1] if len(lits) > len(different(c, item, earlier)) else FALSE, held))
+        earlier = extended
+    return [entry for entry in distinct if entry[0] != FALSE]
 
 
 def choices(
     m: Machine, qualifiers: tuple[Qualifier, ...], env: Environment
 ) -> closing[Generator[Lit, None, None]]:
-    """The same as `ranging`; the machine's path is what it was as soon as the caller leaves, even by raising."""
+    """Wrap `bind_qualifiers` in a context manager that restores the path condition even if the caller exits early."""
     return closing(ranging(m, qualifiers, env))
 
 
 def ranging(
-    m: Machine, qualifiers: tuple[Qualifier, ...], env: Environment, given: Lit = TRUE
+    m: Machine, qualifiers: tuple[Qualifier, ...], env: Environment, condition: Lit = TRUE
 ) -> Generator[Lit, None, None]:
-    """The condition of each choice that qualifiers range over, with its names in the environment.
+    """Yield the condition of each binding of the qualifiers, after storing that binding in `env`.
 
-    The machine's path is that of the choice while the caller looks at it.
+    While the caller handles a binding, the evaluator's path condition includes the binding's condition.
     """
     if not qualifiers:
-        yield given
+        yield condition
         return
     first, rest = qualifiers[0], qualifiers[1:]
     if isinstance(first, For):
@@ -97,114 +97,116 @@ def ranging(
                 continue
             env[first.name] = item
             with m.where(lit):
-                yield from ranging(m, rest, env, m.circuit.both(given, lit))
+                yield from ranging(m, rest, env, m.circuit.both(condition, lit))
         return
     if isinstance(first, Where):
         test = m.truth(first.test, env)
         if test != FALSE:
             with m.where(test):
-                yield from ranging(m, rest, env, m.circuit.both(given, test))
+                yield from ranging(m, rest, env, m.circuit.both(condition, test))
         return
     env[first.name] = m.value(first.value, env)
-    yield from ranging(m, rest, env, given)
+    yield from ranging(m, rest, env, condition)
 
 
 def _quantifier(m: Machine, node: nodes.Quantifier, env: Environment) -> Value:
-    """Asked for one choice after the other until one decides: what comes later is not stuck then."""
+    """Evaluate `all` or `any` with short-circuiting: items after the deciding one cannot make evaluation stuck."""
     c, forall = m.circuit, node.kind == "all"
-    going, before = TRUE, m.stuck
+    undecided, stuck = TRUE, m.stuck
     m.stuck = FALSE
-    with choices(m, node.qualifiers, env) as given_each:
-        for given in given_each:
+    with choices(m, node.qualifiers, env) as conditions:
+        for condition in conditions:
             body = m.truth(node.body, env)
-            before, m.stuck = _also(c, before, going, m.stuck), FALSE
-            going = c.both(going, c.implies(given, body) if forall else -c.both(given, body))
-            if going == FALSE:
+            stuck, m.stuck = _also(c, stuck, undecided, m.stuck), FALSE
+            undecided = c.both(undecided, c.implies(condition, body) if forall else -c.both(condition, body))
+            if undecided == FALSE:
                 break
-    m.stuck = _also(c, before, going, m.stuck)
-    return Truth(going if forall else -going)
+    m.stuck = _also(c, stuck, undecided, m.stuck)
+    return Truth(undecided if forall else -undecided)
 
 
-def _also(c: Circuit, before: Lit, going: Lit, stuck: Lit) -> Lit:
-    return c.either(before, c.both(going, stuck))
+def _also(c: Circuit, before: Lit, undecided: Lit, stuck: Lit) -> Lit:
+    return c.either(before, c.both(undecided, stuck))
 
 
 def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> Value:
     if isinstance(node.type, BagType):
         return _bag_comprehension(m, node, env)
-    c, found = m.circuit, []
-    with choices(m, node.qualifiers, env) as given_each:
-        for given in given_each:
+    c, elements = m.circuit, []
+    with choices(m, node.qualifiers, env) as conditions:
+        for condition in conditions:
             element = m.value(node.element, env)
             if not isinstance(element, Nowhere):
-                found.append((given, element))
+                elements.append((condition, element))
     if isinstance(node.type, SeqType):
-        return sequence(found)
-    return gather(c, item_of(node.type), found)
+        return sequence(elements)
+    return gather(c, item_of(node.type), elements)
 
 
 def _bag_comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> Value:
-    """Copies that are all made alike are made at once: what counts them is a number, and no range."""
+    """Build a bag, adding identical copies in one step instead of unrolling a range over them."""
     c, item, bag = m.circuit, item_of(node.type), BagOf({})
-    qualifiers, numbers = at_once(node)
-    with choices(m, qualifiers, env) as given_each:
-        for given in given_each:
+    qualifiers, count_names = at_once(node)
+    with choices(m, qualifiers, env) as conditions:
+        for condition in conditions:
             copies: Number = integers.constant(1)
-            for name in numbers:
+            for name in count_names:
                 copies = integers.multiply(c, copies, cast(Number, env[name]))
             element = m.value(node.element, env)
             if not isinstance(element, Nowhere):
-                bag = bags.added(c, item, bag, element, integers.total(c, [(given, copies)]))
+                bag = bags.added(c, item, bag, element, integers.total(c, [(condition, copies)]))
     return bag
 
 
 def at_once(node: nodes.Comprehension) -> tuple[tuple[Qualifier, ...], list[str]]:
-    """The qualifiers with the number of copies in place of each range over the copies in a bag whose name
-    nothing uses, as in `elements()`; and the names of these numbers."""
-    found: list[Qualifier] = []
-    numbers: list[str] = []
+    """Replace each unused loop over the copies of a bag member (as in `elements()`) by a binding of their count.
+
+    Returns the new qualifiers and the names of the counts.
+    """
+    qualifiers: list[Qualifier] = []
+    count_names: list[str] = []
     for place, qualifier in enumerate(node.qualifiers):
         match qualifier:
             case For(
-                name, nodes.Range(low=nodes.Literal(value=0) as none, high=nodes.CountOf() as copies, step=1)
+                name, nodes.Range(low=nodes.Literal(value=0) as zero, high=nodes.CountOf() as copies, step=1)
             ):
                 if name not in free(evolve(node, qualifiers=node.qualifiers[place + 1 :])):
-                    there = nodes.Less(none, nodes.Local(name, type=copies.type), strict=True, type=BOOL)
-                    found += [With(name, copies), Where(there)]
-                    numbers.append(name)
+                    non_empty = nodes.Less(zero, nodes.Local(name, type=copies.type), strict=True, type=BOOL)
+                    qualifiers += [With(name, copies), Where(non_empty)]
+                    count_names.append(name)
                     continue
-        found.append(qualifier)
-    return tuple(found), numbers
+        qualifiers.append(qualifier)
+    return tuple(qualifiers), count_names
 
 
 def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environment) -> Value:
     kind, c = cast(MapType, node.type), m.circuit
     keys = members(kind.key)
     options: list[list[tuple[Lit, Value]]] = [[] for _ in keys]
-    with choices(m, node.qualifiers, env) as given_each:
-        for given in given_each:
+    with choices(m, node.qualifiers, env) as conditions:
+        for condition in conditions:
             key = m.value(node.key, env)
             value = m.value(node.value, env)
             if isinstance(key, Nowhere):
                 continue
-            places = keyed(c, kind, key)
-            m.fail(-c.any(lit for _, lit in places))
-            for place, lit in places:
-                options[place].append((c.both(given, lit), value))
+            slots = keyed(c, kind, key)
+            m.fail(-c.any(lit for _, lit in slots))
+            for place, lit in slots:
+                options[place].append((c.both(condition, lit), value))
     values = []
-    for found in options:
-        m.fail(-c.any(lit for lit, _ in found))
-        values.append(_last(c, found))
+    for key_options in options:
+        m.fail(-c.any(lit for lit, _ in key_options))
+        values.append(_last(c, key_options))
     return NOWHERE if any(isinstance(value, Nowhere) for value in values) else Table(tuple(values))
 
 
 def _last(c: Circuit, options: list[tuple[Lit, Value]]) -> Value:
-    """Of the options whose conditions hold the last."""
-    after, alone = FALSE, []
+    """Select the last option whose condition holds."""
+    later_holds, exclusive = FALSE, []
     for lit, value in reversed(options):
-        alone.append((c.both(lit, -after), value))
-        after = c.either(after, lit)
-    return select(c, alone)
+        exclusive.append((c.both(lit, -later_holds), value))
+        later_holds = c.either(later_holds, lit)
+    return select(c, exclusive)
 
 
 def _aggregate(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
@@ -214,61 +216,64 @@ def _aggregate(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
     default = None if node.default is None else m.value(node.default, env)
     if isinstance(default, Nowhere):
         return NOWHERE
-    found = []
-    with choices(m, node.qualifiers, env) as given_each:
-        for given in given_each:
+    values = []
+    with choices(m, node.qualifiers, env) as conditions:
+        for condition in conditions:
             value = m.value(node.body, env)
             if not isinstance(value, Nowhere):
-                found.append((given, value))
+                values.append((condition, value))
     if node.which == "sum":
-        return integers.total(c, cast(list[tuple[Lit, Number]], found))
-    return _best(m, node, found, default)
+        return integers.total(c, cast(list[tuple[Lit, Number]], values))
+    return _best(m, node, values, default)
 
 
 def _best(
-    m: Machine, node: nodes.Aggregate, found: Sequence[tuple[Lit, Value]], default: Value | None
+    m: Machine, node: nodes.Aggregate, values: Sequence[tuple[Lit, Value]], default: Value | None
 ) -> Value:
-    """The least or greatest value, round by round."""
+    """Compute the minimum or maximum by folding over the possible values."""
     c, kind = m.circuit, cast(Any, node.body).type
-    there, best = FALSE, cast(Value, NOWHERE)
-    for lit, value in found:
-        if there == FALSE:
-            there, best = lit, value
+    non_empty, best = FALSE, cast(Value, NOWHERE)
+    for lit, value in values:
+        if non_empty == FALSE:
+            non_empty, best = lit, value
             continue
         pair = (value, best) if node.which == "min" else (best, value)
-        better = c.both(lit, c.either(-there, less(c, kind, *pair, strict=True)))
+        better = c.both(lit, c.either(-non_empty, less(c, kind, *pair, strict=True)))
         best = select(c, [(better, value), (-better, best)])
-        there = c.either(there, lit)
+        non_empty = c.either(non_empty, lit)
     if default is not None:
-        return select(c, [(there, best), (-there, default)])
-    m.fail(-there)
+        return select(c, [(non_empty, best), (-non_empty, default)])
+    m.fail(-non_empty)
     return best
 
 
 def _fold(m: Machine, node: nodes.Fold, env: Environment) -> Value:
     c = m.circuit
-    held = [m.value(value, env) for value in node.initial]
+    accumulators = [m.value(value, env) for value in node.initial]
     domain = m.value(node.domain, env)
     if isinstance(domain, Nowhere):
         return NOWHERE
-    going = TRUE
+    running = TRUE
     for lit, item in items(c, node.domain.type, domain):
-        round_ = c.both(going, lit)
-        env.update(zip(node.accumulators, held, strict=True))
+        iteration = c.both(running, lit)
+        env.update(zip(node.accumulators, accumulators, strict=True))
         if node.until is not None:
-            with m.where(round_):
+            with m.where(iteration):
                 stop = m.truth(node.until, env)
-            going = c.both(going, -c.both(round_, stop))
-            round_ = c.both(round_, -stop)
-        if c.both(m.path, round_) == FALSE:
+            running = c.both(running, -c.both(iteration, stop))
+            iteration = c.both(iteration, -stop)
+        if c.both(m.path, iteration) == FALSE:
             continue
         env[node.name] = item
-        after = m.under(round_, node.body, env)
+        after = m.under(iteration, node.body, env)
         if isinstance(after, Product):
-            held = [
-                select(c, [(round_, new), (-round_, old)]) for new, old in zip(after.parts, held, strict=True)
+            accumulators = [
+                select(c, [(iteration, new), (-iteration, old)])
+                for new, old in zip(after.parts, accumulators, strict=True)
             ]
-    return NOWHERE if any(isinstance(value, Nowhere) for value in held) else Product(tuple(held))
+    return (
+        NOWHERE if any(isinstance(value, Nowhere) for value in accumulators) else Product(tuple(accumulators))
+    )
 
 
 RANGING: dict[type[Any], Row] = {

@@ -1,4 +1,4 @@
-"""The table of the symbolic evaluator: one row for each class of expression."""
+"""The dispatch table of the symbolic evaluator: one handler for each class of IR expression."""
 
 from __future__ import annotations
 
@@ -15,5 +15,5 @@ ROWS: dict[type[Any], Row] = {**SCALARS, **COLLECTIONS, **RANGING}
 
 
 def machine(program: Program, circuit: Circuit) -> Machine:
-    """The evaluator of a program's expressions."""
+    """Create the symbolic evaluator for a program."""
     return Machine(program, circuit, ROWS)

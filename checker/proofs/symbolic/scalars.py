@@ -1,4 +1,4 @@
-"""Symbolic evaluation of atoms, control, truth values, integers, records, unions and tuples."""
+"""Symbolic evaluation of literals, variables, control flow, Booleans, integers, records, unions and tuples."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from checker.proofs.symbolic.machine import Environment, Machine, Row
 from checker.proofs.symbolic.strict import named, strict
 from checker.proofs.symbolic.values import NOWHERE, Nowhere, Number, Product, Truth, Union, Value
 
-# -- atoms and control ----------------------------------------------------------------------------
+# -- literals, names and control flow -------------------------------------------------------------
 
 
 def _literal(_: Machine, node: nodes.Literal, __: Environment) -> Value:
@@ -55,7 +55,7 @@ def _call(m: Machine, node: nodes.Call, env: Environment) -> Value:
     return m.call(node.function, tuple([m.value(argument, env) for argument in node.arguments]))
 
 
-# -- truth values and integers --------------------------------------------------------------------
+# -- Booleans and integers ---- --------------------------------------------------------------------
 
 
 def _not(_: Machine, __: nodes.Not, operand: Truth) -> Value:
@@ -71,15 +71,15 @@ def _or(m: Machine, node: nodes.Or, env: Environment) -> Value:
 
 
 def _until(m: Machine, operands: tuple[Expr, ...], env: Environment, *, stop: int) -> Value:
-    """Operands from left to right; each is evaluated only where none before it was `stop`."""
-    going = TRUE
+    """Evaluate `and` or `or` from left to right, short-circuiting at the first operand that equals `stop`."""
+    undecided = TRUE
     for operand in operands:
-        with m.where(going):
+        with m.where(undecided):
             lit = m.truth(operand, env)
-        going = m.circuit.both(going, -lit if stop == TRUE else lit)
-        if going == FALSE:
+        undecided = m.circuit.both(undecided, -lit if stop == TRUE else lit)
+        if undecided == FALSE:
             break
-    return Truth(-going if stop == TRUE else going)
+    return Truth(-undecided if stop == TRUE else undecided)
 
 
 def _equal(m: Machine, node: nodes.Equal, left: Value, right: Value) -> Value:
@@ -99,9 +99,9 @@ def _arithmetic(m: Machine, node: nodes.Arithmetic, left: Number, right: Number)
         case "*":
             return integers.multiply(m.circuit, left, right)
     partial = {"//": integers.floor_divide, "%": integers.modulo, "**": integers.power}[node.operator]
-    found, stuck = partial(m.circuit, left, right)
+    result, stuck = partial(m.circuit, left, right)
     m.fail(stuck)
-    return NOWHERE if stuck == TRUE else found
+    return NOWHERE if stuck == TRUE else result
 
 
 def _extreme(m: Machine, node: nodes.Extreme, *operands: Value) -> Value:
@@ -126,7 +126,7 @@ def _field(_: Machine, node: nodes.Field, record: Product) -> Value:
 
 
 def place_of(kind: Any, name: str) -> int:
-    """Which field of a record has a name."""
+    """Return the index of a record's field."""
     return [field for field, _ in cast(RecordType, kind).fields].index(name)
 
 

@@ -1,4 +1,4 @@
-"""Sets from conditions and members."""
+"""Build a symbolic set from members and their presence conditions."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from checker.proofs.symbolic.expanding import expand
 from checker.proofs.symbolic.values import SetOf, Value
 
 EXPANDED = 256
-"""A symbolic member that may be so many Python values becomes these, each with its condition."""
+"""A symbolic member with at most this many possible values is expanded into concrete members."""
 
 
 def gather(
@@ -20,7 +20,7 @@ def gather(
     entries: Iterable[tuple[Lit, Value]],
     tables: Sequence[dict[Any, Lit]] = (),
 ) -> SetOf:
-    """The set of some members, and of the members in some tables, each present where its condition holds."""
+    """Build a set from (condition, symbolic member) entries and from tables of concrete members with conditions."""
     known: dict[Any, list[Lit]] = {}
     loose: dict[Value, Lit] = {}
     for table in tables:
@@ -35,5 +35,5 @@ def gather(
             continue
         for value, condition in expanded.items():
             known.setdefault(value, []).append(c.both(lit, condition))
-    table = {value: found for value, lits in known.items() if (found := c.any(lits)) != FALSE}
+    table = {value: present for value, lits in known.items() if (present := c.any(lits)) != FALSE}
     return SetOf(table, tuple((lit, member) for member, lit in loose.items()))

@@ -1,4 +1,4 @@
-"""Evaluation rules for strict nodes, which evaluate all operands first and are undefined if an operand is undefined."""
+"""Handlers for strict nodes, which evaluate all operands first and are undefined if any operand is."""
 
 from __future__ import annotations
 
@@ -10,29 +10,29 @@ from checker.proofs.symbolic.machine import Environment, Machine, Row
 from checker.proofs.symbolic.values import NOWHERE, Nowhere, Value
 
 Operation = Callable[..., Value]
-"""From the machine, the node and the values of the operands to the node's value."""
+"""Computes a node's value from the evaluator, the node and the values of its operands."""
 
 
 def strict(operands: Callable[[Any], tuple[Expr | None, ...]], operation: Operation) -> Row:
-    """A row that evaluates the operands in order, an operand that is None to None."""
+    """Return a handler that evaluates the operands in order and applies the operation. Absent operands stay None."""
 
-    def row(m: Machine, node: Any, env: Environment) -> Value:
+    def handler(m: Machine, node: Any, env: Environment) -> Value:
         values = [None if operand is None else m.value(operand, env) for operand in operands(node)]
         if any(isinstance(value, Nowhere) for value in values):
             return NOWHERE
         return operation(m, node, *values)
 
-    return row
+    return handler
 
 
 def named(*names: str) -> Callable[[Any], tuple[Expr | None, ...]]:
-    """The operands in these fields of a node; a field that holds several gives each of them."""
+    """Return a function that reads a node's operands from the named fields, flattening tuples."""
 
     def operands(node: Any) -> tuple[Expr | None, ...]:
-        found: list[Expr | None] = []
+        exprs: list[Expr | None] = []
         for name in names:
-            held = getattr(node, name)
-            found.extend(held if isinstance(held, tuple) else [held])
-        return tuple(found)
+            value = getattr(node, name)
+            exprs.extend(value if isinstance(value, tuple) else [value])
+        return tuple(exprs)
 
     return operands

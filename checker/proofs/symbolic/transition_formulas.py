@@ -1,8 +1,8 @@
-"""A program as formulas: states with variables in them, what an action makes of them, what holds of them.
+"""Encode a program's states, actions and predicates as circuit formulas.
 
-A `Step` is one action with its choices as variables: where `taken` holds, it leads to `successor`.  All
-nondeterminism lies in the choices, so a successor is a function of state and choices, and no second copy of
-the state is needed to speak about it.  Solvers and proof methods are unknown here.
+A `Step` encodes one action with its parameters as variables: when `taken` holds, it leads to `successor`. All
+nondeterminism is in the parameters, so the successor is a function of the state and the parameters, and needs
+no second copy of the state variables.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ from checker.proofs.symbolic.tying import tied
 from checker.proofs.symbolic.values import NOWHERE, Nowhere, SetOf, Truth, Union, Value
 
 CHOICES = 20_000
-"""The most ways to choose an action's parameters that are listed when all are asked about."""
+"""Maximum number of parameter combinations that are enumerated to decide whether an action is enabled."""
 
 
 @frozen
 class Unknown:
-    """A state with variables in it, and the condition under which they make sense."""
+    """An unconstrained symbolic state, and the condition that its variables encode a well-typed state."""
 
     value: Value
     valid: Lit
@@ -41,11 +41,11 @@ class Unknown:
 
 @frozen
 class Step:
-    """An action, or a source of initial states, for any choice of its parameters.
+    """An action or an initialiser, with symbolic parameters.
 
-    `stuck` says where evaluating it raises; `taken` that the choices make sense and it leads to `outcome`,
-    whatever its bounds; `within` that this keeps the bounds of its types.  Where it does, `successor` is the
-    same state, tidied up.
+    `stuck` is the condition that evaluation raises. `taken` is the condition that the parameters are valid
+    and the step leads to `outcome`, which may exceed its bounds. `within` is the condition that `outcome` is
+    within the bounds of its types, in which case `successor` is the same state in normal form.
     """
 
     name: str
@@ -59,14 +59,14 @@ class Step:
 
 @frozen
 class Question:
-    """A predicate of some states: where it holds, and where evaluating it raises."""
+    """An encoded predicate: the condition that it holds, and the condition that evaluating it raises."""
 
     holds: Lit
     stuck: Lit
 
 
 class SymbolicModel:
-    """The formulas of one program, all over one circuit."""
+    """Encodes the states, steps and predicates of one program in a shared circuit."""
 
     def __init__(
         self, program: ir.Program, limit: int = 20_000_000, poll: Callable[[], str] = lambda: ""
@@ -78,42 +78,42 @@ class SymbolicModel:
     # -- states --
 
     def unknown(self, name: str = "") -> Unknown:
-        """A state of which nothing is known but its type; variables are named after its fields."""
+        """Create an unconstrained state, with variables named after its fields."""
         value, valid = fresh(self.circuit, self.program.state, name)
         return Unknown(value, valid)
 
     def known(self, state: Any) -> Value:
-        """A state that is known altogether."""
+        """Lift a concrete state to a symbolic one."""
         return lift(self.program.state, state)
 
     def same(self, left: Value, right: Value) -> Lit:
-        """Whether two states are equal."""
+        """Return the condition that two states are equal."""
         return equal(self.circuit, self.program.state, left, right)
 
     def becomes(self, new: Value, successor: Value) -> Lit:
-        """A condition that makes a state of new variables a step's successor, where that is within bounds."""
+        """Return a constraint that makes a fresh state equal to a successor that is within its bounds."""
         return tied(self.circuit, self.program.state, new, successor)
 
     def within(self, state: Value) -> Lit:
-        """Whether a state keeps the bounds of its types."""
+        """Return the condition that a state is within the bounds of its types."""
         return within(self.circuit, self.program.state, state)
 
     # -- steps --
 
     def initial(self, name: str = "") -> Iterator[Step]:
-        """The sources of initial states."""
+        """Yield a symbolic step for each initialiser."""
         for transition in self.program.initial:
             yield self.step(transition, None, name)
 
     def steps(self, state: Value, name: str = "") -> Iterator[Step]:
-        """What each action makes of a state."""
+        """Yield a symbolic step from `state` for each action."""
         for action in self.program.actions:
             yield self.step(action, state, name)
 
     def step(self, transition: ir.Transition, state: Value | None, name: str = "") -> Step:
-        """One action in a state; variables of its choices begin with `name`."""
+        """Encode one action from a state. `name` prefixes the names of its parameter variables."""
         m, c = self.machine, self.circuit
-        before, m.path, m.stuck = (m.path, m.stuck), TRUE, FALSE
+        saved, m.path, m.stuck = (m.path, m.stuck), TRUE, FALSE
         env: Environment = {} if transition.state is None else {transition.state: cast(Value, state)}
         choices: list[tuple[ir.Choice, Value]] = []
         possible = self._guards(transition, 0, env)
@@ -124,25 +124,25 @@ class SymbolicModel:
             choices.append((choice, value))
             possible = c.both(possible, valid)
             possible = c.both(possible, self._guards(transition, place, env, possible))
-        found = m.under(possible, transition.body, env)
-        stuck, (m.path, m.stuck) = m.stuck, before
-        taken, outcome = _some(found, transition.body.type)
+        result = m.under(possible, transition.body, env)
+        stuck, (m.path, m.stuck) = m.stuck, saved
+        taken, outcome = _some(result, transition.body.type)
         taken = c.all((possible, taken, -stuck))
         if taken == FALSE:
             return Step(transition.name, tuple(choices), stuck, FALSE, NOWHERE, NOWHERE, TRUE)
         successor = tidied(c, self.program.state, outcome)
         return Step(transition.name, tuple(choices), stuck, taken, outcome, successor, self.within(outcome))
 
-    def _guards(self, transition: ir.Transition, place: int, env: Environment, given: Lit = TRUE) -> Lit:
-        m, found = self.machine, TRUE
+    def _guards(self, transition: ir.Transition, place: int, env: Environment, path: Lit = TRUE) -> Lit:
+        m, passed = self.machine, TRUE
         for after, guard in transition.guards:
             if after == place:
-                with m.where(self.circuit.both(given, found)):
-                    found = self.circuit.both(found, m.truth(guard, env))
-        return found
+                with m.where(self.circuit.both(path, passed)):
+                    passed = self.circuit.both(passed, m.truth(guard, env))
+        return passed
 
     def _chosen(self, choice: ir.Choice, env: Environment, name: str) -> tuple[Value, Lit]:
-        """A new value for a choice, and the condition under which it may be chosen."""
+        """Return a fresh value for a parameter, and the condition that the value is in the parameter's domain."""
         m, c = self.machine, self.circuit
         if choice.domain is None:
             return fresh(c, choice.type, name)
@@ -154,11 +154,11 @@ class SymbolicModel:
         m.fail(c.any(c.both(lit, -within(c, kind, held)) for lit, held in entries))
         if choice.subsets:
             return self._subset(entries, kind, name)
-        marks = [f"#{place} {label}" for place, label in enumerate(labels(kind, domain, len(entries)), 1)]
-        chosen, valid = one_of(c, marks, name)
-        pairs = list(zip(chosen.cases.values(), entries, strict=True))
-        there = c.all(c.implies(lit, present) for lit, (present, _) in pairs)
-        return select(c, [(lit, held) for lit, (_, held) in pairs]), c.both(valid, there)
+        options = [f"#{place} {label}" for place, label in enumerate(labels(kind, domain, len(entries)), 1)]
+        selector, valid = one_of(c, options, name)
+        pairs = list(zip(selector.cases.values(), entries, strict=True))
+        in_domain = c.all(c.implies(lit, present) for lit, (present, _) in pairs)
+        return select(c, [(lit, held) for lit, (_, held) in pairs]), c.both(valid, in_domain)
 
     def _subset(self, entries: list[tuple[Lit, Value]], kind: FiniteType, name: str) -> tuple[Value, Lit]:
         c = self.circuit
@@ -168,13 +168,13 @@ class SymbolicModel:
         ]
         return gather(c, kind, chosen), TRUE
 
-    # -- every choice at once --
+    # -- enabledness --
 
     def deadlock(self, state: Value) -> tuple[Lit, str]:
-        """Whether a state that is not final has no successor, as far as all choices can be tried.
+        """Return the condition that a state is not final and has no successor, and a caveat.
 
-        The text is empty, or says why some could not be: then the condition may hold where one of them leads
-        on, and only that it cannot hold means something.
+        The caveat names the actions with too many parameter combinations to enumerate. If it is not empty,
+        the condition is an over-approximation, and only "unsat" is conclusive.
         """
         stopped = -self.circuit.any(self.ask(part, state).holds for part in self.program.final)
         untried = []
@@ -188,50 +188,52 @@ class SymbolicModel:
         return stopped, "; ".join(untried)
 
     def enabled(self, action: ir.Transition, state: Value) -> Lit:
-        """Whether an action has a successor in a state, for some choice: of a fault one within bounds, of others any.
+        """Return the condition that an action has a successor in a state. For a fault, it must be within the bounds.
 
-        The choices are tried one by one; raises `TooLarge` where they are too many.  A choice for which
-        anything raises has no successor.
+        Parameter values are enumerated, and those for which evaluation raises do not count. Raises `TooLarge`
+        if there are too many.
         """
         budget = [CHOICES]
         env: Environment = {cast(str, action.state): state}
-        m, before = self.machine, (self.machine.path, self.machine.stuck)
+        m, saved = self.machine, (self.machine.path, self.machine.stuck)
         m.path, m.stuck = TRUE, FALSE
         try:
             return self._tried(action, 0, env, TRUE, budget)
         finally:
-            m.path, m.stuck = before
+            m.path, m.stuck = saved
 
     def _tried(
-        self, action: ir.Transition, place: int, env: Environment, given: Lit, budget: list[int]
+        self, action: ir.Transition, place: int, env: Environment, path: Lit, budget: list[int]
     ) -> Lit:
         m, c = self.machine, self.circuit
         m.stuck = FALSE
-        passed = self._guards(action, place, env, given)
-        given = c.all((given, passed, -m.stuck))
-        if given == FALSE:
+        passed = self._guards(action, place, env, path)
+        path = c.all((path, passed, -m.stuck))
+        if path == FALSE:
             return FALSE
         if place == len(action.choices):
             budget[0] -= 1
             if budget[0] < 0:
                 raise TooLarge(f"`{action.name}` has more than {CHOICES:,} choices to be tried")
-            found, outcome = _some(m.under(given, action.body, env), action.body.type)
-            found = c.all((given, found, -m.stuck))
-            return self._kept(found, outcome) if action.fault else found
+            taken, outcome = _some(m.under(path, action.body, env), action.body.type)
+            taken = c.all((path, taken, -m.stuck))
+            return self._kept(taken, outcome) if action.fault else taken
         choice = action.choices[place]
-        with m.where(given):
+        with m.where(path):
             options = self._options(choice, env)
-        given = c.both(given, -m.stuck)
-        found_any = FALSE
+        path = c.both(path, -m.stuck)
+        enabled = FALSE
         for lit, value in options:
             env[choice.name] = value
-            found_any = c.either(found_any, self._tried(action, place + 1, env, c.both(given, lit), budget))
-            if found_any == TRUE:
+            enabled = c.either(enabled, self._tried(action, place + 1, env, c.both(path, lit), budget))
+            if enabled == TRUE:
                 break
-        return found_any
+        return enabled
 
     def _kept(self, taken: Lit, outcome: Value) -> Lit:
-        """Where a step is taken that stays within the bounds of the state's types and the boundary."""
+        """Return the condition that a step is taken and stays within the boundary and the bounds of the
+        state's types.
+        """
         if taken == FALSE:
             return FALSE
         successor = tidied(self.circuit, self.program.state, outcome)
@@ -249,74 +251,76 @@ class SymbolicModel:
             return entries
         if 1 << len(entries) > CHOICES:
             raise TooLarge(f"`{choice.name}` may be any subset of {len(entries)} items")
-        found: list[tuple[Lit, list[tuple[Lit, Value]]]] = [(TRUE, [])]
+        subsets: list[tuple[Lit, list[tuple[Lit, Value]]]] = [(TRUE, [])]
         for lit, held in entries:
-            found += [(c.both(given, lit), [*chosen, (TRUE, held)]) for given, chosen in found]
-        return [(given, gather(c, item_kind(choice), chosen)) for given, chosen in found]
+            subsets += [(c.both(condition, lit), [*chosen, (TRUE, held)]) for condition, chosen in subsets]
+        return [(condition, gather(c, item_kind(choice), chosen)) for condition, chosen in subsets]
 
     # -- predicates --
 
     def ask(self, predicate: ir.Predicate, *states: Value) -> Question:
-        """Where a predicate holds of some states."""
+        """Encode a predicate over the given states."""
         env = dict(zip(predicate.states, states, strict=True))
-        found, stuck = self.machine.alone(predicate.body, env)
-        lit = found.lit if isinstance(found, Truth) else FALSE
+        value, stuck = self.machine.alone(predicate.body, env)
+        lit = value.lit if isinstance(value, Truth) else FALSE
         return Question(self.circuit.both(lit, -stuck), stuck)
 
     def violates(self, predicate: ir.Predicate, before: Value, after: Value) -> Lit:
-        """Whether a step violates a step property, or its successor an invariant.  A step must change something."""
+        """Return the condition that a non-stuttering step violates a step property, or that `after` violates
+        an invariant.
+        """
         if predicate.kind != "step":
             return -self.ask(predicate, after).holds
         return self.circuit.both(-self.same(before, after), -self.ask(predicate, before, after).holds)
 
     def violates_out_of_bounds(self, predicate: ir.Predicate, before: Value, step: Step) -> Lit:
-        """Whether a step is taken to a state that exceeds the bounds of its types, and violates a predicate."""
+        """Return the condition that a step exceeds the bounds of the state's types and violates the predicate."""
         exceeds = self.circuit.both(step.taken, -step.within)
         if exceeds == FALSE:
             return FALSE
         return self.circuit.both(exceeds, self.violates(predicate, before, step.outcome))
 
     def inside(self, state: Value) -> Lit:
-        """Whether a state lies within the boundary, so that actions are taken from it."""
+        """Return the condition that a state is within the boundary. Only such states have successors."""
         return self.circuit.all(self.ask(part, state).holds for part in self.program.boundary)
 
-    # -- answers --
+    # -- decoding --
 
     def decoded(self, assignment: Mapping[int, bool], kind: FiniteType, value: Value) -> Any:
-        """The Python value of a symbolic one, given the truth of the variables."""
+        """Return the Python value of a symbolic value under an assignment."""
         return decode(self.circuit.evaluate(assignment, lits_of(value)), kind, value)
 
     def state(self, assignment: Mapping[int, bool], value: Value) -> Any:
-        """The Python state of a symbolic one, given the truth of the variables."""
+        """Return the Python state for a symbolic state under an assignment."""
         return self.decoded(assignment, self.program.state, value)
 
     def arguments(self, assignment: Mapping[int, bool], step: Step) -> tuple[Any, ...]:
-        """The Python values that a step's choices have, given the truth of the variables."""
+        """Return the Python values of a step's parameters under an assignment."""
         return tuple(self.decoded(assignment, choice.type, value) for choice, value in step.choices)
 
     def true(self, assignment: Mapping[int, bool], lit: Lit) -> bool:
-        """Whether a condition holds, given the truth of the variables."""
+        """Evaluate a literal under an assignment."""
         return holds(self.circuit.evaluate(assignment, [lit]), lit)
 
 
 def item_kind(choice: ir.Choice) -> FiniteType:
-    """The type of what a choice ranges over."""
+    """Return the item type of a parameter's domain."""
     return choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
 
 
-def labels(kind: FiniteType, domain: Value, number: int) -> list[str]:
-    """Names of the items of a domain: what they are, where that is known."""
+def labels(kind: FiniteType, domain: Value, count: int) -> list[str]:
+    """Return a label for each item of a domain: its value if that is concrete, otherwise an empty string."""
     if isinstance(domain, SetOf) and not domain.loose:
         return [shown(value) for value in domain.known]
-    return [""] * number
+    return [""] * count
 
 
-def _some(found: Value, kind: FiniteType) -> tuple[Lit, Value]:
-    """Whether a value that may be None is not, and what it then is."""
-    if isinstance(found, Nowhere):
+def _some(value: Value, kind: FiniteType) -> tuple[Lit, Value]:
+    """Unwrap an optional value. Return the condition that it is not None, and the value in that case."""
+    if isinstance(value, Nowhere):
         return FALSE, NOWHERE
-    if not isinstance(found, Union):
-        return (FALSE, NOWHERE) if isinstance(kind, NoneType) else (TRUE, found)
+    if not isinstance(value, Union):
+        return (FALSE, NOWHERE) if isinstance(kind, NoneType) else (TRUE, value)
     options = cast(UnionType, kind).options
     place = next(at for at, option in enumerate(options) if not isinstance(option, NoneType))
-    return found.options[place]
+    return value.options[place]

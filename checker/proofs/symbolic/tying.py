@@ -1,9 +1,9 @@
-"""Builds the constraints that make a fresh symbolic value equal to a given value.
+"""Build the constraints that make a fresh symbolic value equal to a given value.
 
-A condition for equality may be asked for in both directions, and then every way to write down equal values
-counts.  A new value is under nobody's control but the tie's: part by part and place by place is enough, and
-much less to say.  It needs each given value to be one that the new one can be written as: whatever `tidied`
-makes, of a value within its bounds.
+General equality may be negated, so it must recognise every encoding of equal values. A fresh value is
+constrained only by its binding, so matching it slot by slot is enough and gives a much smaller formula. The
+given value must fit the layout of the fresh one, which holds for the result of `normalise` on a value within
+its bounds.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from checker.proofs.symbolic.values import BagOf, Cases, Product, Seq, Table, Un
 
 
 def tied(c: Circuit, kind: FiniteType, new: Value, given: Value) -> Lit:
-    """A condition that makes a new value of a type equal to a given one, and can be met."""
+    """Return a satisfiable constraint that makes the fresh value `new` equal to `given`."""
     row = ROWS.get(type(new))
     return (
         equal(c, kind, new, given)
@@ -46,47 +46,51 @@ def _cases(c: Circuit, kind: FiniteType, new: Cases, given: Cases) -> Lit:
 
 def _product(c: Circuit, kind: RecordType | TupleType, new: Product, given: Product) -> Lit:
     triples = zip(parts_of(kind), new.parts, given.parts, strict=True)
-    return c.all(tied(c, part, one, other) for part, one, other in triples)
+    return c.all(tied(c, part, new_part, given_part) for part, new_part, given_part in triples)
 
 
 def _table(c: Circuit, kind: MapType, new: Table, given: Table) -> Lit:
     pairs = zip(new.values, given.values, strict=True)
-    return c.all(tied(c, kind.value, one, other) for one, other in pairs)
+    return c.all(tied(c, kind.value, new_value, given_value) for new_value, given_value in pairs)
 
 
 def _union(c: Circuit, kind: UnionType, new: Union, given: Union) -> Lit:
-    found = []
-    for option, (tag, held), (other, beside) in zip(kind.options, new.options, given.options, strict=True):
-        found.append(c.same(tag, other))
-        if other != FALSE:
-            found.append(c.implies(tag, tied(c, option, held, beside)))
-    return c.all(found)
+    constraints = []
+    for option, (tag, new_value), (given_tag, given_value) in zip(
+        kind.options, new.options, given.options, strict=True
+    ):
+        constraints.append(c.same(tag, given_tag))
+        if given_tag != FALSE:
+            constraints.append(c.implies(tag, tied(c, option, new_value, given_value)))
+    return c.all(constraints)
 
 
 def _sequence(c: Circuit, kind: SeqType, new: Seq, given: Seq) -> Lit:
     if not given.dense or len(given.entries) > len(new.entries):
         return equal(c, kind, new, given)
-    found = []
-    for place, (here, held) in enumerate(new.entries):
-        there, beside = given.entries[place] if place < len(given.entries) else (FALSE, None)
-        found.append(c.same(here, there))
-        if beside is not None:
-            found.append(c.implies(here, tied(c, kind.item, held, beside)))
-    return c.all(found)
+    constraints = []
+    for place, (new_present, new_item) in enumerate(new.entries):
+        given_present, given_item = given.entries[place] if place < len(given.entries) else (FALSE, None)
+        constraints.append(c.same(new_present, given_present))
+        if given_item is not None:
+            constraints.append(c.implies(new_present, tied(c, kind.item, new_item, given_item)))
+    return c.all(constraints)
 
 
 def _bag(c: Circuit, kind: BagType, new: BagOf, given: BagOf) -> Lit:
     if not (new.tidy and given.tidy) or len(given.loose) > len(new.loose):
         return equal(c, kind, new, given)
-    found, zero = [], integers.constant(0)
-    for place, (held, copies) in enumerate(new.loose):
+    constraints, zero = [], integers.constant(0)
+    for place, (new_item, copies) in enumerate(new.loose):
         if place >= len(given.loose):
-            found.append(integers.equal(c, copies, zero))
+            constraints.append(integers.equal(c, copies, zero))
             continue
-        beside, number = given.loose[place]
-        found.append(integers.equal(c, copies, number))
-        found.append(c.either(integers.equal(c, copies, zero), tied(c, kind.item, held, beside)))
-    return c.all(found)
+        given_item, given_copies = given.loose[place]
+        constraints.append(integers.equal(c, copies, given_copies))
+        constraints.append(
+            c.either(integers.equal(c, copies, zero), tied(c, kind.item, new_item, given_item))
+        )
+    return c.all(constraints)
 
 
 ROWS: dict[type[Any], Callable[[Circuit, Any, Any, Any], Lit]] = {

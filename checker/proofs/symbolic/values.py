@@ -1,19 +1,19 @@
-"""Symbolic values: one class for each way in which a value of a finite type depends on truth values.
+"""Symbolic values: the encodings of finite types in terms of circuit literals.
 
 | type | symbolic value |
 |---|---|
 | bool | `Truth` |
-| sorts, Enums, None, small integers | `Cases`: under which condition it is which |
+| sorts, Enums, None, small integers | `Cases`: a condition for each possible value (one-hot) |
 | other integers | `Bits`: two's complement |
 | records, tuples | `Product` |
-| unions | `Union`: under which condition it is of which option, and what it then is |
-| sequences | `Seq`: items with conditions; those that are present, in their order, are the sequence |
+| unions | `Union`: a tag condition and a value for each option |
+| sequences | `Seq`: items with presence conditions |
 | maps | `Table`: a value for each key |
-| sets | `SetOf`: members that are known, each with a condition, and others that are symbolic themselves |
-| bags | `BagOf`: likewise, with numbers of copies |
+| sets | `SetOf`: concrete and symbolic members, each with a presence condition |
+| bags | `BagOf`: concrete and symbolic members, each with a count |
 
-A value that has no meaning (its evaluation is stuck) is `NOWHERE`.  Values are frozen and compared by what
-they contain; they do not know their types, which stand in the IR.
+`UNDEFINED` is the value of an expression whose evaluation is stuck. Values are immutable and compared
+structurally. They do not carry their types, which are in the IR.
 """
 
 from __future__ import annotations
@@ -31,14 +31,14 @@ def _items(given: dict[Any, Any]) -> frozenset[Any]:
 
 @frozen(cache_hash=True)
 class Truth:
-    """A truth value."""
+    """A symbolic Boolean."""
 
     lit: Lit
 
 
 @frozen(cache_hash=True)
 class Cases:
-    """One of some known values: under which condition which.  No two conditions hold at once."""
+    """A one-hot value: maps each possible concrete value to its condition. The conditions are mutually exclusive."""
 
     cases: dict[Any, Lit] = field(eq=_items, hash=False)
     _key: frozenset[Any] = field(init=False, eq=False, hash=True, repr=False)
@@ -49,30 +49,30 @@ class Cases:
 
 @frozen(cache_hash=True)
 class Bits:
-    """An integer in two's complement, the lowest bit first and the sign last."""
+    """An integer in two's complement, least significant bit first and sign bit last."""
 
     bits: tuple[Lit, ...]
 
 
 @frozen(cache_hash=True)
 class Product:
-    """A record by its fields in their order, or a tuple by its items."""
+    """The fields of a record in declaration order, or the items of a tuple."""
 
     parts: tuple[Value, ...]
 
 
 @frozen(cache_hash=True)
 class Union:
-    """Of each option of the type in order: whether the value is of it, and what it then is."""
+    """For each option of a union type, the condition that the value has that option, and the value in that case."""
 
     options: tuple[tuple[Lit, Value], ...]
 
 
 @frozen(cache_hash=True)
 class Seq:
-    """Items with conditions: the sequence is made of those that are present.
+    """A sequence as (presence condition, item) entries. It consists of the present items, in order.
 
-    `dense` says that whatever is present comes first: an item's condition implies the one before it.
+    If `dense`, the present entries come first: each entry's condition implies the previous one.
     """
 
     entries: tuple[tuple[Lit, Value], ...]
@@ -88,9 +88,9 @@ class Table:
 
 @frozen(cache_hash=True)
 class SetOf:
-    """The members of a set: Python values, each with its condition; and symbolic ones with theirs.
+    """A set of concrete and symbolic members, each with a presence condition.
 
-    Symbolic members may equal each other, and known ones.
+    A symbolic member may equal any other member.
     """
 
     known: dict[Any, Lit] = field(eq=_items, hash=False)
@@ -103,10 +103,10 @@ class SetOf:
 
 @frozen(cache_hash=True)
 class BagOf:
-    """How many copies of which members a bag has: Python values, and symbolic ones.
+    """A bag of concrete and symbolic members, each with a count.
 
-    Symbolic members may equal each other, and known ones: their copies add up.  `tidy` says that they do
-    not: all members are symbolic, those that are there come first, and they differ.
+    A symbolic member may equal any other member, in which case their counts add up. If `normalised`, all
+    members are symbolic and distinct, and those with a non-zero count come first.
     """
 
     known: dict[Any, Number] = field(eq=_items, hash=False)
@@ -120,7 +120,7 @@ class BagOf:
 
 @frozen
 class Nowhere:
-    """What has no value, because its evaluation is stuck wherever it is asked for."""
+    """The value of an expression that is stuck on every path that evaluates it."""
 
 
 NOWHERE = Nowhere()
