@@ -1,1 +1,1 @@
-"""The typed IR: what a spec means, at the level of the mathematics, for every backend to read."""
+"""The typed intermediate representation (IR): the mathematical meaning of a spec, shared by all backends."""

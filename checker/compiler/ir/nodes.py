@@ -1,23 +1,23 @@
-"""The expressions of the IR: a closed union of frozen classes.
+"""The expression nodes of the IR: a closed union of frozen classes.
 
-The IR says what a spec's functions compute, with the quantifiers as written: records, sets, maps,
-comprehensions, case analysis, update.  There are no statements, no loops with state (but `Fold`) and
-no exceptions; statements of the source have become `Let`, `If` and `Fold`.
+The IR is purely functional and keeps the quantifiers of the source. It has records, sets, maps,
+comprehensions, case analysis and functional update, but no statements and no exceptions, and `Fold` is its
+only stateful loop. Source statements are lowered to `Let`, `If` and `Fold`.
 
-Rules that every node keeps, and `checker.compiler.ir.verify` checks:
+Invariants, which the test suite's IR verifier checks:
 
-- `type` is a `FiniteType`.  Operands fit exactly; where the source relies on one type being part of
-  another there is a `Coerce`.  Integers are the exception: their bounds never matter inside an
-  expression, for a value may leave its bounds on the way and only states are checked against them.
-  A computed integer has the type `INT`; an integer of a record keeps the type of its field.
-- Names are unique within a function: no two binders bind the same name.
-- Everything is strict and pure but for `And`, `Or`, `If`, quantifiers and `Fold.until`, which look no
-  further than they must.  Where Python would raise, an expression is *stuck*; evaluating it has no
-  value.  A backend may find out late that it is stuck, but never return a value instead.
-- Sets, bags and the keys of maps are visited in an order that a backend chooses.
+- `type` is a `FiniteType`. Operand types match exactly; subtyping in the source becomes an explicit `Coerce`.
+  Integers are the exception: their bounds are ignored inside an expression, because intermediate values may
+  exceed them and only states are checked. A computed integer has type `INT`; an integer read from a record
+  keeps the type of its field.
+- No name is bound twice within a function.
+- Evaluation is pure and strict, except that `And`, `Or`, `If`, quantifiers and `Fold.until` short-circuit.
+  Where Python would raise, an expression is *stuck* and has no value. A backend may detect this late, but
+  must never return a value instead.
+- Each backend chooses its own iteration order for sets, bags and map keys.
 
-Nothing here knows Python source or any backend.  What each node means is defined by
-`checker.compiler.interpreter`, and before it by CPython running the spec.
+This module is independent of Python syntax and of the backends. `checker.compiler.interpreter` defines the
+semantics of each node, and must in turn agree with CPython running the spec.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ BOOL = BoolType()
 
 @frozen(kw_only=True)
 class _Node:
-    """What all expressions have: a type, and the place in the source that they come from."""
+    """Base class of all expressions: a type and a source location."""
 
     type: FiniteType
     at: Location | None = field(default=None, eq=False, repr=False)
@@ -53,10 +53,11 @@ class _Node:
 
 @frozen
 class Literal(_Node):
-    """A value that is known: a number, a truth value, a member of an Enum, None, an empty set, …
+    """A compile-time value, such as a number, a boolean, an Enum member, None or an empty set.
 
-    Never an identity of a sort, nor a value that holds one: the language has no way to name one.  Only the
-    letters of a program (`Program.atoms` and `markings`) may, for a temporal property speaks of a member.
+    A literal never contains an identity of a sort, because the language has no way to name one. The
+    exceptions are `Program.atoms` and `Program.markings`, since a temporal property may refer to a particular
+    identity.
     """
 
     value: Any
@@ -64,14 +65,14 @@ class Literal(_Node):
 
 @frozen
 class Constant(_Node):
-    """A constant of the model, by its name; its value is in `Program.constants`."""
+    """A reference to a model constant, whose value is in `Program.constants`."""
 
     name: str
 
 
 @frozen
 class Local(_Node):
-    """A variable: a parameter, or what `Let`, `Fold` or a qualifier binds."""
+    """A reference to a parameter, or to a variable bound by `Let`, `Fold` or a qualifier."""
 
     name: str
 
@@ -81,7 +82,7 @@ class Local(_Node):
 
 @frozen
 class Let(_Node):
-    """`body`, in which `name` stands for `value`."""
+    """Evaluate `body` with `name` bound to `value`."""
 
     name: str
     value: Expr
@@ -90,7 +91,7 @@ class Let(_Node):
 
 @frozen
 class If(_Node):
-    """`then` where `test` holds, otherwise `other`; only one of them is evaluated."""
+    """Evaluate `then` if `test` holds, otherwise `other`."""
 
     test: Expr
     then: Expr
@@ -99,46 +100,46 @@ class If(_Node):
 
 @frozen
 class Stuck(_Node):
-    """Where Python raises: a failed `assert`, `raise`, `assert_never`."""
+    """A point at which Python raises: a failed `assert`, a `raise` or `assert_never`."""
 
     reason: str
 
 
 @frozen
 class Call(_Node):
-    """A function of the program, by its name in `Program.functions`, applied to arguments."""
+    """A call of the function with this name in `Program.functions`."""
 
     function: str
     arguments: tuple[Expr, ...]
 
 
-# -- truth values ---------------------------------------------------------------------------------
+# -- booleans -------------------------------------------------------------------------------------
 
 
 @frozen
 class Not(_Node):
-    """The negation of a truth value."""
+    """Boolean negation."""
 
     operand: Expr
 
 
 @frozen
 class And(_Node):
-    """Whether all hold; asked from left to right until one does not."""
+    """Conjunction, evaluated from left to right with short-circuiting."""
 
     operands: tuple[Expr, ...]
 
 
 @frozen
 class Or(_Node):
-    """Whether one holds; asked from left to right until one does."""
+    """Disjunction, evaluated from left to right with short-circuiting."""
 
     operands: tuple[Expr, ...]
 
 
 @frozen
 class Equal(_Node):
-    """Whether two values of one type are equal, by what they contain."""
+    """Structural equality of two values of the same type."""
 
     left: Expr
     right: Expr
@@ -146,8 +147,7 @@ class Equal(_Node):
 
 @frozen
 class Less(_Node):
-    """`left < right`, or `left <= right` if not `strict`: integers, or tuples of them in
-    lexicographic order."""
+    """`left < right`, or `left <= right` unless `strict`, on integers or (lexicographically) integer tuples."""
 
     left: Expr
     right: Expr
@@ -159,7 +159,7 @@ class Less(_Node):
 
 @frozen
 class Arithmetic(_Node):
-    """An integer operation with Python's meaning: `//` and `%` round down; by zero they are stuck."""
+    """Integer arithmetic with Python's semantics: `//` and `%` round down, and are stuck on a zero divisor."""
 
     operator: OneOf["+", "-", "*", "//", "%", "**"]
     left: Expr
@@ -168,7 +168,7 @@ class Arithmetic(_Node):
 
 @frozen
 class Extreme(_Node):
-    """The least or greatest of some integers (or tuples of them); at least one operand."""
+    """The minimum or maximum of one or more integers or integer tuples."""
 
     which: OneOf["min", "max"]
     operands: tuple[Expr, ...]
@@ -179,14 +179,14 @@ class Extreme(_Node):
 
 @frozen
 class MakeRecord(_Node):
-    """A record of the class of its `RecordType`, one value for each field in order."""
+    """Construct a record of this node's `RecordType` from its field values, in declaration order."""
 
     values: tuple[Expr, ...]
 
 
 @frozen
 class Field(_Node):
-    """A field of a record."""
+    """Read a field of a record."""
 
     record: Expr
     name: str
@@ -194,7 +194,7 @@ class Field(_Node):
 
 @frozen
 class Update(_Node):
-    """The record with other values for some of its fields."""
+    """A copy of a record with some fields replaced."""
 
     record: Expr
     changes: tuple[tuple[str, Expr], ...]
@@ -202,8 +202,7 @@ class Update(_Node):
 
 @frozen
 class Is(_Node):
-    """Whether a value of a union belongs to one of its options (`option` is a member of
-    `UnionType.options`)."""
+    """True if a union value belongs to `option`, which is one of `UnionType.options`."""
 
     value: Expr
     option: FiniteType
@@ -211,16 +210,18 @@ class Is(_Node):
 
 @frozen
 class As(_Node):
-    """A value of a union as one of its options, which is the type of this node; stuck if it is none."""
+    """Downcast a union value to this node's type; stuck if the value belongs to another option."""
 
     value: Expr
 
 
 @frozen
 class Coerce(_Node):
-    """The same value at another type that has it too: an option as its union, a union as a larger
-    one, a tuple as a sequence, a collection of one type of items as one of another; inside records,
-    tuples and collections likewise."""
+    """Upcast a value to a supertype.
+
+    Converts an option to its union, a union to a larger one, a tuple to a sequence, or a collection to one
+    with a wider item type. Applies recursively inside records, tuples and collections.
+    """
 
     value: Expr
 
@@ -230,14 +231,14 @@ class Coerce(_Node):
 
 @frozen
 class MakeTuple(_Node):
-    """A tuple of fixed length: `TupleType`."""
+    """Construct a fixed-length tuple (`TupleType`)."""
 
     items: tuple[Expr, ...]
 
 
 @frozen
 class Item(_Node):
-    """The item of a `TupleType` at a fixed place, counted from 0."""
+    """Read the item of a fixed-length tuple at the constant, zero-based index `place`."""
 
     tuple: Expr
     place: int
@@ -245,21 +246,21 @@ class Item(_Node):
 
 @frozen
 class MakeSeq(_Node):
-    """A sequence with these items: `SeqType`."""
+    """Construct a sequence (`SeqType`) from its items."""
 
     items: tuple[Expr, ...]
 
 
 @frozen
 class Concat(_Node):
-    """Sequences one after the other."""
+    """The concatenation of several sequences."""
 
     parts: tuple[Expr, ...]
 
 
 @frozen
 class Index(_Node):
-    """An item of a sequence; a negative index counts from the end, one outside is stuck."""
+    """Read an item of a sequence. Negative indices count from the end; stuck if the index is out of range."""
 
     sequence: Expr
     index: Expr
@@ -267,7 +268,7 @@ class Index(_Node):
 
 @frozen
 class Slice(_Node):
-    """`sequence[low:high]`, with Python's meaning of missing, negative and large bounds."""
+    """`sequence[low:high]`, with Python's semantics for omitted, negative and out-of-range bounds."""
 
     sequence: Expr
     low: Expr | None
@@ -276,7 +277,7 @@ class Slice(_Node):
 
 @frozen
 class Range(_Node):
-    """`range(low, high, step)` as a sequence of integers; `step` is a number other than 0."""
+    """`range(low, high, step)` as a sequence of integers; `step` is a non-zero constant."""
 
     low: Expr
     high: Expr
@@ -285,8 +286,7 @@ class Range(_Node):
 
 @frozen
 class Zip(_Node):
-    """Sequences side by side, as a sequence of tuples; as long as the shortest, or stuck if `strict`
-    and they differ in length."""
+    """Python's `zip` as a sequence of tuples; stuck if `strict` and the lengths differ."""
 
     sequences: tuple[Expr, ...]
     strict: bool
@@ -294,7 +294,7 @@ class Zip(_Node):
 
 @frozen
 class Enumerate(_Node):
-    """A sequence as one of pairs of place, counted from `start`, and item."""
+    """Python's `enumerate` as a sequence of (index, item) pairs, counting from `start`."""
 
     sequence: Expr
     start: int = 0
@@ -305,14 +305,14 @@ class Enumerate(_Node):
 
 @frozen
 class Length(_Node):
-    """How many items a sequence has, members a set, keys a map, different members a bag."""
+    """The number of items in a sequence or set, keys in a map, or distinct members in a bag."""
 
     collection: Expr
 
 
 @frozen
 class Member(_Node):
-    """Whether an item belongs to a sequence, set or bag, or is a key of a map."""
+    """True if an item is in a sequence, set or bag, or is a key of a map."""
 
     item: Expr
     collection: Expr
@@ -328,14 +328,14 @@ class Every(_Node):
 
 @frozen
 class MakeSet(_Node):
-    """The set of these items."""
+    """Construct a set from its items."""
 
     items: tuple[Expr, ...]
 
 
 @frozen
 class SetOperation(_Node):
-    """Two sets of one type combined."""
+    """The union, intersection, difference or symmetric difference of two sets of the same type."""
 
     operator: OneOf["|", "&", "-", "^"]
     left: Expr
@@ -344,7 +344,7 @@ class SetOperation(_Node):
 
 @frozen
 class Subset(_Node):
-    """Whether `left` is a subset of `right`; `strict`: and not equal."""
+    """True if `left` is a subset of `right`, or a proper subset if `strict`."""
 
     left: Expr
     right: Expr
@@ -364,14 +364,14 @@ class Subsets(_Node):
 
 @frozen
 class Fill(_Node):
-    """The map of this node's type that has one value at every key."""
+    """The map of this node's type that has the same value at every key."""
 
     value: Expr
 
 
 @frozen
 class Get(_Node):
-    """The value at a key of a map; stuck where the key is outside its type."""
+    """Look up a key in a map; stuck if the key is outside the map's key type."""
 
     map: Expr
     key: Expr
@@ -379,7 +379,7 @@ class Get(_Node):
 
 @frozen
 class Put(_Node):
-    """The map with another value at one key; stuck where the key is outside its type."""
+    """A copy of a map with the value at one key replaced; stuck if the key is outside the map's key type."""
 
     map: Expr
     key: Expr
@@ -398,7 +398,7 @@ class Keys(_Node):
 
 @frozen
 class CountOf(_Node):
-    """How many copies of an item a bag holds."""
+    """The number of copies of an item in a bag."""
 
     bag: Expr
     item: Expr
@@ -406,7 +406,7 @@ class CountOf(_Node):
 
 @frozen
 class BagAdd(_Node):
-    """The bag with so many more copies of an item; stuck for a negative number."""
+    """Add `copies` copies of an item to a bag; stuck if `copies` is negative."""
 
     bag: Expr
     item: Expr
@@ -415,7 +415,7 @@ class BagAdd(_Node):
 
 @frozen
 class BagRemove(_Node):
-    """The bag with so many fewer copies of an item; stuck where it has not so many."""
+    """Remove `copies` copies of an item from a bag; stuck if the bag holds fewer."""
 
     bag: Expr
     item: Expr
@@ -424,7 +424,7 @@ class BagRemove(_Node):
 
 @frozen
 class BagOperation(_Node):
-    """Two bags of one type added; or the copies of the left one beyond those of the right one."""
+    """The multiset sum or difference of two bags of the same type."""
 
     operator: OneOf["+", "-"]
     left: Expr
@@ -433,7 +433,7 @@ class BagOperation(_Node):
 
 @frozen
 class BagIncluded(_Node):
-    """Whether the right bag has at least as many copies of everything as the left one."""
+    """True if the right bag has at least as many copies of every item as the left bag."""
 
     left: Expr
     right: Expr
@@ -441,24 +441,24 @@ class BagIncluded(_Node):
 
 @frozen
 class Total(_Node):
-    """How many copies a bag holds in all."""
+    """The total number of copies in a bag."""
 
     bag: Expr
 
 
 @frozen
 class Support(_Node):
-    """The set of different members of a bag."""
+    """The set of distinct members of a bag."""
 
     bag: Expr
 
 
-# -- what ranges over collections -----------------------------------------------------------------
+# -- quantifiers and loops ------------------------------------------------------------------------
 
 
 @frozen
 class For:
-    """`name` takes each item of a sequence, member of a set, key of a map, different member of a bag."""
+    """A qualifier that binds `name` to each item of a sequence or set, key of a map, or distinct member of a bag."""
 
     name: str
     domain: Expr
@@ -466,14 +466,14 @@ class For:
 
 @frozen
 class Where:
-    """Only where this holds."""
+    """A qualifier that skips the bindings for which `test` is false."""
 
     test: Expr
 
 
 @frozen
 class With:
-    """`name` stands for a value from here on."""
+    """A qualifier that binds `name` to `value` for the remaining qualifiers and the body."""
 
     name: str
     value: Expr
@@ -484,7 +484,7 @@ Qualifier = For | Where | With
 
 @frozen
 class Quantifier(_Node):
-    """Whether the body holds for all, or for any, of what the qualifiers range over."""
+    """True if the body holds for all, or for any, of the bindings that the qualifiers generate."""
 
     kind: OneOf["all", "any"]
     qualifiers: tuple[Qualifier, ...]
@@ -493,8 +493,10 @@ class Quantifier(_Node):
 
 @frozen
 class Comprehension(_Node):
-    """The set, sequence or bag (by this node's type) of the element for each choice.  A sequence
-    ranges over sequences, in their order, or over sets in any order."""
+    """Collect `element` for each binding into a set, sequence or bag, according to this node's type.
+
+    A sequence comprehension preserves the order of sequence domains, and visits set domains in any order.
+    """
 
     qualifiers: tuple[Qualifier, ...]
     element: Expr
@@ -502,8 +504,10 @@ class Comprehension(_Node):
 
 @frozen
 class MapComprehension(_Node):
-    """The map that takes each key to its value, the last one where a key comes twice; stuck unless
-    every key of the type comes."""
+    """Build a map from `key` and `value` for each binding.
+
+    If a key repeats, its last value wins. Stuck unless every key of the type occurs.
+    """
 
     qualifiers: tuple[Qualifier, ...]
     key: Expr
@@ -512,9 +516,10 @@ class MapComprehension(_Node):
 
 @frozen
 class Aggregate(_Node):
-    """The sum, least or greatest of integers (or tuples of them), or how many choices there are.
+    """The sum, minimum or maximum of `body` over all bindings, or the number of bindings.
 
-    For `min` and `max` over nothing: `default`, or stuck without one.  `count` has no body (None).
+    `min` and `max` also accept integer tuples. With no bindings they yield `default`, or are stuck if there
+    is none. For `count`, `body` is None.
     """
 
     which: OneOf["sum", "min", "max", "count"]
@@ -525,10 +530,11 @@ class Aggregate(_Node):
 
 @frozen
 class Fold(_Node):
-    """A loop that assigns: starting from `initial`, the accumulators become the items of `body`'s
-    tuple for each item of the domain, until `until` (asked before each round) holds.
+    """A loop with accumulators.
 
-    The type is the `TupleType` of the accumulators; each has the type of its initial value.
+    The accumulators start as `initial`. For each item of the domain, `body` yields a tuple of their next
+    values. The loop ends early if `until`, which is evaluated before each iteration, holds. The node's type
+    is the `TupleType` of the accumulators, each of which has the type of its initial value.
     """
 
     accumulators: tuple[str, ...]

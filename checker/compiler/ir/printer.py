@@ -1,8 +1,10 @@
-"""A program as text: compact, in the words of the mathematics, and the same in every run.
+"""Prints the IR as compact, deterministic text in mathematical notation.
 
-The text is for readers (`quorate compile SPEC --show ir`) and for golden tests; nothing reads it back.
-Types are shown at parameters, and everywhere a value is seen at another type if `coercions` is asked
-for (`value :> type`).  Where a place in the source is known does not matter here.
+The text is for `quorate compile SPEC --show ir` and for golden tests, and is never parsed. Types appear on
+parameters and, if `coercions` is set, on every coercion (`value :> type`). Source locations are omitted.
+
+Each node class has a handler that returns a document and its precedence. The printer adds parentheses where
+the context requires a higher precedence.
 """
 
 from __future__ import annotations
@@ -21,15 +23,15 @@ Definition = Function | Transition | Predicate | Marking
 
 
 def printed(program: Program, *, coercions: bool = False) -> str:
-    """The whole program: constants, state, then everything that is defined, functions last."""
+    """Format a whole program: constants, state, actions and predicates, then functions."""
     blocks = [f"model {program.name}"]
     if program.constants:
-        blocks.append("\n".join(f"constant {n}: {kind} = {value(v)}" for n, kind, v in program.constants))
-    fields = [f"  {name}: {kind}" for name, kind in program.state.fields]
+        blocks.append("\n".join(f"constant {n}: {type_} = {value(v)}" for n, type_, v in program.constants))
+    fields = [f"  {name}: {type_}" for name, type_ in program.state.fields]
     blocks.append("\n".join([f"state {program.state}", *fields]))
     blocks += [
-        printed_definition(part, coercions=coercions)
-        for parts in (
+        printed_definition(definition, coercions=coercions)
+        for section in (
             program.initial,
             program.actions,
             program.properties,
@@ -39,58 +41,66 @@ def printed(program: Program, *, coercions: bool = False) -> str:
             program.markings,
             program.functions,
         )
-        for part in parts
+        for definition in section
     ]
     return "\n\n".join(blocks) + "\n"
 
 
-def printed_definition(part: Definition, *, coercions: bool = False, mark: Expr | None = None) -> str:
-    """One function, action or predicate; `mark` is a node inside it to point out as `⟦…⟧`."""
+def printed_definition(definition: Definition, *, coercions: bool = False, mark: Expr | None = None) -> str:
+    """Format one function, action, predicate or marking. The node `mark` is highlighted as `⟦…⟧`."""
     printer = Printer(coercions=coercions, mark=mark)
-    lines = [_heading(part, printer)]
-    if isinstance(part, Transition):
-        for place, guard in part.guards:
-            names = ", ".join(choice.name for choice in part.choices[:place]) or "state"
+    lines = [_heading(definition, printer)]
+    if isinstance(definition, Transition):
+        for index, guard in definition.guards:
+            names = ", ".join(choice.name for choice in definition.choices[:index]) or "state"
             lines.append(f"  guard knowing {names}: " + laid_out(printer.whole(guard), 4).lstrip())
-    if isinstance(part, Marking):
-        lines += _conditions(part, printer)
+    if isinstance(definition, Marking):
+        lines += _conditions(definition, printer)
     else:
-        lines.append("  " + laid_out(printer.whole(part.body), 2))
+        lines.append("  " + laid_out(printer.whole(definition.body), 2))
     return "\n".join(lines)
 
 
-def _conditions(part: Marking, printer: Printer) -> list[str]:
-    shown = "  " + laid_out(printer.whole(part.fixed), 2)
-    if part.where is None:
-        return [shown]
-    return [shown, "  where " + laid_out(printer.whole(part.where), 2).lstrip()]
+def _conditions(marking: Marking, printer: Printer) -> list[str]:
+    fixed = "  " + laid_out(printer.whole(marking.fixed), 2)
+    if marking.where is None:
+        return [fixed]
+    return [fixed, "  where " + laid_out(printer.whole(marking.where), 2).lstrip()]
 
 
 def printed_expression(node: Expr, *, coercions: bool = False) -> str:
-    """An expression by itself."""
+    """Format a single expression."""
     return laid_out(Printer(coercions=coercions).whole(node))
 
 
-def _heading(part: Definition, printer: Printer) -> str:
-    match part:
+def _heading(definition: Definition, printer: Printer) -> str:
+    match definition:
         case Function():
-            result = f": {part.body.type}"
-            return _signature("function", part.name, [_variable(p) for p in part.parameters], result)
+            result = f": {definition.body.type}"
+            return _signature(
+                "function", definition.name, [_variable(p) for p in definition.parameters], result
+            )
         case Transition():
-            kind = "initial" if part.state is None else "action"
-            state = [] if part.state is None else [f"{part.state}: State"]
-            choices = [_choice(choice, printer) for choice in part.choices]
-            return _signature(kind, part.name, [*state, *choices])
+            kind = "initial" if definition.state is None else "action"
+            state = [] if definition.state is None else [f"{definition.state}: State"]
+            choices = [_choice(choice, printer) for choice in definition.choices]
+            return _signature(kind, definition.name, [*state, *choices])
         case Predicate():
-            return _signature(part.kind, part.name, [f"{name}: State" for name in part.states])
+            return _signature(
+                definition.kind, definition.name, [f"{name}: State" for name in definition.states]
+            )
         case Marking():
-            after = [] if part.after is None else [f"{part.after}: State"]
-            choices = [_variable(choice) for choice in part.choices]
-            return _signature(f"mark {part.mark} of", part.name, [f"{part.state}: State", *choices, *after])
+            after = [] if definition.after is None else [f"{definition.after}: State"]
+            choices = [_variable(choice) for choice in definition.choices]
+            return _signature(
+                f"mark {definition.mark} of",
+                definition.name,
+                [f"{definition.state}: State", *choices, *after],
+            )
 
 
 def _signature(kind: str, name: str, parameters: list[str], result: str = "") -> str:
-    """A heading, on several lines where it is long."""
+    """Format the header of a definition, with one parameter per line if it is too long."""
     flat = f"{kind} {name}({', '.join(parameters)}){result}"
     if len(flat) <= WIDTH:
         return flat
@@ -110,7 +120,7 @@ def _choice(choice: Choice, printer: Printer) -> str:
 
 
 def value(content: Any) -> str:
-    """A value, as it stands in the text of a program: members of sets and maps in canonical order."""
+    """Format a value, listing the members of sets, bags and maps in canonical order."""
     match content:
         case Enum():
             return content.name
@@ -135,46 +145,46 @@ def _record_or_atom(content: Any) -> str:
 
 
 LOOSE, OR, AND, NOT, COMPARE, UNION, MEET, SUM, PRODUCT, POSTFIX, ATOM = range(11)
-"""How tightly texts bind: `LOOSE` reaches as far right as it can, `ATOM` never needs parentheses."""
+"""Precedence levels, lowest first. `LOOSE` extends as far right as possible; `ATOM` never needs parentheses."""
 
 Row = Callable[["Printer", Any], tuple[int, Doc]]
 
 
 class Printer:
-    """Makes documents of expressions; `value` prints a known value."""
+    """Converts IR expressions to pretty-printer documents."""
 
     def __init__(self, *, coercions: bool = False, mark: Expr | None = None) -> None:
         self.coercions = coercions
         self.mark = mark
 
     def whole(self, node: Expr) -> Doc:
-        """An expression that stands by itself."""
+        """Format a top-level expression, which needs no parentheses."""
         return self.at(node, LOOSE)
 
-    def at(self, node: Expr, least: int) -> Doc:
-        """An expression in a place that takes only what binds so tightly."""
-        tightness, doc = ROWS[type(node)](self, node)
+    def at(self, node: Expr, minimum: int) -> Doc:
+        """Format an operand, in parentheses if its precedence is below `minimum`."""
+        precedence, doc = ROWS[type(node)](self, node)
         if node is self.mark:
             return ("⟦", doc, "⟧")
-        return doc if tightness >= least else Group(("(", Indent(doc), ")"))
+        return doc if precedence >= minimum else Group(("(", Indent(doc), ")"))
 
     def all(self, items: tuple[Expr, ...]) -> list[Doc]:
-        """Expressions in a list with commas."""
+        """Format the items of a comma-separated list."""
         return [self.at(item, OR) for item in items]
 
     def call(self, name: str, *operands: Expr | str) -> tuple[int, Doc]:
-        """An operation written as a call."""
-        given: list[Doc] = [o if isinstance(o, str) else self.at(o, OR) for o in operands]
-        return POSTFIX, (name, enclosed("(", given, ")"))
+        """Format an operation in function-call notation."""
+        arguments: list[Doc] = [o if isinstance(o, str) else self.at(o, OR) for o in operands]
+        return POSTFIX, (name, enclosed("(", arguments, ")"))
 
     def infix(self, operator: str, level: int, left: Expr, right: Expr) -> tuple[int, Doc]:
-        """A binary operation that groups to the left; comparisons do not group."""
+        """Format a left-associative binary operation. Comparisons are non-associative."""
         return level, Group(
             (self.at(left, level + (level == COMPARE)), f" {operator}", Line(), self.at(right, level + 1))
         )
 
     def chain(self, operator: str, level: int, operands: tuple[Expr, ...]) -> tuple[int, Doc]:
-        """An operation on any number of operands."""
+        """Format an infix operation with any number of operands."""
         if len(operands) < 2:
             return self.call(operator.strip(), *operands)
         parts: list[Doc] = [self.at(operands[0], level + 1)]
@@ -183,11 +193,11 @@ class Printer:
         return level, Group(tuple(parts))
 
     def qualifiers(self, qualifiers: tuple[Qualifier, ...]) -> Doc:
-        """What ranges over what: `a in S, where P, b in T`."""
+        """Format a list of qualifiers, such as `a in S, where P, b in T`."""
         return joined([self.qualifier(q) for q in qualifiers])
 
     def qualifier(self, qualifier: Qualifier) -> Doc:
-        """One of them."""
+        """Format a single qualifier."""
         if isinstance(qualifier, For):
             return (qualifier.name, " in ", self.at(qualifier.domain, OR))
         if isinstance(qualifier, Where):
@@ -195,7 +205,7 @@ class Printer:
         return (qualifier.name, " = ", self.at(qualifier.value, OR))
 
     def ranging(self, opening: str, element: Doc, qualifiers: tuple[Qualifier, ...], end: Doc) -> Doc:
-        """A comprehension between brackets."""
+        """Format a comprehension between the given brackets."""
         inner = (element, Line() if element else "", "for ", Indent(self.qualifiers(qualifiers)))
         return Group((opening, Indent((Line(""), *inner)), Line(""), end))
 
@@ -268,8 +278,8 @@ def _coerce(p: Printer, node: nodes.Coerce) -> tuple[int, Doc]:
     return ROWS[type(node.value)](p, node.value)
 
 
-def _enclosed_type(kind: Any) -> str:
-    return f"({kind})" if " " in str(kind) else str(kind)
+def _enclosed_type(type_: Any) -> str:
+    return f"({type_})" if " " in str(type_) else str(type_)
 
 
 def _make_tuple(p: Printer, node: nodes.MakeTuple) -> tuple[int, Doc]:
@@ -324,7 +334,7 @@ def _put(p: Printer, node: nodes.Put) -> tuple[int, Doc]:
     return PRODUCT, Group((p.at(node.map, PRODUCT), " with", Indent((Line(), change))))
 
 
-# -- what ranges over collections -----------------------------------------------------------------
+# -- quantifiers and loops ------------------------------------------------------------------------
 
 
 def _quantifier(p: Printer, node: nodes.Quantifier) -> tuple[int, Doc]:
@@ -352,13 +362,13 @@ def _aggregate(p: Printer, node: nodes.Aggregate) -> tuple[int, Doc]:
 
 
 def _fold(p: Printer, node: nodes.Fold) -> tuple[int, Doc]:
-    held: list[Doc] = [
+    accumulators: list[Doc] = [
         Group((name, " := ", p.at(value, OR)))
         for name, value in zip(node.accumulators, node.initial, strict=False)
     ]
     until: Doc = () if node.until is None else (Line(), "until ", p.at(node.until, OR))
     where = (Line(), f"for {node.name} in ", p.at(node.domain, OR), until, ":")
-    head = Group(("fold ", Indent((joined(held), *where))))
+    head = Group(("fold ", Indent((joined(accumulators), *where))))
     return LOOSE, Group((head, Indent((Line(), p.at(node.body, LOOSE)))))
 
 
@@ -416,4 +426,4 @@ ROWS: dict[type[Any], Row] = {
     nodes.Aggregate: _aggregate,
     nodes.Fold: _fold,
 }
-"""One row for each class of expression; a test fails while one is missing."""
+"""The handler for each node class. A test checks that none is missing."""

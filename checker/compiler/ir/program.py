@@ -1,7 +1,7 @@
-"""A program: a whole model in the IR, with its functions, actions and properties.
+"""The top-level structure of the IR: a whole model, with its functions, actions and properties.
 
-`checker.compiler` makes one from a declared model; `checker.compiler.interpreter` runs it, `checker.native` makes
-C of it.
+`checker.compiler` builds a program from a model declaration, `checker.compiler.interpreter` evaluates it, and
+`checker.native` translates it to C.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from checker.lang.errors import Location
 from checker.lang.types import FiniteType, RecordType
 
 RUNNING = "running_mutant"
-"""The constant whose value a program is given when it runs, and not before: one library then serves for many mutants.
+"""The name of the constant that selects a mutant at run time, so that one compiled library serves many mutants.
 
-No pass computes anything of it, and generated code reads it from a variable.
+Passes never fold this constant, and generated code reads it from a variable.
 """
 
 
@@ -32,7 +32,7 @@ class Variable:
 
 @frozen
 class Function:
-    """A function that others call.
+    """A helper function, called from actions, predicates or other functions.
 
     `name` is unique in the program and a C identifier.  `title` is the name in the source
     ("RaftServer.is_majority").
@@ -50,9 +50,9 @@ class Function:
 class Choice:
     """A parameter of an action.
 
-    It takes every value of its type; or, with a `domain`, every item of that collection (each
-    different member of a bag, each item of a sequence, each key of a map); or, with `subsets`,
-    every subset of the set of the domain's items.  The domain may use the state and earlier choices.
+    Without a `domain`, the parameter ranges over its whole type. With one, it ranges over the items of that
+    collection (the distinct members of a bag, the keys of a map), or over all subsets of those items if
+    `subsets` is set. The domain may depend on the state and on earlier choices.
     """
 
     name: str
@@ -63,16 +63,17 @@ class Choice:
 
 @frozen
 class Transition:
-    """An action, or a source of initial states: one transition for each choice that gives a state.
+    """An action, or a generator of initial states. Each assignment of the choices yields at most one state.
 
-    `state` is the name of the state before (None for initial states).  The body's type is the union
-    of the state and None, None where the action is not enabled.
+    `state` names the pre-state (None for initial states). The body evaluates to the successor, or to None if
+    the action is not enabled.
 
-    `guards` are conditions taken out of the body so that later choices need not be enumerated: each
-    is asked once so many choices are fixed, uses nothing but these and the state, and where one does
-    not hold there is no transition.  Those after equally many choices are asked in their order.
+    `guards` are conditions hoisted out of the body to avoid enumerating later choices. A guard `(n, test)` is
+    evaluated once the first n choices are fixed, and depends only on those and the state. If it is false,
+    there is no transition. Guards with the same n are evaluated in order.
 
-    A `fault` that would leave the bounds of the state's types, or the boundary, is no way out of a deadlock.
+    If `fault` is set, a step that would exceed the type bounds or leave the boundary does not prevent a
+    deadlock.
     """
 
     name: str
@@ -86,14 +87,14 @@ class Transition:
 
 
 PropertyKind = Literal["always", "step", "sometimes"]
-"""How a search asks a property: of every state, of every step, or of states until one satisfies it."""
+"""How a search checks a property: in every state, on every step, or until some state satisfies it."""
 
 ASKED: tuple[PropertyKind, ...] = ("always", "step", "sometimes")
 
 
 @frozen
 class Predicate:
-    """A property, lemma, boundary or final predicate over `states`, the names of one or two states."""
+    """A property, lemma, boundary or final-state predicate. `states` names its one or two state parameters."""
 
     name: str
     kind: Literal["always", "step", "sometimes", "lemma", "final", "boundary", "atom"]
@@ -106,11 +107,11 @@ class Predicate:
 
 @frozen
 class Marking:
-    """Steps of one action that bear a mark: those of which `fixed` and, if there is one, `where` hold.
+    """A rule that labels steps of one action with `mark` if `fixed` and the optional `where` both hold.
 
-    `action` is the action's place in the program.  Both conditions may use the state before the step and
-    the action's choices; `where` also the state after it, if that has a name.  Then it is asked only of a
-    step that stays within bounds and boundary, and taken for true of one that does not.
+    `action` is an index into `Program.actions`. Both conditions may use the pre-state and the action's
+    choices. If `after` is set, `where` may also use the post-state under that name. It is then evaluated only
+    for steps that stay within the bounds and the boundary, and is assumed true for other steps.
     """
 
     name: str
@@ -126,11 +127,11 @@ class Marking:
 
 @frozen
 class Program:
-    """A model in the IR, for one choice of constants.
+    """A model in the IR, for one assignment of its constants.
 
-    `properties` are what the model promises and, after that, its lemmas.  `atoms` and `markings` say which
-    letters states and steps have, for temporal properties; `marks` is how many marks there are, None in a
-    program without letters.  They alone may name an identity of a sort, over which there is no symmetry then.
+    `properties` lists the model's properties, followed by its lemmas. `atoms` and `markings` label states and
+    steps for temporal properties, and `marks` is the number of marks (None if the program has no labels).
+    Only labels may name an identity of a sort; doing so rules out symmetry reduction for that sort.
     """
 
     name: str
@@ -143,26 +144,28 @@ class Program:
     boundary: tuple[Predicate, ...]
     functions: tuple[Function, ...]
     sources: tuple[str, ...] = ()
-    """The files that the program was read from."""
+    """The source files that the program was compiled from."""
     atoms: tuple[Predicate, ...] = ()
     markings: tuple[Marking, ...] = ()
     marks: int | None = None
 
     def conditions(self) -> Iterator[Expr]:
-        """The expressions of predicates and markings, each whole."""
-        yield from (part.body for part in (*self.properties, *self.final, *self.boundary, *self.atoms))
+        """Yield the root expression of every predicate and marking."""
+        yield from (
+            predicate.body for predicate in (*self.properties, *self.final, *self.boundary, *self.atoms)
+        )
         for marking in self.markings:
             yield marking.fixed
             if marking.where is not None:
                 yield marking.where
 
     def asked(self, kind: PropertyKind) -> tuple[Predicate, ...]:
-        """The properties that a search asks in one way; it asks a lemma like an `always`."""
+        """Return the properties of one kind. Lemmas count as `always`."""
         kinds = {kind, "lemma"} if kind == "always" else {kind}
-        return tuple(part for part in self.properties if part.kind in kinds)
+        return tuple(predicate for predicate in self.properties if predicate.kind in kinds)
 
     def function(self, name: str) -> Function:
-        """The function of that name; KeyError where there is none."""
+        """Return the function with the given name, or raise KeyError."""
         for function in self.functions:
             if function.name == name:
                 return function
@@ -170,5 +173,7 @@ class Program:
 
 
 def without_running(program: Program) -> Program:
-    """The program as it is known before it runs."""
-    return evolve(program, constants=tuple(one for one in program.constants if one[0] != RUNNING))
+    """Remove the run-time mutant selector from the program's constants."""
+    return evolve(
+        program, constants=tuple(constant for constant in program.constants if constant[0] != RUNNING)
+    )

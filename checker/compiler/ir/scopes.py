@@ -1,7 +1,6 @@
-"""Which names an expression binds around its operands, and which it leaves free.
+"""Binding structure of the IR: the variables in scope for each operand, and free variables.
 
-The rule: what a node binds is said here once; the verifier, the interpreter's tests and the passes ask
-here.  Nothing is evaluated.
+This is the only definition of what each node binds; the passes, backends and tests all use it.
 """
 
 from __future__ import annotations
@@ -26,12 +25,12 @@ from checker.compiler.ir.walk import operands
 from checker.lang.types import BagType, FiniteType, MapType, SeqType, SetType, TupleType
 
 Bound = tuple[tuple[str, FiniteType], ...]
-"""Names with their types, in the order in which they are bound."""
+"""Variable names with their types, in binding order."""
 
 
-def item_of(kind: FiniteType) -> FiniteType | None:
-    """What `For` takes from a collection of this type; None for what is no collection."""
-    match kind:
+def item_of(type_: FiniteType) -> FiniteType | None:
+    """Return the type of the items that `For` takes from a collection type, or None for any other type."""
+    match type_:
         case SeqType(item=item) | SetType(item=item) | BagType(item=item):
             return item
         case MapType(key=key):
@@ -41,7 +40,7 @@ def item_of(kind: FiniteType) -> FiniteType | None:
 
 
 def parts(node: Expr) -> Iterator[tuple[Expr, Bound]]:
-    """Each direct operand, in the order of evaluation, with what the node binds around it."""
+    """Yield each direct operand in evaluation order, with the variables that the node binds for it."""
     match node:
         case Let(name=name, value=value, body=body):
             yield value, ()
@@ -64,14 +63,14 @@ def parts(node: Expr) -> Iterator[tuple[Expr, Bound]]:
 
 
 def _parts_of_fold(node: Fold) -> Iterator[tuple[Expr, Bound]]:
-    kinds = node.type.items if isinstance(node.type, TupleType) else ()
-    held = tuple(zip(node.accumulators, kinds, strict=False))
+    types = node.type.items if isinstance(node.type, TupleType) else ()
+    accumulators = tuple(zip(node.accumulators, types, strict=False))
     for value in node.initial:
         yield value, ()
     yield node.domain, ()
     if node.until is not None:
-        yield node.until, held
-    yield node.body, (*held, *_bound_by(For(node.name, node.domain)))
+        yield node.until, accumulators
+    yield node.body, (*accumulators, *_bound_by(For(node.name, node.domain)))
 
 
 def _ranging(qualifiers: tuple[Qualifier, ...], bodies: tuple[Expr, ...]) -> Iterator[tuple[Expr, Bound]]:
@@ -96,10 +95,10 @@ def _bound_by(qualifier: Qualifier) -> Bound:
 
 
 def free(node: Expr) -> frozenset[str]:
-    """The names of the variables that an expression uses and does not bind itself."""
+    """Return the names of the free variables of an expression."""
     if isinstance(node, Local):
         return frozenset({node.name})
-    found: set[str] = set()
+    names: set[str] = set()
     for operand, bound in parts(node):
-        found |= free(operand) - {name for name, _ in bound}
-    return frozenset(found)
+        names |= free(operand) - {name for name, _ in bound}
+    return frozenset(names)

@@ -1,8 +1,7 @@
-"""Lays text out: pieces that stand on one line where they fit, and are broken where they do not.
+"""A generic pretty-printing engine, after Wadler's "A prettier printer" (2003).
 
-A document is made of strings, `Line` (a place to break), `indent` and `group`; a group is laid out flat
-if it fits into the width, otherwise every `Line` directly in it is a new line.  (Wadler, "A prettier
-printer", 2003.)  Nothing here knows what is printed.
+A document consists of strings, `Line` (a possible line break), `Indent` and `Group`. A group is printed on
+one line if it fits the width; otherwise every `Line` directly inside it becomes a line break.
 """
 
 from __future__ import annotations
@@ -14,21 +13,21 @@ WIDTH = 100
 
 @frozen
 class Line:
-    """A new line in a group that is broken; this text in one that is not."""
+    """A line break if the enclosing group is broken, otherwise the text `flat`."""
 
     flat: str = " "
 
 
 @frozen
 class Indent:
-    """The same content, its lines two columns further in."""
+    """Content whose line breaks are indented by two more columns."""
 
     content: Doc
 
 
 @frozen
 class Group:
-    """Content that is flat as a whole, or broken."""
+    """Content that is printed on one line if it fits, and otherwise broken at each of its own `Line`s."""
 
     content: Doc
 
@@ -36,43 +35,43 @@ class Group:
 Doc = str | Line | Indent | Group | tuple["Doc", ...]
 
 SOFT = Line("")
-"""A place to break that is nothing otherwise."""
+"""A possible line break that prints nothing when the group stays on one line."""
 
 
 def joined(docs: list[Doc], separator: str = ",") -> Doc:
-    """Documents with a separator and a place to break between them."""
+    """Join documents with a separator followed by a possible line break."""
     parts: list[Doc] = []
-    for place, doc in enumerate(docs):
-        if place:
+    for index, doc in enumerate(docs):
+        if index:
             parts += [separator, Line()]
         parts.append(doc)
     return tuple(parts)
 
 
 def enclosed(opening: str, docs: list[Doc], closing: str) -> Doc:
-    """A list in brackets, its items one below the other where they do not fit."""
+    """Build a bracketed, comma-separated list that breaks into one item per line if it is too long."""
     if not docs:
         return opening + closing
     return Group((opening, Indent((SOFT, joined(docs))), SOFT, closing))
 
 
 Work = tuple[int, bool, Doc]
-"""How far in, whether flat, and what."""
+"""An entry of the layout stack: the indentation, whether the group is flat, and the document."""
 
 
 def laid_out(doc: Doc, indent: int = 0, width: int = WIDTH) -> str:
-    """The text of a document whose lines begin so far in."""
+    """Render a document as text, starting at column `indent`."""
     out: list[str] = []
     column = indent
     work: list[Work] = [(indent, False, doc)]
     while work:
-        margin, flat, now = work.pop()
-        match now:
+        margin, flat, current = work.pop()
+        match current:
             case str():
-                out.append(now)
-                column += len(now)
+                out.append(current)
+                column += len(current)
             case tuple():
-                work.extend((margin, flat, part) for part in reversed(now))
+                work.extend((margin, flat, part) for part in reversed(current))
             case Indent(content=content):
                 work.append((margin + 2, flat, content))
             case Group(content=content):
@@ -87,7 +86,7 @@ def laid_out(doc: Doc, indent: int = 0, width: int = WIDTH) -> str:
 
 
 def _fits(content: Doc, room: int, after: list[Work]) -> bool:
-    """Whether a document, laid out flat, and what follows it up to the next new line, fit."""
+    """True if `content` on one line, plus what follows up to the next line break, fits in `room` columns."""
     rest = len(after)
     work: list[tuple[bool, Doc]] = [(True, content)]
     while room >= 0:
@@ -98,12 +97,12 @@ def _fits(content: Doc, room: int, after: list[Work]) -> bool:
             _, flat, doc = after[rest]
             work.append((flat, doc))
             continue
-        flat, now = work.pop()
-        match now:
+        flat, current = work.pop()
+        match current:
             case str():
-                room -= len(now)
+                room -= len(current)
             case tuple():
-                work.extend((flat, part) for part in reversed(now))
+                work.extend((flat, part) for part in reversed(current))
             case Indent(content=inner):
                 work.append((flat, inner))
             case Group(content=inner):

@@ -1,6 +1,6 @@
-"""How types of the IR relate: which values fit where, and the least type for values of two.
+"""Subtyping and least upper bounds for IR types.
 
-Bounds of integers, lengths and sizes do not count here: inside an expression they are not promised.
+Bounds on integers, lengths and sizes are ignored here, because they are not enforced inside an expression.
 """
 
 from __future__ import annotations
@@ -23,17 +23,17 @@ from checker.lang.values import Bag, Map, Sort
 
 
 def same(left: FiniteType, right: FiniteType) -> bool:
-    """Whether no `Coerce` is needed between two types: they are equal, or both are integers."""
+    """True if no `Coerce` is needed between two types: they are equal, or both are integers."""
     return left == right or (isinstance(left, IntType) and isinstance(right, IntType))
 
 
-def options(kind: FiniteType) -> tuple[FiniteType, ...]:
-    """The options of a union; of any other type, itself alone."""
-    return kind.options if isinstance(kind, UnionType) else (kind,)
+def options(type_: FiniteType) -> tuple[FiniteType, ...]:
+    """Return the options of a union type. Any other type is its own single option."""
+    return type_.options if isinstance(type_, UnionType) else (type_,)
 
 
 def fits(source: FiniteType, target: FiniteType) -> bool:
-    """Whether every value of one shape may be seen at another: what `Coerce` may do."""
+    """True if `source` is a subtype of `target`, ignoring bounds, so that `Coerce` can convert between them."""
     if same(source, target):
         return True
     if isinstance(target, UnionType) or isinstance(source, UnionType):
@@ -61,15 +61,15 @@ def fits(source: FiniteType, target: FiniteType) -> bool:
             return False
 
 
-def option_for(kind: FiniteType, target: FiniteType) -> FiniteType | None:
-    """The option of a type (itself, if it is no union) that values of another, no union, belong to."""
+def option_for(type_: FiniteType, target: FiniteType) -> FiniteType | None:
+    """Return the option of `target` that a non-union type coerces to, preferring an exact match, or None."""
     candidates = options(target)
-    exact = next((option for option in candidates if same(kind, option)), None)
-    return exact or next((option for option in candidates if fits(kind, option)), None)
+    exact = next((option for option in candidates if same(type_, option)), None)
+    return exact or next((option for option in candidates if fits(type_, option)), None)
 
 
 def join(left: FiniteType, right: FiniteType) -> FiniteType:
-    """The least type that both fit; a union where nothing smaller does."""
+    """Return the least common supertype of two types, which is a union if nothing smaller exists."""
     if left == right:
         return left
     if isinstance(left, IntType) and isinstance(right, IntType):
@@ -95,68 +95,68 @@ def join(left: FiniteType, right: FiniteType) -> FiniteType:
             return _union(left, right)
 
 
-def joined(kinds: tuple[FiniteType, ...]) -> FiniteType:
-    """The least type that all of them fit; the type without values for none."""
-    if not kinds:
+def joined(types: tuple[FiniteType, ...]) -> FiniteType:
+    """Return the least common supertype of several types, or the empty type if there are none."""
+    if not types:
         return UnionType(())
-    found = kinds[0]
-    for kind in kinds[1:]:
-        found = join(found, kind)
-    return found
+    result = types[0]
+    for type_ in types[1:]:
+        result = join(result, type_)
+    return result
 
 
 def _union(left: FiniteType, right: FiniteType) -> FiniteType:
-    found = list(options(left))
+    merged = list(options(left))
     for option in options(right):
-        place = next((i for i, known in enumerate(found) if _one_kind(known, option)), None)
-        if place is None:
-            found.append(option)
+        index = next((i for i, existing in enumerate(merged) if _one_kind(existing, option)), None)
+        if index is None:
+            merged.append(option)
         else:
-            found[place] = join(found[place], option)
-    return found[0] if len(found) == 1 else UnionType(tuple(found))
+            merged[index] = join(merged[index], option)
+    return merged[0] if len(merged) == 1 else UnionType(tuple(merged))
 
 
 def _one_kind(left: FiniteType, right: FiniteType) -> bool:
-    """Whether two options of a union would be told apart by nothing but what they contain."""
+    """True if two union options have the same Python class and differ only in their contents."""
     if type(left) is not type(right):
         return {type(left), type(right)} == {TupleType, SeqType}
     return getattr(left, "cls", None) is getattr(right, "cls", None)
 
 
-# -- maps whose annotation leaves their keys open: `Map[int, bool]` --------------------------------
+# -- open map types, whose keys are unbounded: `Map[int, bool]` ------------------------------------
 
 
-def unbounded(kind: FiniteType) -> bool:
-    """Whether a type of keys leaves open which they are."""
-    if isinstance(kind, IntType):
-        return kind.low is None or kind.high is None
-    return isinstance(kind, TupleType) and any(unbounded(part) for part in kind.items)
+def unbounded(type_: FiniteType) -> bool:
+    """True if a key type contains an integer that lacks a bound."""
+    if isinstance(type_, IntType):
+        return type_.low is None or type_.high is None
+    return isinstance(type_, TupleType) and any(unbounded(part) for part in type_.items)
 
 
-def is_open(kind: FiniteType | None) -> bool:
-    """Whether a type is that of maps with keys that it does not say."""
-    return isinstance(kind, MapType) and (unbounded(kind.key) or is_open(kind.value))
+def is_open(type_: FiniteType | None) -> bool:
+    """True for a map type whose keys, or those of a nested map, are unbounded."""
+    return isinstance(type_, MapType) and (unbounded(type_.key) or is_open(type_.value))
 
 
-def closed(kind: FiniteType, found: FiniteType) -> FiniteType:
-    """A type with the keys that a value has, where it leaves them open."""
-    if not is_open(kind) or not isinstance(found, MapType):
-        return kind
-    assert isinstance(kind, MapType)
-    key = found.key if unbounded(kind.key) and fits(found.key, kind.key) else kind.key
-    return MapType(key, closed(kind.value, found.value))
+def closed(type_: FiniteType, actual: FiniteType) -> FiniteType:
+    """Replace the unbounded key types of an open map type with the key types of `actual`."""
+    if not is_open(type_) or not isinstance(actual, MapType):
+        return type_
+    assert isinstance(type_, MapType)
+    key = actual.key if unbounded(type_.key) and fits(actual.key, type_.key) else type_.key
+    return MapType(key, closed(type_.value, actual.value))
 
 
 # -- predicates ------------------------------------------------------------------------------------
 
 
-def is_ordered(kind: FiniteType) -> bool:
-    """Whether values of a type can be compared by `<`."""
-    return isinstance(kind, IntType) or (isinstance(kind, TupleType) and all(map(is_ordered, kind.items)))
+def is_ordered(type_: FiniteType) -> bool:
+    """True if values of a type support `<`: integers and tuples of ordered types."""
+    return isinstance(type_, IntType) or (isinstance(type_, TupleType) and all(map(is_ordered, type_.items)))
 
 
 def holds_identity(value: Any) -> bool:
-    """Whether a value is an identity of a sort or has one inside."""
+    """True if a value is, or contains, an identity of a sort."""
     if isinstance(value, Sort):
         return True
     if isinstance(value, tuple | frozenset | Bag):

@@ -1,8 +1,8 @@
-"""Whether a program keeps the rules of the IR: types, scopes, names, and what its parts are made of.
+"""The IR verifier: checks the types, scoping, name uniqueness and structure of a program.
 
-`verify` is run on what the front end makes, and in tests after every pass.  What it finds is a fault of
-ours, so it raises InternalError, which shows the function with the offending node in it marked as
-`⟦…⟧`.  What each node demands of its operands is in `checker.compiler.ir.rules`.
+Tests run `verify` on the output of the front end and after every pass. A failure is a compiler bug, so it
+raises InternalError, showing the definition with the offending node highlighted as `⟦…⟧`. Each node class has
+a typing rule, which looks only at the types of the node and its operands.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ Scope = dict[str, FiniteType]
 
 
 def verify(program: Program) -> None:
-    """Check all of a program; InternalError for the first thing that is wrong."""
+    """Check a whole program, and raise InternalError for the first violation."""
     verifier = _Verifier(program)
     for function in program.functions:
         with _shown(function):
@@ -49,13 +49,13 @@ def verify(program: Program) -> None:
         with _shown(predicate):
             verifier.predicate(predicate)
     verifier.letters()
-    for kind in (program.functions, (*program.initial, *program.actions)):
-        _unique([part.name for part in kind], program)
+    for definitions in (program.functions, (*program.initial, *program.actions)):
+        _unique([part.name for part in definitions], program)
     _acyclic(program)
 
 
 class _Broken(Exception):
-    """A node that is wrong, and why."""
+    """An ill-formed node, with the reason."""
 
     def __init__(self, node: Expr, why: str) -> None:
         super().__init__(why)
@@ -63,25 +63,27 @@ class _Broken(Exception):
 
 
 @contextmanager
-def _shown(part: Function | Transition | Predicate | Marking) -> Iterator[None]:
-    """Turn what is found wrong inside a part of the program into an error that shows it."""
+def _shown(definition: Function | Transition | Predicate | Marking) -> Iterator[None]:
+    """Convert a violation inside a definition into an InternalError that prints the definition."""
     try:
         yield
     except _Broken as broken:
-        text = printed_definition(part, mark=broken.node)
+        text = printed_definition(definition, mark=broken.node)
         name = type(broken.node).__name__
-        raise InternalError(f"the IR of `{part.name}` is wrong at {name}: {broken}\n\n{text}") from broken
+        raise InternalError(
+            f"the IR of `{definition.name}` is wrong at {name}: {broken}\n\n{text}"
+        ) from broken
     except Wrong as wrong:
-        text = printed_definition(part)
-        raise InternalError(f"the IR of `{part.name}` is wrong: {wrong}\n\n{text}") from wrong
+        text = printed_definition(definition)
+        raise InternalError(f"the IR of `{definition.name}` is wrong: {wrong}\n\n{text}") from wrong
 
 
 class _Verifier:
-    """Goes through the parts of one program."""
+    """Checks the definitions of one program."""
 
     def __init__(self, program: Program) -> None:
         self.program = program
-        self.constants: Mapping[str, FiniteType] = {name: kind for name, kind, _ in program.constants}
+        self.constants: Mapping[str, FiniteType] = {name: type_ for name, type_, _ in program.constants}
         self.functions = {function.name: function for function in program.functions}
         self._bound: set[str] = set()
         self._identities = False  # whether a literal may hold an identity of a sort
@@ -96,23 +98,23 @@ class _Verifier:
     def transition(self, transition: Transition, *, initial: bool) -> None:
         scope = self._begin([] if transition.state is None else [(transition.state, self.program.state)])
         need((transition.state is None) == initial, "initial states have no state before, and actions do")
-        for place, choice in enumerate(transition.choices):
-            self._guards(transition, place, scope)
+        for index, choice in enumerate(transition.choices):
+            self._guards(transition, index, scope)
             self._choice(choice, scope)
             self._bind(choice.name)
             scope = {**scope, choice.name: choice.type}
         self._guards(transition, len(transition.choices), scope)
-        known = all(0 <= place <= len(transition.choices) for place, _ in transition.guards)
-        need(known, "a guard is asked after more choices than there are")
+        in_range = all(0 <= index <= len(transition.choices) for index, _ in transition.guards)
+        need(in_range, "a guard is asked after more choices than there are")
         self.expression(transition.body, scope)
-        kind = transition.body.type
-        options = kind.options if isinstance(kind, UnionType) else ()
+        type_ = transition.body.type
+        options = type_.options if isinstance(type_, UnionType) else ()
         fitting = len(options) == 2 and set(options) == {self.program.state, NoneType()}
-        need(fitting, f"its body is of type {kind}, and should be of {self.program.state} | None")
+        need(fitting, f"its body is of type {type_}, and should be of {self.program.state} | None")
 
-    def _guards(self, transition: Transition, place: int, scope: Scope) -> None:
+    def _guards(self, transition: Transition, index: int, scope: Scope) -> None:
         for after, guard in transition.guards:
-            if after == place:
+            if after == index:
                 self.expression(guard, scope)
                 must_be(guard, BOOL, "a guard")
 
@@ -139,7 +141,7 @@ class _Verifier:
         must_be(predicate.body, BOOL, "its body")
 
     def letters(self) -> None:
-        """Check atoms and markings, which alone may name identities."""
+        """Check atoms and markings, the only definitions that may name identities."""
         self._identities = True
         for atom in self.program.atoms:
             with _shown(atom):
@@ -152,9 +154,14 @@ class _Verifier:
         need(0 <= marking.action < len(self.program.actions), f"there is no action {marking.action}")
         need(0 <= marking.mark < (self.program.marks or 0), f"there is no mark {marking.mark}")
         choices = {(choice.name, choice.type) for choice in self.program.actions[marking.action].choices}
-        need(choices == {(one.name, one.type) for one in marking.choices}, "its choices are not the action's")
+        need(
+            choices == {(variable.name, variable.type) for variable in marking.choices},
+            "its choices are not the action's",
+        )
         state = self.program.state
-        scope = self._begin([(marking.state, state), *((one.name, one.type) for one in marking.choices)])
+        scope = self._begin(
+            [(marking.state, state), *((variable.name, variable.type) for variable in marking.choices)]
+        )
         self.expression(marking.fixed, scope)
         must_be(marking.fixed, BOOL, "what is fixed")
         if marking.where is None:
@@ -165,13 +172,13 @@ class _Verifier:
         self.expression(marking.where, scope)
         must_be(marking.where, BOOL, "the condition")
 
-    def _begin(self, given: Iterable[tuple[str, FiniteType]]) -> Scope:
-        """Enter a function with these parameters."""
+    def _begin(self, parameters: Iterable[tuple[str, FiniteType]]) -> Scope:
+        """Start checking a definition with the given parameters, and return its scope."""
         self._bound = set()
         scope: Scope = {}
-        for name, kind in given:
+        for name, type_ in parameters:
             self._bind(name)
-            scope[name] = kind
+            scope[name] = type_
         return scope
 
     def _bind(self, name: str) -> None:
@@ -181,7 +188,7 @@ class _Verifier:
     # -- expressions --
 
     def expression(self, node: Expr, scope: Scope) -> None:
-        """Check an expression with all inside it, where these names are known."""
+        """Check an expression and its subexpressions in the given scope."""
         try:
             self._node(node, scope)
             for name in binders(node):
@@ -225,7 +232,7 @@ def _unique(names: list[str], program: Program) -> None:
 
 
 def _acyclic(program: Program) -> None:
-    """Check that no function comes back to itself."""
+    """Check that the call graph has no cycle."""
     calls = {
         f.name: {n.function for n in everything(f.body) if isinstance(n, Call)} for f in program.functions
     }
@@ -248,59 +255,59 @@ def _acyclic(program: Program) -> None:
 
 
 class Wrong(Exception):
-    """What a node gets wrong."""
+    """A violation of a typing rule."""
 
 
 Rule = Callable[[Any], None]
 
 
-def need(found: bool, what: str) -> None:
-    """Raise `Wrong` unless something was found to hold."""
-    if not found:
-        raise Wrong(what)
+def need(condition: bool, message: str) -> None:
+    """Raise `Wrong` with the given message unless the condition holds."""
+    if not condition:
+        raise Wrong(message)
 
 
-def must_be(expression: Expr, kind: FiniteType, what: str) -> None:
-    """Check the type of an operand."""
-    need(same(expression.type, kind), f"{what} is of type {expression.type}, and should be of {kind}")
+def must_be(expression: Expr, type_: FiniteType, what: str) -> None:
+    """Check that an operand has the given type, ignoring integer bounds."""
+    need(same(expression.type, type_), f"{what} is of type {expression.type}, and should be of {type_}")
 
 
-def has(node: Expr, kind: FiniteType) -> None:
-    """Check the type that a node says it has."""
-    need(same(node.type, kind), f"the node's type is {node.type}, and should be {kind}")
+def has(node: Expr, type_: FiniteType) -> None:
+    """Check that a node is annotated with the given type, ignoring integer bounds."""
+    need(same(node.type, type_), f"the node's type is {node.type}, and should be {type_}")
 
 
-def exactly(node: Expr, kind: FiniteType) -> None:
-    """Check that a name, or a part of a value, has the type that it was given, bounds included."""
-    need(node.type == kind, f"the node's type is {node.type}, and should be {kind}")
+def exactly(node: Expr, type_: FiniteType) -> None:
+    """Check that a variable or projection has exactly the given type, including bounds."""
+    need(node.type == type_, f"the node's type is {node.type}, and should be {type_}")
 
 
-def of(kind: FiniteType, cls: type[Any], what: str) -> Any:
-    """A type, checked to be of one class of types."""
-    need(isinstance(kind, cls), f"{what} is of type {kind}, which is no {cls.__name__}")
-    return kind
+def of(type_: FiniteType, cls: type[Any], what: str) -> Any:
+    """Check that a type is an instance of `cls`, and return it."""
+    need(isinstance(type_, cls), f"{what} is of type {type_}, which is no {cls.__name__}")
+    return type_
 
 
-def each(expressions: tuple[Expr, ...], kinds: tuple[FiniteType, ...], what: str) -> None:
-    """Check operands one by one."""
-    need(len(expressions) == len(kinds), f"{len(expressions)} {what}s, and there should be {len(kinds)}")
-    for place, (expression, kind) in enumerate(zip(expressions, kinds, strict=True), start=1):
-        must_be(expression, kind, f"{what} {place}")
+def each(expressions: tuple[Expr, ...], types: tuple[FiniteType, ...], what: str) -> None:
+    """Check the number of operands and the type of each."""
+    need(len(expressions) == len(types), f"{len(expressions)} {what}s, and there should be {len(types)}")
+    for index, (expression, type_) in enumerate(zip(expressions, types, strict=True), start=1):
+        must_be(expression, type_, f"{what} {index}")
 
 
-def ordered(kind: FiniteType) -> None:
-    """Check that values of a type can be compared by `<`."""
-    need(is_ordered(kind), f"{kind} has no order")
+def ordered(type_: FiniteType) -> None:
+    """Check that values of a type support `<`."""
+    need(is_ordered(type_), f"{type_} has no order")
 
 
 def like(left: FiniteType, right: FiniteType, what: str) -> None:
-    """Sequences may differ in their bounds, which say nothing inside an expression."""
-    one, other = of(left, SeqType, what), of(right, SeqType, "the node")
-    need(same(one.item, other.item), f"{what} is a {left}, and the node a {right}")
+    """Check that two sequence types have the same item type. Their length bounds may differ."""
+    left_sequence, right_sequence = of(left, SeqType, what), of(right, SeqType, "the node")
+    need(same(left_sequence.item, right_sequence.item), f"{what} is a {left}, and the node a {right}")
 
 
 def collection(expression: Expr) -> FiniteType:
-    """What an operand holds, which must be a collection."""
+    """Check that an operand is a collection, and return its item type."""
     item = item_of(expression.type)
     need(item is not None, f"{expression.type} is no collection")
     assert item is not None
@@ -327,10 +334,10 @@ def _if(node: nodes.If) -> None:
 
 
 def _free(node: Expr) -> None:
-    """What the verifier itself looks at, for it needs the program or the names around."""
+    """Accept the node. `_Verifier` checks it, because that needs the scope or the program."""
 
 
-# -- truth values and integers --------------------------------------------------------------------
+# -- booleans and integers ------------------------------------------------------------------------
 
 
 def _not(node: nodes.Not) -> None:
@@ -372,8 +379,8 @@ def _extreme(node: nodes.Extreme) -> None:
 
 
 def _make_record(node: nodes.MakeRecord) -> None:
-    kind = of(node.type, RecordType, "the node")
-    each(node.values, tuple(inner for _, inner in kind.fields), "field")
+    type_ = of(node.type, RecordType, "the node")
+    each(node.values, tuple(inner for _, inner in type_.fields), "field")
 
 
 def _field(node: nodes.Field) -> None:
@@ -460,10 +467,10 @@ def _enumerate(node: nodes.Enumerate) -> None:
 
 
 def _tuples(node: Expr, items: tuple[FiniteType, ...]) -> None:
-    kind = of(of(node.type, SeqType, "the node").item, TupleType, "an item of the node")
-    need(len(kind.items) == len(items), f"its tuples have {len(kind.items)} items, and should {len(items)}")
-    for found, wanted in zip(kind.items, items, strict=True):
-        need(same(found, wanted), f"its tuples hold {found} where they should hold {wanted}")
+    type_ = of(of(node.type, SeqType, "the node").item, TupleType, "an item of the node")
+    need(len(type_.items) == len(items), f"its tuples have {len(type_.items)} items, and should {len(items)}")
+    for actual, expected in zip(type_.items, items, strict=True):
+        need(same(actual, expected), f"its tuples hold {actual} where they should hold {expected}")
 
 
 # -- collections, sets ----------------------------------------------------------------------------
@@ -519,16 +526,16 @@ def _fill(node: nodes.Fill) -> None:
 
 
 def _get(node: nodes.Get) -> None:
-    kind = of(node.map.type, MapType, "the map")
-    exactly(node, kind.value)
-    must_be(node.key, kind.key, "the key")
+    type_ = of(node.map.type, MapType, "the map")
+    exactly(node, type_.value)
+    must_be(node.key, type_.key, "the key")
 
 
 def _put(node: nodes.Put) -> None:
     has(node, node.map.type)
-    kind = of(node.type, MapType, "the map")
-    must_be(node.key, kind.key, "the key")
-    must_be(node.value, kind.value, "the value")
+    type_ = of(node.type, MapType, "the map")
+    must_be(node.key, type_.key, "the key")
+    must_be(node.value, type_.value, "the value")
 
 
 def _keys(node: nodes.Keys) -> None:
@@ -569,7 +576,7 @@ def _support(node: nodes.Support) -> None:
     need(same(of(node.type, SetType, "the node").item, item), f"the members are of type {item}")
 
 
-# -- what ranges over collections -----------------------------------------------------------------
+# -- quantifiers and loops ------------------------------------------------------------------------
 
 
 def _qualifiers(qualifiers: tuple[Qualifier, ...]) -> None:
@@ -596,9 +603,9 @@ def _comprehension(node: nodes.Comprehension) -> None:
 
 def _map_comprehension(node: nodes.MapComprehension) -> None:
     _qualifiers(node.qualifiers)
-    kind = of(node.type, MapType, "the node")
-    must_be(node.key, kind.key, "the key")
-    must_be(node.value, kind.value, "the value")
+    type_ = of(node.type, MapType, "the node")
+    must_be(node.key, type_.key, "the key")
+    must_be(node.value, type_.value, "the value")
 
 
 def _aggregate(node: nodes.Aggregate) -> None:
@@ -676,4 +683,4 @@ RULES: dict[type[Any], Rule] = {
     nodes.Aggregate: _aggregate,
     nodes.Fold: _fold,
 }
-"""One row for each class of expression; a test fails while one is missing."""
+"""The typing rule for each node class. A test checks that none is missing."""

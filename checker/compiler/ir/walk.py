@@ -1,4 +1,4 @@
-"""Going through expressions: their operands, all of them inside, and copies with some changed."""
+"""Generic traversal and rewriting of IR expressions."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import attrs
 from checker.compiler.ir.nodes import Expr, For, Qualifier, Where, With, _Node
 
 NODES: tuple[type[Any], ...] = tuple(Expr.__args__)
-"""Every class of expression."""
+"""All expression node classes."""
 
 
 _SLOTS: dict[type[Any], tuple[str, ...]] = {
@@ -21,7 +21,7 @@ _SLOTS: dict[type[Any], tuple[str, ...]] = {
 
 
 def operands(node: Expr | Qualifier) -> Iterator[Expr]:
-    """The direct operands, in the order of evaluation; those of qualifiers among them."""
+    """Yield a node's direct operands in evaluation order, including those inside its qualifiers."""
     for name in _SLOTS[type(node)]:
         yield from _inside(getattr(node, name))
 
@@ -37,14 +37,14 @@ def _inside(value: Any) -> Iterator[Expr]:
 
 
 def everything(node: Expr) -> Iterator[Expr]:
-    """The expression and all inside it, outermost first."""
+    """Yield an expression and all its subexpressions in pre-order."""
     yield node
     for operand in operands(node):
         yield from everything(operand)
 
 
 def rebuilt(node: Expr, change: Callable[[Expr], Expr]) -> Expr:
-    """The same node with each direct operand changed; the node itself if none of them is."""
+    """Apply `change` to each direct operand. Return the same node object if no operand changed."""
     return cast(Expr, _rebuilt(node, change))
 
 
@@ -70,12 +70,12 @@ def _changed(value: Any, change: Callable[[Expr], Expr]) -> Any:
 
 
 def transformed(node: Expr, change: Callable[[Expr], Expr]) -> Expr:
-    """Every node changed by a function, innermost first."""
+    """Apply `change` to every node of an expression, bottom-up."""
     return change(rebuilt(node, lambda operand: transformed(operand, change)))
 
 
 def binders(node: Expr) -> Iterator[str]:
-    """The names that this very node binds."""
+    """Yield the names bound by this node itself, not by its operands."""
     for name in ("name", "accumulators", "qualifiers"):
         value = getattr(node, name, None)
         if name == "qualifiers" and value is not None:

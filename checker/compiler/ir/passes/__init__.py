@@ -1,1 +1,1 @@
-"""Small passes, Program to Program, each with a name that says what it does; `pipeline` runs them."""
+"""Optimisation passes from Program to Program, and the analyses they share. `pipeline` runs the standard ones."""

@@ -1,27 +1,26 @@
-"""What the passes share: changing every expression of a program, and recognizing small ones."""
+"""Helpers shared by the passes: rewriting every expression of a program, and matching small expressions."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 from attrs import evolve
 
 from checker.compiler.ir.nodes import BOOL, Coerce, Expr, Literal, Not
-from checker.compiler.ir.program import Choice, Function, Marking, Predicate, Program, Transition
+from checker.compiler.ir.program import Choice, Marking, Predicate, Program, Transition
 
-Part = TypeVar("Part", Function, Predicate)
 Knowing = frozenset[str]
-"""Names whose values surely lie within their types, and what `narrowing` knows of values of unions."""
+"""Facts at a program point: the variables known to be within their type bounds, and the facts from `narrowing`."""
 
 Change = Callable[[Expr, Knowing], Expr]
 
 
 def with_bodies(program: Program, change: Change) -> Program:
-    """The program with every expression changed, given the names known to lie within their types.
+    """Apply `change` to every root expression of a program, passing the variables known to be in bounds.
 
-    States and choices are known: a state is stored only if it lies within its types, and what a choice
-    takes from its domain is checked.
+    States and choices are in bounds: a state is only stored if it is, and values drawn from a domain are
+    checked.
     """
     return evolve(
         program,
@@ -36,47 +35,53 @@ def with_bodies(program: Program, change: Change) -> Program:
     )
 
 
-def _predicates(parts: tuple[Predicate, ...], change: Change) -> tuple[Predicate, ...]:
-    return tuple(evolve(part, body=change(part.body, _states_in_bounds(part))) for part in parts)
+def _predicates(predicates: tuple[Predicate, ...], change: Change) -> tuple[Predicate, ...]:
+    return tuple(
+        evolve(predicate, body=change(predicate.body, _states_in_bounds(predicate)))
+        for predicate in predicates
+    )
 
 
 def _states_in_bounds(predicate: Predicate) -> Knowing:
-    """Invariants and step properties are also evaluated on successors that leave the bounds of their types."""
+    """Return the state parameters of a predicate that are known to be in bounds.
+
+    Invariants and step properties are also evaluated on successors that exceed their type bounds.
+    """
     sees_overflow = predicate.kind in ("always", "lemma", "step") and not predicate.is_refinement
     return frozenset(predicate.states[:-1] if sees_overflow else predicate.states)
 
 
 def _transition(transition: Transition, change: Change) -> Transition:
-    known = known_before(transition)
+    facts = known_before(transition)
     choices: tuple[Choice, ...] = tuple(
-        choice if choice.domain is None else evolve(choice, domain=change(choice.domain, known[place]))
-        for place, choice in enumerate(transition.choices)
+        choice if choice.domain is None else evolve(choice, domain=change(choice.domain, facts[index]))
+        for index, choice in enumerate(transition.choices)
     )
-    guards = tuple((place, change(guard, known[place])) for place, guard in transition.guards)
-    return evolve(transition, choices=choices, guards=guards, body=change(transition.body, known[-1]))
+    guards = tuple((index, change(guard, facts[index])) for index, guard in transition.guards)
+    return evolve(transition, choices=choices, guards=guards, body=change(transition.body, facts[-1]))
 
 
 def _marking(marking: Marking, change: Change) -> Marking:
-    """With its conditions changed; the state after is asked about only where it lies within its types."""
-    known = frozenset({marking.state, *(choice.name for choice in marking.choices)})
-    fixed = change(marking.fixed, known)
+    """Rewrite the conditions of a marking. `where` only ever sees a post-state that is in bounds."""
+    facts = frozenset({marking.state, *(choice.name for choice in marking.choices)})
+    fixed = change(marking.fixed, facts)
     if marking.where is None:
         return evolve(marking, fixed=fixed)
-    after = known if marking.after is None else known | {marking.after}
+    after = facts if marking.after is None else facts | {marking.after}
     return evolve(marking, fixed=fixed, where=change(marking.where, after))
 
 
 def known_before(transition: Transition) -> list[Knowing]:
-    """The names known before each choice, and after the last."""
+    """Return the variables known to be in bounds before each choice, and after the last one."""
     names = [] if transition.state is None else [transition.state]
-    found = [frozenset(names)]
+    facts = [frozenset(names)]
     for choice in transition.choices:
-        found.append(found[-1] | {choice.name})
-    return found
+        facts.append(facts[-1] | {choice.name})
+    return facts
 
 
 def outside_functions(program: Program) -> Iterator[Expr]:
-    """Every expression outside functions."""
+    """Yield the root expressions of all transitions, predicates and markings."""
     for transition in (*program.initial, *program.actions):
         yield transition.body
         yield from (guard for _, guard in transition.guards)
@@ -85,24 +90,24 @@ def outside_functions(program: Program) -> Iterator[Expr]:
 
 
 def is_literal(node: Expr, value: Any) -> bool:
-    """Whether an expression is this very value, True not being 1."""
+    """True if an expression is a literal with exactly this value; True and 1 are different."""
     return isinstance(node, Literal) and type(node.value) is type(value) and bool(node.value == value)
 
 
 def is_nothing(node: Expr) -> bool:
-    """Whether an expression is None, at whichever type."""
+    """True if an expression is the literal None, possibly coerced."""
     while isinstance(node, Coerce):
         node = node.value
     return is_literal(node, None)
 
 
-def truth(value: bool, like: Expr) -> Literal:
-    """A truth value, from where an expression was."""
-    return Literal(value, type=BOOL, at=like.at)
+def truth(value: bool, origin: Expr) -> Literal:
+    """Build a boolean literal with the source location of `origin`."""
+    return Literal(value, type=BOOL, at=origin.at)
 
 
 def negated(node: Expr) -> Expr:
-    """The negation of a truth value."""
+    """Negate a boolean expression, simplifying literals and double negation."""
     if isinstance(node, Not):
         return node.operand
     if isinstance(node, Literal):

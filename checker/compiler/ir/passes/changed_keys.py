@@ -1,8 +1,8 @@
-"""Narrows a quantifier to the key at which two maps differ, if it asks whether one update turns one map into the other.
+"""Restricts a quantifier that tests for a single-key map update to the keys at which the two maps differ.
 
-A refinement asks of each step `any(guard(k) and before.set(k, value) == after for k in every(Key))`.  If the maps differ, only
-a key at which they differ can be the witness.  That test comes first, and rules out all keys but one.  A solver would gain
-nothing by it, so this is not among the passes that every engine runs.
+A refinement check evaluates `any(guard(k) and before.set(k, value) == after for k in every(Key))` on each
+step. If the maps differ, the witness must be a key at which they differ, so testing that first rules out all
+keys but one. This does not help a solver, so the pass is not in the standard pipeline.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ from checker.lang.types import MapType
 
 
 def try_changed_keys(program: Program) -> Program:
-    """The program with such quantifiers of its functions narrowed."""
+    """Add a changed-key filter to each existential quantifier in a function that tests for a map update."""
     facts = Facts(program)
 
     def change(node: Expr) -> Expr:
@@ -45,20 +45,22 @@ def try_changed_keys(program: Program) -> Program:
         narrowed = next(_narrowed(node), None)
         return node if narrowed is None or facts.may_be_stuck(node, frozenset()) else narrowed
 
-    functions = tuple(evolve(one, body=transformed(one.body, change)) for one in program.functions)
+    functions = tuple(
+        evolve(function, body=transformed(function.body, change)) for function in program.functions
+    )
     return evolve(program, functions=functions)
 
 
 def _narrowed(node: Quantifier) -> Iterator[Expr]:
-    """The quantifier with one more condition, for each comparison in its body that allows this."""
-    loops = {one.name: place for place, one in enumerate(node.qualifiers) if isinstance(one, For)}
+    """Yield the quantifier with a changed-key filter, once for each map comparison in its body that allows one."""
+    loops = {q.name: index for index, q in enumerate(node.qualifiers) if isinstance(q, For)}
     for test in conjuncts(node.body):
         match test:
             case Equal(left=Put(map=before, key=Local(name=name) as key), right=after) if name in loops:
                 if not (_is_fixed(before, node) and _is_fixed(after, node) and before.type == after.type):
                     continue
                 assert isinstance(before.type, MapType)
-                old, new = (Get(one, key, type=before.type.value) for one in (before, after))
+                old, new = (Get(operand, key, type=before.type.value) for operand in (before, after))
                 same = Local(_unused_name(node), type=BOOL)
                 differs = Where(Or((same, Not(Equal(old, new, type=BOOL), type=BOOL)), type=BOOL))
                 qualifiers = [*node.qualifiers]
@@ -73,7 +75,7 @@ def _unused_name(node: Expr) -> str:
 
 
 def _is_fixed(node: Expr, quantifier: Quantifier) -> bool:
-    """Whether an expression is a variable from outside of a quantifier, or a field of such a variable."""
+    """True if an expression is a variable bound outside the quantifier, or a field path of such a variable."""
     while isinstance(node, Field):
         node = node.record
     return isinstance(node, Local) and not free(node) & {*binders(quantifier)}

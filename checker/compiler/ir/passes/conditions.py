@@ -1,12 +1,17 @@
-"""Splits conjunctions under qualifiers, and asks each condition as early as its names are known.
+"""Predicate pushdown: splits conjunctions under qualifiers and tests each conjunct as soon as its variables
+are bound.
 
-`any(P and Q for a for b)` becomes `any a where P, b: Q` if P speaks of `a` alone.  Python asks P once
-for each pair; here it is asked once for each `a`, and no `b` is looked at in vain.
+`any(P and Q for a for b)` becomes `any a where P, b: Q` if P depends only on `a`. Python evaluates P for
+every pair; the result evaluates it once per `a`, and skips the inner loop when it is false.
 
-What is moved or skipped must not matter.  A condition moves in front of a `For` only if it is never stuck
-(the domain may be empty, and then Python does not ask it) and the domain is never stuck (where the
-condition fails, it is no longer evaluated); in front of a `With` if the value is never stuck; in front of
-another condition if neither is ever stuck.  Splitting alone changes neither what is asked nor when.
+Moving a condition must neither add nor hide an error. A condition moves ahead of:
+
+- a `For` only if it cannot be stuck (Python never evaluates it if the domain is empty) and the domain cannot
+  be stuck (the domain is skipped when the condition is false);
+- a `With` only if the bound value cannot be stuck;
+- another condition only if neither can be stuck.
+
+Splitting alone does not change what is evaluated, or in which order.
 """
 
 from __future__ import annotations
@@ -36,37 +41,39 @@ from checker.compiler.ir.walk import operands, rebuilt
 
 
 def split_conditions(program: Program) -> Program:
-    """The program with every condition under qualifiers as small and as early as may be."""
-    facts = Facts(program)
+    """Split every condition under qualifiers into conjuncts, and move each as early as is safe."""
+    analysis = Facts(program)
 
-    def change(node: Expr, known: Knowing) -> Expr:
-        places = {id(operand): inner for operand, inner in facts.inside(node, known)}
-        inside = rebuilt(node, lambda operand: change(operand, places.get(id(operand), frozenset())))
-        match inside:
+    def change(node: Expr, facts: Knowing) -> Expr:
+        operand_facts = {id(operand): inner for operand, inner in analysis.inside(node, facts)}
+        rewritten = rebuilt(
+            node, lambda operand: change(operand, operand_facts.get(id(operand), frozenset()))
+        )
+        match rewritten:
             case Quantifier():
-                conditions, body = _of_body(inside)
-                qualifiers = (*inside.qualifiers, *map(Where, conditions))
-                return evolve(inside, qualifiers=_arranged(qualifiers, facts, known), body=body)
-            case Comprehension() | MapComprehension() | Aggregate() if inside.qualifiers:
-                return evolve(inside, qualifiers=_arranged(inside.qualifiers, facts, known))
+                conditions, body = _of_body(rewritten)
+                qualifiers = (*rewritten.qualifiers, *map(Where, conditions))
+                return evolve(rewritten, qualifiers=_arranged(qualifiers, analysis, facts), body=body)
+            case Comprehension() | MapComprehension() | Aggregate() if rewritten.qualifiers:
+                return evolve(rewritten, qualifiers=_arranged(rewritten.qualifiers, analysis, facts))
             case _:
-                return inside
+                return rewritten
 
     return with_bodies(program, change)
 
 
 def _of_body(node: Quantifier) -> tuple[tuple[Expr, ...], Expr]:
-    """What must hold of a choice so that the body is asked at all, and the rest of the body."""
+    """Split a quantifier's body into leading conditions that can become filters, and the remaining body."""
     body = node.body
     if node.kind == "any":
-        asked = conjuncts(body)
-        return asked[:-1], asked[-1]
+        terms = conjuncts(body)
+        return terms[:-1], terms[-1]
     match body:
-        case Or(operands=asked):
-            return tuple(part for o in asked[:-1] for part in conjuncts(negated(o))), asked[-1]
+        case Or(operands=terms):
+            return tuple(part for o in terms[:-1] for part in conjuncts(negated(o))), terms[-1]
         case Not(operand=And() as inner):
-            asked = conjuncts(inner)
-            return asked[:-1], negated(asked[-1])
+            terms = conjuncts(inner)
+            return terms[:-1], negated(terms[-1])
         case If(test=test, then=then, other=other) if is_literal(other, True):
             return conjuncts(test), then
         case _:
@@ -74,12 +81,12 @@ def _of_body(node: Quantifier) -> tuple[tuple[Expr, ...], Expr]:
 
 
 def conjuncts(node: Expr) -> tuple[Expr, ...]:
-    """The conditions that hold exactly if a condition holds, asked from left to right."""
+    """Flatten a condition into an equivalent list of conjuncts, in evaluation order."""
     match node:
-        case And(operands=asked):
-            return tuple(part for operand in asked for part in conjuncts(operand))
-        case Not(operand=Or(operands=asked)):
-            return tuple(part for operand in asked for part in conjuncts(negated(operand)))
+        case And(operands=terms):
+            return tuple(part for operand in terms for part in conjuncts(operand))
+        case Not(operand=Or(operands=terms)):
+            return tuple(part for operand in terms for part in conjuncts(negated(operand)))
         case Not(operand=Not(operand=inner)):
             return conjuncts(inner)
         case If(test=test, then=then, other=other) if is_literal(other, False):
@@ -90,39 +97,43 @@ def conjuncts(node: Expr) -> tuple[Expr, ...]:
             return (node,)
 
 
-def all_of(conditions: tuple[Expr, ...], like: Expr) -> Expr:
-    """One condition that holds if all of them do."""
+def all_of(conditions: tuple[Expr, ...], origin: Expr) -> Expr:
+    """Build the conjunction of some conditions, with the source location of `origin`."""
     if len(conditions) == 1:
         return conditions[0]
-    return And(conditions, type=BOOL, at=like.at) if conditions else truth(True, like)
+    return And(conditions, type=BOOL, at=origin.at) if conditions else truth(True, origin)
 
 
-def _arranged(qualifiers: tuple[Qualifier, ...], facts: Facts, known: Knowing) -> tuple[Qualifier, ...]:
-    """The qualifiers with each condition split, and moved to the front as far as it may go."""
-    found: list[Qualifier] = []
+def _arranged(qualifiers: tuple[Qualifier, ...], analysis: Facts, facts: Knowing) -> tuple[Qualifier, ...]:
+    """Split each `Where` qualifier into conjuncts, and move each one as early as is safe."""
+    result: list[Qualifier] = []
     for qualifier in qualifiers:
         if not isinstance(qualifier, Where):
-            found.append(qualifier)
+            result.append(qualifier)
             continue
         for condition in conjuncts(qualifier.test):
-            found.insert(_place(condition, found, facts, known), Where(condition))
-    return tuple(found)
+            result.insert(_place(condition, result, analysis, facts), Where(condition))
+    return tuple(result)
 
 
-def _place(condition: Expr, before: list[Qualifier], facts: Facts, known: Knowing) -> int:
-    """How far to the front a condition may go: behind what binds its names, at the first gain."""
+def _place(condition: Expr, before: list[Qualifier], analysis: Facts, facts: Knowing) -> int:
+    """Return the index at which to insert a condition among the preceding qualifiers.
+
+    The condition stays after the binders of its variables, and only overtakes other conditions to get ahead
+    of a binder.
+    """
     names = free(condition)
-    best = here = len(before)
-    while here > 0:
-        qualifier = before[here - 1]
-        inner = facts.knowing(tuple(before[: here - 1]), known)
+    best = position = len(before)
+    while position > 0:
+        qualifier = before[position - 1]
+        inner = analysis.knowing(tuple(before[: position - 1]), facts)
         if not isinstance(qualifier, Where) and qualifier.name in names:
             break
-        passed = next(operands(qualifier))
-        safe = isinstance(qualifier, With) or not facts.may_be_stuck(condition, inner)
-        if not safe or facts.may_be_stuck(passed, inner):
+        overtaken = next(operands(qualifier))
+        safe = isinstance(qualifier, With) or not analysis.may_be_stuck(condition, inner)
+        if not safe or analysis.may_be_stuck(overtaken, inner):
             break
-        here -= 1
+        position -= 1
         if not isinstance(qualifier, Where):
-            best = here
+            best = position
     return best

@@ -1,12 +1,13 @@
-"""Static analysis of an expression: whether it has a value in every state, and whether that value stays in bounds.
+"""Two conservative static analyses: whether an expression stays in bounds, and whether it may be stuck.
 
-Both are conservative.  *Within*: the value, where there is one, lies within the bounds of the type that
-the node has; integers are computed without bounds, so this is followed from states, choices and literals,
-which lie within theirs.  *May be stuck*: whether evaluation may find no value; an integer key of a map,
-say, is harmless only if it is within a type that the map's keys include, and a value is safely seen as one
-option of a union where conditions asked before have told so.
+*In bounds*: the value, if there is one, lies within the bounds of the node's type. Integer arithmetic is
+unbounded, so this fact is propagated from states, choices and literals, which are in bounds.
 
-A pass may skip or advance only what is never stuck, so that an error of the spec is never lost or made.
+*May be stuck*: evaluation might fail. For example, a map lookup with an integer key is safe only if the key
+is known to be within the map's key type, and a downcast is safe only if earlier conditions narrowed the
+union.
+
+A pass may skip or hoist only expressions that cannot be stuck, so that it never hides or introduces an error.
 """
 
 from __future__ import annotations
@@ -51,114 +52,114 @@ from checker.lang.types import FiniteType, MapType
 
 
 class Facts:
-    """What is surely so in one program."""
+    """Memoised bounds and stuckness analyses for one program."""
 
     def __init__(self, program: Program) -> None:
         self._functions = {function.name: function for function in program.functions}
         self._stuck: dict[tuple[int, Knowing], bool] = {}
         self._within: dict[tuple[int, Knowing], bool] = {}
-        self._nodes: list[Expr] = []  # keeps what was looked at alive, so that an `id` stays its own
+        self._nodes: list[Expr] = []  # keeps analysed nodes alive, so that their ids are not reused
 
-    # -- within --
+    # -- bounds --
 
-    def within(self, node: Expr, known: Knowing) -> bool:
-        """Whether the value of an expression surely lies within its type."""
+    def within(self, node: Expr, facts: Knowing) -> bool:
+        """True if the value of an expression is known to be within the bounds of its own type."""
         if not has_bounds(node.type):
             return True
-        key = (id(node), known)
+        key = (id(node), facts)
         if key not in self._within:
             self._nodes.append(node)
-            self._within[key] = is_within(self, node, known)
+            self._within[key] = is_within(self, node, facts)
         return self._within[key]
 
-    def fits(self, node: Expr, kind: FiniteType, known: Knowing) -> bool:
-        """Whether the value surely lies within another type."""
-        return contains(kind, node.type) and self.within(node, known)
+    def fits(self, node: Expr, type_: FiniteType, facts: Knowing) -> bool:
+        """True if the value of an expression is known to be within the bounds of the given type."""
+        return contains(type_, node.type) and self.within(node, facts)
 
-    def of_call(self, node: Call, known: Knowing) -> tuple[Expr, Knowing]:
-        """The body that a call evaluates, and which of its parameters are within their types."""
+    def of_call(self, node: Call, facts: Knowing) -> tuple[Expr, Knowing]:
+        """Return the body of the called function, and those of its parameters that are known to be in bounds."""
         function = self._functions[node.function]
         pairs = zip(function.parameters, node.arguments, strict=True)
-        return function.body, frozenset(p.name for p, given in pairs if self.fits(given, p.type, known))
+        return function.body, frozenset(p.name for p, argument in pairs if self.fits(argument, p.type, facts))
 
-    def knowing(self, qualifiers: tuple[Qualifier, ...], known: Knowing) -> Knowing:
-        """What is known after these qualifiers."""
+    def knowing(self, qualifiers: tuple[Qualifier, ...], facts: Knowing) -> Knowing:
+        """Return the facts that hold after a list of qualifiers."""
         for qualifier in qualifiers:
-            known = self.after(qualifier, known)
-        return known
+            facts = self.after(qualifier, facts)
+        return facts
 
-    def after(self, qualifier: Qualifier, known: Knowing) -> Knowing:
-        """What is known after one qualifier."""
+    def after(self, qualifier: Qualifier, facts: Knowing) -> Knowing:
+        """Return the facts that hold after one qualifier."""
         match qualifier:
             case For(name=name, domain=domain) if isinstance(domain.type, MapType):
-                return known | {name}  # the keys of a map are all of its type
+                return facts | {name}  # map keys are always in bounds
             case For(name=name, domain=value) | With(name=name, value=value):
-                return known | {name} if self.within(value, known) else known
+                return facts | {name} if self.within(value, facts) else facts
             case Where(test=test):
-                return known | when_true(test)
+                return facts | when_true(test)
 
     # -- stuck --
 
-    def may_be_stuck(self, node: Expr, known: Knowing) -> bool:
-        """Whether an expression may have no value."""
-        key = (id(node), known)
+    def may_be_stuck(self, node: Expr, facts: Knowing) -> bool:
+        """True unless an expression is known to evaluate without error."""
+        key = (id(node), facts)
         if key not in self._stuck:
             self._nodes.append(node)
-            self._stuck[key] = self._itself(node, known) or any(
-                self.may_be_stuck(operand, inner) for operand, inner in self.inside(node, known)
+            self._stuck[key] = self._itself(node, facts) or any(
+                self.may_be_stuck(operand, inner) for operand, inner in self.inside(node, facts)
             )
         return self._stuck[key]
 
-    def inside(self, node: Expr, known: Knowing) -> Iterator[tuple[Expr, Knowing]]:
-        """The operands, each with what is known where it stands."""
+    def inside(self, node: Expr, facts: Knowing) -> Iterator[tuple[Expr, Knowing]]:
+        """Yield each operand with the facts that hold there. For a call, also yield the callee's body."""
         qualifiers: tuple[Qualifier, ...] = getattr(node, "qualifiers", ())
         match node:
             case Let(name=name, value=value, body=body):
-                yield value, known
-                yield body, self.after(With(name, value), known)
+                yield value, facts
+                yield body, self.after(With(name, value), facts)
             case Fold(name=name, domain=domain):
-                inner = self.after(For(name, domain), known)
+                inner = self.after(For(name, domain), facts)
                 yield from ((operand, inner) for operand in operands(node))
             case _ if qualifiers:
-                for place, qualifier in enumerate(qualifiers):
-                    here = self.knowing(qualifiers[:place], known)
-                    yield from ((operand, here) for operand in operands(qualifier))
-                inner = self.knowing(qualifiers, known)
-                ranging = {id(operand) for q in qualifiers for operand in operands(q)}
-                yield from ((o, inner) for o in operands(node) if id(o) not in ranging)
+                for index, qualifier in enumerate(qualifiers):
+                    qualifier_facts = self.knowing(qualifiers[:index], facts)
+                    yield from ((operand, qualifier_facts) for operand in operands(qualifier))
+                inner = self.knowing(qualifiers, facts)
+                qualifier_operands = {id(operand) for q in qualifiers for operand in operands(q)}
+                yield from ((o, inner) for o in operands(node) if id(o) not in qualifier_operands)
             case And(operands=conditions):
-                yield from self._one_after_the_other(conditions, known, when_true)
+                yield from self._one_after_the_other(conditions, facts, when_true)
             case Or(operands=conditions):
-                yield from self._one_after_the_other(conditions, known, when_false)
+                yield from self._one_after_the_other(conditions, facts, when_false)
             case If(test=test, then=then, other=other):
-                yield test, known
-                yield then, known | when_true(test)
-                yield other, known | when_false(test)
+                yield test, facts
+                yield then, facts | when_true(test)
+                yield other, facts | when_false(test)
             case Call():
-                yield from ((argument, known) for argument in node.arguments)
-                yield self.of_call(node, known)
+                yield from ((argument, facts) for argument in node.arguments)
+                yield self.of_call(node, facts)
             case _:
-                yield from ((operand, known) for operand in operands(node))
+                yield from ((operand, facts) for operand in operands(node))
 
     @staticmethod
     def _one_after_the_other(
-        conditions: tuple[Expr, ...], known: Knowing, told: Callable[[Expr], Knowing]
+        conditions: tuple[Expr, ...], facts: Knowing, narrow: Callable[[Expr], Knowing]
     ) -> Iterator[tuple[Expr, Knowing]]:
-        """Conditions, each asked only after those before it had one and the same answer."""
+        """Yield the operands of `And` or `Or`, each with the facts learned from not short-circuiting earlier."""
         for condition in conditions:
-            yield condition, known
-            known = known | told(condition)
+            yield condition, facts
+            facts = facts | narrow(condition)
 
-    def _itself(self, node: Expr, known: Knowing) -> bool:
-        """Whether the very node may be stuck though its operands are not."""
+    def _itself(self, node: Expr, facts: Knowing) -> bool:
+        """True if the node's own operation may be stuck, even when its operands are not."""
         match node:
             case As():
-                return not surely_is(node, known)
+                return not surely_is(node, facts)
             case Stuck() | Index() | BagRemove():
                 return True
             case Get(map=collection, key=key) | Put(map=collection, key=key):
                 assert isinstance(collection.type, MapType)
-                return not self.fits(key, collection.type.key, known)
+                return not self.fits(key, collection.type.key, facts)
             case Arithmetic(operator="//" | "%", right=right):
                 return not (isinstance(right, Literal) and right.value != 0)
             case Arithmetic(operator="**", right=number) | BagAdd(copies=number):
@@ -176,7 +177,7 @@ class Facts:
 
 
 def _is_natural(node: Expr) -> bool:
-    """Whether an integer is surely no less than 0."""
+    """True if an integer expression is known to be non-negative."""
     match node:
         case Literal(value=value):
             return bool(value >= 0)

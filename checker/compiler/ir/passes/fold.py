@@ -1,7 +1,7 @@
-"""Computes what is known before any state: constants, arithmetic, decided conditions, dead branches.
+"""Constant folding: substitutes model constants, evaluates operations on literals and removes dead branches.
 
-Goes from the inside out, one small rule for each class of node.  What is left out must not have been able
-to be stuck: Python would have evaluated it.
+Works bottom-up, with one rule per node class. An expression that may be stuck is never removed, because
+Python would have evaluated it and raised.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ from checker.lang.values import Bag
 
 
 def fold_constants(program: Program) -> Program:
-    """The program with everything computed that its constants decide."""
+    """Evaluate everything in the program that depends only on its constants."""
     folder = _Folder(program)
-    return with_bodies(program, lambda node, known: folder.folded(node, known))
+    return with_bodies(program, lambda node, facts: folder.folded(node, facts))
 
 
 class _Folder:
@@ -35,20 +35,20 @@ class _Folder:
         self.constants = {name: value for name, _, value in program.constants}
         self.facts = Facts(program)
 
-    def folded(self, node: Expr, known: Knowing) -> Expr:
-        """An expression folded, its operands first."""
-        places = {id(operand): inner for operand, inner in self.facts.inside(node, known)}
-        inside = rebuilt(node, lambda o: self.folded(o, places.get(id(o), frozenset())))
-        rule = RULES.get(type(inside))
-        return _at_type(computed(inside if rule is None else rule(self, inside, known)), node)
+    def folded(self, node: Expr, facts: Knowing) -> Expr:
+        """Fold an expression, starting with its operands."""
+        operand_facts = {id(operand): inner for operand, inner in self.facts.inside(node, facts)}
+        rewritten = rebuilt(node, lambda o: self.folded(o, operand_facts.get(id(o), frozenset())))
+        rule = RULES.get(type(rewritten))
+        return _at_type(computed(rewritten if rule is None else rule(self, rewritten, facts)), node)
 
-    def sure(self, node: Expr, known: Knowing) -> bool:
-        """Whether an expression surely has a value, so that it may be left out."""
-        return not self.facts.may_be_stuck(node, known)
+    def sure(self, node: Expr, facts: Knowing) -> bool:
+        """True if an expression cannot be stuck, and so may be removed."""
+        return not self.facts.may_be_stuck(node, facts)
 
 
 def computed(node: Expr) -> Expr:
-    """The literal that an operation on literals comes to, or the operation as it is."""
+    """Evaluate an operation whose operands are all literals. Return any other node unchanged."""
     rule = EVALUATORS.get(type(node))
     if rule is None:
         return node
@@ -58,33 +58,33 @@ def computed(node: Expr) -> Expr:
         return node
 
 
-def _at_type(found: Expr, before: Expr) -> Expr:
-    """What an expression has become, at the type that it had: integers may differ in their bounds."""
-    if found.type == before.type:
-        return found
-    if isinstance(found, Literal):
-        return evolve(found, type=before.type)
-    return nodes.Coerce(found, type=before.type, at=found.at)
+def _at_type(folded: Expr, original: Expr) -> Expr:
+    """Give a folded expression the type of the original, from which it may differ in integer bounds."""
+    if folded.type == original.type:
+        return folded
+    if isinstance(folded, Literal):
+        return evolve(folded, type=original.type)
+    return nodes.Coerce(folded, type=original.type, at=folded.at)
 
 
 Rule = Callable[[_Folder, Any, Knowing], Expr]
 
-# -- atoms, control, truth values -----------------------------------------------------------------
+# -- atoms, control, booleans ---------------------------------------------------------------------
 
 
-def _constant(f: _Folder, node: nodes.Constant, _: Knowing) -> Expr:
-    value = f.constants[node.name]
+def _constant(folder: _Folder, node: nodes.Constant, _: Knowing) -> Expr:
+    value = folder.constants[node.name]
     return (
         node if node.name == RUNNING or holds_identity(value) else Literal(value, type=node.type, at=node.at)
     )
 
 
-def _let(f: _Folder, node: nodes.Let, known: Knowing) -> Expr:
+def _let(folder: _Folder, node: nodes.Let, facts: Knowing) -> Expr:
     if isinstance(node.value, Literal | nodes.Local | nodes.Constant):
         value = node.value
         body = transformed(node.body, lambda n: value if _is_local(n, node.name) else n)
-        return f.folded(body, known) if isinstance(value, Literal) else body
-    if node.name not in free(node.body) and f.sure(node.value, known):
+        return folder.folded(body, facts) if isinstance(value, Literal) else body
+    if node.name not in free(node.body) and folder.sure(node.value, facts):
         return node.body
     return node
 
@@ -93,7 +93,7 @@ def _is_local(node: Expr, name: str) -> bool:
     return isinstance(node, nodes.Local) and node.name == name
 
 
-def _if(f: _Folder, node: nodes.If, known: Knowing) -> Expr:
+def _if(folder: _Folder, node: nodes.If, facts: Knowing) -> Expr:
     if isinstance(node.test, Literal):
         return node.then if node.test.value else node.other
     if is_literal(node.then, True) and is_literal(node.other, False):
@@ -103,40 +103,43 @@ def _if(f: _Folder, node: nodes.If, known: Knowing) -> Expr:
     return node
 
 
-def _not(_: _Folder, node: nodes.Not, known: Knowing) -> Expr:
+def _not(_: _Folder, node: nodes.Not, facts: Knowing) -> Expr:
     return negated(node.operand)
 
 
-def _connective(f: _Folder, node: nodes.And | nodes.Or, known: Knowing) -> Expr:
-    """Without what does not decide; ends at what decides it; decided if all before surely has a value."""
-    deciding = isinstance(node, nodes.Or)
+def _connective(folder: _Folder, node: nodes.And | nodes.Or, facts: Knowing) -> Expr:
+    """Simplify `And` or `Or` by dropping neutral operands and everything after an absorbing one.
+
+    The result is a literal if no operand before the absorbing one can be stuck.
+    """
+    absorbing = isinstance(node, nodes.Or)
     kept: list[Expr] = []
     for operand in node.operands:
-        if is_literal(operand, deciding):
-            if all(f.sure(before, known) for before in kept):
-                return truth(deciding, node)
+        if is_literal(operand, absorbing):
+            if all(folder.sure(before, facts) for before in kept):
+                return truth(absorbing, node)
             kept.append(operand)
             break
-        if not is_literal(operand, not deciding):
+        if not is_literal(operand, not absorbing):
             kept.append(operand)
     if len(kept) < 2:
-        return kept[0] if kept else truth(not deciding, node)
+        return kept[0] if kept else truth(not absorbing, node)
     return evolve(node, operands=tuple(kept))
 
 
 # -- unions, records, tuples ----------------------------------------------------------------------
 
 
-def _is(f: _Folder, node: nodes.Is, known: Knowing) -> Expr:
-    """Decided where the value was one option before it was seen at the union."""
+def _is(folder: _Folder, node: nodes.Is, facts: Knowing) -> Expr:
+    """Decide a type test on a value that was just coerced from a single option to the union."""
     match node.value:
-        case nodes.Coerce(value=inner) if not isinstance(inner.type, UnionType) and f.sure(inner, known):
+        case nodes.Coerce(value=inner) if not isinstance(inner.type, UnionType) and folder.sure(inner, facts):
             return truth(option_for(inner.type, node.value.type) == node.option, node)
         case _:
             return node
 
 
-def _as(_: _Folder, node: nodes.As, known: Knowing) -> Expr:
+def _as(_: _Folder, node: nodes.As, facts: Knowing) -> Expr:
     match node.value:
         case nodes.Coerce(value=inner) if inner.type == node.type:
             return inner
@@ -144,7 +147,7 @@ def _as(_: _Folder, node: nodes.As, known: Knowing) -> Expr:
             return node
 
 
-def _coerce(_: _Folder, node: nodes.Coerce, known: Knowing) -> Expr:
+def _coerce(_: _Folder, node: nodes.Coerce, facts: Knowing) -> Expr:
     if node.value.type == node.type:
         return node.value
     match node.value:
@@ -156,28 +159,28 @@ def _coerce(_: _Folder, node: nodes.Coerce, known: Knowing) -> Expr:
             return node
 
 
-def _field(f: _Folder, node: nodes.Field, known: Knowing) -> Expr:
+def _field(folder: _Folder, node: nodes.Field, facts: Knowing) -> Expr:
     match node.record:
-        case nodes.MakeRecord(values=values, type=RecordType() as kind):
-            names = [name for name, _ in kind.fields]
-            return _taken_out(f, node, values, names.index(node.name), known)
+        case nodes.MakeRecord(values=values, type=RecordType() as type_):
+            names = [name for name, _ in type_.fields]
+            return _taken_out(folder, node, values, names.index(node.name), facts)
         case _:
             return node
 
 
-def _item(f: _Folder, node: nodes.Item, known: Knowing) -> Expr:
+def _item(folder: _Folder, node: nodes.Item, facts: Knowing) -> Expr:
     match node.tuple:
         case nodes.MakeTuple(items=items):
-            return _taken_out(f, node, items, node.place, known)
+            return _taken_out(folder, node, items, node.place, facts)
         case _:
             return node
 
 
-def _taken_out(f: _Folder, node: Expr, parts: tuple[Expr, ...], place: int, known: Knowing) -> Expr:
-    """One of the parts that a value was just made of, if nothing else can be stuck."""
-    others = [part for other, part in enumerate(parts) if other != place]
-    exact = parts[place].type == node.type
-    return parts[place] if exact and all(f.sure(other, known) for other in others) else node
+def _taken_out(folder: _Folder, node: Expr, parts: tuple[Expr, ...], index: int, facts: Knowing) -> Expr:
+    """Fold a projection of a freshly built record or tuple, unless a discarded component may be stuck."""
+    others = [part for other, part in enumerate(parts) if other != index]
+    exact = parts[index].type == node.type
+    return parts[index] if exact and all(folder.sure(other, facts) for other in others) else node
 
 
 # -- collections ----------------------------------------------------------------------------------
@@ -187,7 +190,7 @@ def _is_empty(node: Expr) -> bool:
     return isinstance(node, Literal) and isinstance(node.value, tuple | frozenset | Bag) and not node.value
 
 
-def _union(_: _Folder, node: nodes.SetOperation, known: Knowing) -> Expr:
+def _union(_: _Folder, node: nodes.SetOperation, facts: Knowing) -> Expr:
     if node.operator == "|" and _is_empty(node.left) and same(node.right.type, node.type):
         return node.right
     if node.operator in ("|", "-") and _is_empty(node.right) and same(node.left.type, node.type):
@@ -195,7 +198,7 @@ def _union(_: _Folder, node: nodes.SetOperation, known: Knowing) -> Expr:
     return node
 
 
-def _concat(_: _Folder, node: nodes.Concat, known: Knowing) -> Expr:
+def _concat(_: _Folder, node: nodes.Concat, facts: Knowing) -> Expr:
     kept = tuple(part for part in node.parts if not _is_empty(part))
     if len(kept) == 1 and kept[0].type == node.type:
         return kept[0]
@@ -203,7 +206,7 @@ def _concat(_: _Folder, node: nodes.Concat, known: Knowing) -> Expr:
 
 
 def _display(node: Expr, items: tuple[Expr, ...]) -> Expr:
-    """A set or sequence of literals, as one."""
+    """Fold a set, sequence or tuple of literals into a single literal."""
     if not all(isinstance(item, Literal) for item in items):
         return node
     values = [item.value for item in items if isinstance(item, Literal)]
@@ -222,52 +225,52 @@ def _collection(node: Expr, values: list[Any]) -> Any:
             raise NotKnown
 
 
-# -- what ranges over collections -----------------------------------------------------------------
+# -- quantifiers and loops ------------------------------------------------------------------------
 
 
-def _settled(f: _Folder, node: Any, known: Knowing) -> bool | None:
-    """Whether qualifiers leave no choice at all; None if that is not known."""
+def _settled(folder: _Folder, node: Any, facts: Knowing) -> bool | None:
+    """Return True if a node's qualifiers are known to generate no bindings, and None otherwise."""
     qualifiers: tuple[Qualifier, ...] = node.qualifiers
-    for place, qualifier in enumerate(qualifiers):
-        inner = f.facts.knowing(qualifiers[:place], known)
+    for index, qualifier in enumerate(qualifiers):
+        inner = folder.facts.knowing(qualifiers[:index], facts)
         match qualifier:
             case Where(test=Literal(value=False)):
                 return True
             case For(domain=domain) if _is_empty(domain):
                 return True
             case Where(test=operand) | For(domain=operand) | With(value=operand):
-                if not f.sure(operand, inner):
+                if not folder.sure(operand, inner):
                     return None
     return None
 
 
 def _without_true(node: Any) -> Any:
-    """The node without conditions that always hold, unless nothing else is there."""
+    """Remove the `Where` qualifiers that are always true, unless no qualifier would remain."""
     kept = tuple(q for q in node.qualifiers if not (isinstance(q, Where) and is_literal(q.test, True)))
     return node if len(kept) in (0, len(node.qualifiers)) else evolve(node, qualifiers=kept)
 
 
-def _quantifier(f: _Folder, node: nodes.Quantifier, known: Knowing) -> Expr:
-    if _settled(f, node, known):
+def _quantifier(folder: _Folder, node: nodes.Quantifier, facts: Knowing) -> Expr:
+    if _settled(folder, node, facts):
         return truth(node.kind == "all", node)
-    found: nodes.Quantifier = _without_true(node)
-    if all(isinstance(q, Where) and is_literal(q.test, True) for q in found.qualifiers):
-        return found.body
-    return found
+    simplified: nodes.Quantifier = _without_true(node)
+    if all(isinstance(q, Where) and is_literal(q.test, True) for q in simplified.qualifiers):
+        return simplified.body
+    return simplified
 
 
-def _comprehension(f: _Folder, node: nodes.Comprehension, known: Knowing) -> Expr:
-    if _settled(f, node, known):
+def _comprehension(folder: _Folder, node: nodes.Comprehension, facts: Knowing) -> Expr:
+    if _settled(folder, node, facts):
         return Literal(_collection(node, []), type=node.type, at=node.at)
-    found: Expr = _without_true(node)
-    return found
+    simplified: Expr = _without_true(node)
+    return simplified
 
 
-def _aggregate(f: _Folder, node: nodes.Aggregate, known: Knowing) -> Expr:
-    if node.which in ("sum", "count") and _settled(f, node, known):
+def _aggregate(folder: _Folder, node: nodes.Aggregate, facts: Knowing) -> Expr:
+    if node.which in ("sum", "count") and _settled(folder, node, facts):
         return Literal(0, type=node.type, at=node.at)
-    found: Expr = _without_true(node)
-    return found
+    simplified: Expr = _without_true(node)
+    return simplified
 
 
 RULES: dict[type[Any], Rule] = {
@@ -284,33 +287,33 @@ RULES: dict[type[Any], Rule] = {
     nodes.Item: _item,
     nodes.SetOperation: _union,
     nodes.Concat: _concat,
-    nodes.MakeTuple: lambda f, n, known: _display(n, n.items),
-    nodes.MakeSet: lambda f, n, known: _display(n, n.items),
-    nodes.MakeSeq: lambda f, n, known: _display(n, n.items),
+    nodes.MakeTuple: lambda folder, n, facts: _display(n, n.items),
+    nodes.MakeSet: lambda folder, n, facts: _display(n, n.items),
+    nodes.MakeSeq: lambda folder, n, facts: _display(n, n.items),
     nodes.Quantifier: _quantifier,
     nodes.Comprehension: _comprehension,
     nodes.Aggregate: _aggregate,
 }
-"""What each class of node may become, its operands being folded; others only by `known`."""
+"""The simplification rule for each node class, applied after folding its operands and before `EVALUATORS`."""
 
 
 # -- operations on literals ------------------------------------------------------------------------
 
 
 class NotKnown(Exception):
-    """No value is known for an expression."""
+    """Raised when an expression has no compile-time value."""
 
 
 def value_of(node: Expr) -> Any:
-    """The value of a literal; NotKnown for anything else."""
+    """Return the value of a literal. Raise `NotConstant` for any other node."""
     if isinstance(node, Literal):
         return node.value
     raise NotKnown
 
 
-def values_of(found: tuple[Expr, ...]) -> list[Any]:
-    """The values of some literals."""
-    return [value_of(node) for node in found]
+def values_of(literals: tuple[Expr, ...]) -> list[Any]:
+    """Return the values of several literals. Raise `NotConstant` if any node is not one."""
+    return [value_of(node) for node in literals]
 
 
 _ARITHMETIC: dict[str, Callable[[Any, Any], Any]] = {
@@ -339,7 +342,7 @@ def _evaluate_extreme(node: nodes.Extreme) -> Any:
 
 
 def _evaluate_is(node: nodes.Is) -> Any:
-    """Decided by which option the value has without regard to bounds."""
+    """Evaluate a type test on a literal, ignoring bounds."""
     return option_of(value_of(node.value), node.value.type) == node.option
 
 
@@ -350,9 +353,9 @@ def _evaluate_as(node: nodes.As) -> Any:
     return value
 
 
-def option_of(value: Any, kind: FiniteType) -> FiniteType:
-    """The option of a union that a value belongs to, within its bounds or not."""
-    for option in options(kind):
+def option_of(value: Any, type_: FiniteType) -> FiniteType:
+    """Return the option of a union that a value belongs to, ignoring bounds."""
+    for option in options(type_):
         fault = option.fault(value)
         if fault is None or fault.bound is not None:
             return option
@@ -373,4 +376,4 @@ EVALUATORS: dict[type[Any], Callable[[Any], Any]] = {
 }
 
 
-"""Handlers that compute the value of an operation on literals, or raise `NotConstant`, also if it would be stuck."""
+"""Handlers that evaluate an operation on literals. They raise `NotConstant` if it would be stuck."""

@@ -1,12 +1,13 @@
-"""Asks the conditions of an action before its later choices are enumerated, where they know enough.
+"""Guard hoisting: tests the enabling conditions of an action before enumerating choices they do not depend on.
 
-`if C then None else …`, with C about the state and the first choices, says that nothing comes of any later
-choice.  C becomes a guard (`Transition.guards`), asked once these choices are fixed.
+In `if C then None else …`, where C depends only on the state and the first few choices, C disables the action
+for all later choices. Its negation becomes a guard (`Transition.guards`), evaluated once those choices are
+fixed.
 
-Nothing may be lost by it: a guard that fails skips the domains of later choices and the conditions in
-front of it, and where a domain is empty it is asked though Python does not.  So a condition moves only if
-it is never stuck, the domains that it passes are never stuck and hold nothing outside the bounds of
-their choice, and the conditions that it overtakes are never stuck.
+Hoisting must neither add nor hide an error. A false guard skips later domains and earlier conditions, and a
+guard is evaluated even if a later domain is empty, when Python would not reach it. So a condition is hoisted
+only if it cannot be stuck, the domains it passes cannot be stuck or exceed the bounds of their choice, and
+the conditions it overtakes cannot be stuck.
 """
 
 from __future__ import annotations
@@ -24,20 +25,20 @@ from checker.lang.types import SetType
 
 
 def hoist_guards(program: Program) -> Program:
-    """The program with every condition of an action asked as early as may be."""
-    facts = Facts(program)
+    """Turn the enabling conditions of each transition into guards, placed as early as is safe."""
+    analysis = Facts(program)
     return evolve(
         program,
-        initial=tuple(_hoisted(transition, facts) for transition in program.initial),
-        actions=tuple(_hoisted(transition, facts) for transition in program.actions),
+        initial=tuple(_hoisted(transition, analysis) for transition in program.initial),
+        actions=tuple(_hoisted(transition, analysis) for transition in program.actions),
     )
 
 
-def _hoisted(transition: Transition, facts: Facts) -> Transition:
-    known = known_before(transition)
+def _hoisted(transition: Transition, analysis: Facts) -> Transition:
+    facts = known_before(transition)
     last = len(transition.choices)
-    first = last  # the earliest place from which no domain could be stuck
-    while first > 0 and _is_safe(transition.choices[first - 1], facts, known[first - 1]):
+    first = last  # the earliest position after which every domain is safe
+    while first > 0 and _is_safe(transition.choices[first - 1], analysis, facts[first - 1]):
         first -= 1
     if first == last:
         return transition
@@ -45,55 +46,55 @@ def _hoisted(transition: Transition, facts: Facts) -> Transition:
     guards: list[tuple[int, Expr]] = []
     overtaken_safe = True
 
-    def place_of(condition: Expr) -> int:
-        """After how many choices a condition is asked; `last` where it stays in the body."""
+    def guard_position(condition: Expr) -> int:
+        """Return the number of choices after which to test a condition, or `last` to keep it in the body."""
         nonlocal overtaken_safe
         used = free(condition)
         needed = max((names.index(name) + 1 for name in used if name in names), default=0)
-        safe = not facts.may_be_stuck(condition, known[-1])
+        safe = not analysis.may_be_stuck(condition, facts[-1])
         if safe and overtaken_safe and needed < last:
             return max(needed, first)
         overtaken_safe = overtaken_safe and safe
         return last
 
-    def peeled(body: Expr) -> Expr:
-        """The body without the conditions that have become guards."""
+    def strip_guards(body: Expr) -> Expr:
+        """Move hoistable conditions into `guards`, and return the remaining body."""
         if not isinstance(body, If) or is_nothing(body.then) == is_nothing(body.other):
             return body
-        refused = is_nothing(body.then)
-        rest = body.other if refused else body.then
+        disabled_if_true = is_nothing(body.then)
+        rest = body.other if disabled_if_true else body.then
         kept = []
-        asked = conjuncts(negated(body.test) if refused else body.test)
-        for condition in asked:
-            place = place_of(condition)
-            if place < last:
-                guards.append((place, condition))
+        conditions = conjuncts(negated(body.test) if disabled_if_true else body.test)
+        for condition in conditions:
+            position = guard_position(condition)
+            if position < last:
+                guards.append((position, condition))
             else:
                 kept.append(condition)
-        inner = peeled(rest)
+        inner = strip_guards(rest)
         if not kept:
             return inner
-        test = body.test if len(kept) == len(asked) else all_of(tuple(kept), body.test)
-        if not refused:
+        test = body.test if len(kept) == len(conditions) else all_of(tuple(kept), body.test)
+        if not disabled_if_true:
             return evolve(body, test=test, then=inner)
         return evolve(body, test=body.test if test is body.test else refusal(kept, test), other=inner)
 
-    body = peeled(transition.body)
+    body = strip_guards(transition.body)
     return evolve(transition, body=body, guards=(*transition.guards, *guards))
 
 
-def refusal(conditions: list[Expr], like: Expr) -> Expr:
-    """A condition that holds if one of these does not."""
+def refusal(conditions: list[Expr], origin: Expr) -> Expr:
+    """Build an expression that is true if any of the conditions is false."""
     if len(conditions) == 1:
         return negated(conditions[0])
-    return Or(tuple(map(negated, conditions)), type=BOOL, at=like.at)
+    return Or(tuple(map(negated, conditions)), type=BOOL, at=origin.at)
 
 
-def _is_safe(choice: Choice, facts: Facts, known: Knowing) -> bool:
-    """Whether enumerating a choice surely raises nothing."""
+def _is_safe(choice: Choice, analysis: Facts, facts: Knowing) -> bool:
+    """True if enumerating the values of a choice cannot raise."""
     if choice.domain is None:
         return True
-    kind = choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
+    type_ = choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
     item = item_of(choice.domain.type)
-    inside = item is not None and contains(kind, item) and facts.within(choice.domain, known)
-    return not facts.may_be_stuck(choice.domain, known) and (inside or not has_bounds(kind))
+    in_bounds = item is not None and contains(type_, item) and analysis.within(choice.domain, facts)
+    return not analysis.may_be_stuck(choice.domain, facts) and (in_bounds or not has_bounds(type_))

@@ -1,8 +1,8 @@
-"""What conditions tell about the options that values of unions have.
+"""Type narrowing on the IR: what a condition implies about which option of a union a value belongs to.
 
-After `m is TwoA` held, `m as TwoA` is not stuck.  A fact is a text such as `m is TwoA`, about a path: a name,
-and what is read off it.  Names are unique within a function and values do not change, so a path stands
-for one value as long as its names are bound.
+Once `m is TwoA` holds, `m as TwoA` cannot be stuck. A fact is a string such as `m is TwoA` about an access
+path: a variable followed by field, item and key accesses. Names are unique within a function and values are
+immutable, so a path denotes the same value wherever its variables are in scope.
 """
 
 from __future__ import annotations
@@ -16,16 +16,16 @@ NONE: Truths = frozenset()
 
 
 def path_of(node: Expr) -> str | None:
-    """The path that an expression is, or None."""
+    """Return the access path of an expression as a string, or None if it is not a path."""
     match node:
         case Local(name=name):
             return name
         case Field(record=inner, name=name):
             path = path_of(inner)
             return path and f"{path}.{name}"
-        case Item(tuple=inner, place=place):
+        case Item(tuple=inner, place=index):
             path = path_of(inner)
-            return path and f"{path}.{place}"
+            return path and f"{path}.{index}"
         case Get(map=inner, key=key):
             path, at = path_of(inner), path_of(key)
             return path and at and f"{path}[{at}]"
@@ -35,14 +35,14 @@ def path_of(node: Expr) -> str | None:
             return None
 
 
-def _shape(kind: FiniteType) -> str:
-    """What tells an option from the others of its union."""
-    cls = getattr(kind, "cls", type(kind))
+def _shape(type_: FiniteType) -> str:
+    """Return a key that distinguishes an option from the other options of its union."""
+    cls = getattr(type_, "cls", type(type_))
     return f"{cls.__qualname__}@{id(cls)}"
 
 
 def when_true(condition: Expr) -> Truths:
-    """What is known once a condition held."""
+    """Return the facts that hold if a condition is true."""
     match condition:
         case Is(value=value, option=option):
             path = path_of(value)
@@ -56,7 +56,7 @@ def when_true(condition: Expr) -> Truths:
 
 
 def when_false(condition: Expr) -> Truths:
-    """What is known once a condition did not hold."""
+    """Return the facts that hold if a condition is false."""
     match condition:
         case Is(value=value, option=option):
             path = path_of(value)
@@ -69,12 +69,12 @@ def when_false(condition: Expr) -> Truths:
             return NONE
 
 
-def surely_is(node: As, known: frozenset[str]) -> bool:
-    """Whether a value is known to be of the option that it is seen as."""
+def surely_is(node: As, facts: frozenset[str]) -> bool:
+    """True if the facts guarantee that a downcast succeeds."""
     path = path_of(node.value)
     if path is None:
         return False
-    if f"{path} is {_shape(node.type)}" in known:
+    if f"{path} is {_shape(node.type)}" in facts:
         return True
     others = [option for option in options(node.value.type) if option != node.type]
-    return all(f"{path} is not {_shape(option)}" in known for option in others)
+    return all(f"{path} is not {_shape(option)}" in facts for option in others)

@@ -1,4 +1,4 @@
-"""All passes in their order."""
+"""The standard optimisation pipeline."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ from checker.compiler.ir.program import Program
 Pass = Callable[[Program], Program]
 
 PASSES: tuple[Pass, ...] = (fold_constants, split_conditions, hoist_guards, drop_unused)
-"""Each takes a program that keeps the rules of the IR to another that means the same."""
+"""The standard passes, in order. Each preserves the program's semantics and the invariants of the IR."""
 
 
 def optimised(program: Program) -> Program:
-    """The program after all passes."""
-    for one in PASSES:
-        program = one(program)
+    """Run all standard passes on a program."""
+    for run_pass in PASSES:
+        program = run_pass(program)
     return program

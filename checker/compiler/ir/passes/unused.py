@@ -1,4 +1,4 @@
-"""Leaves out the functions that nothing calls."""
+"""Dead function elimination."""
 
 from __future__ import annotations
 

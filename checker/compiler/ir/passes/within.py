@@ -1,6 +1,7 @@
-"""Bounds: which types have any, which include which, and what keeps a computed value within them.
+"""Bounds analysis: which types have bounds, which include others, and which expressions stay in bounds.
 
-One table from node to rule, for the nodes that can promise something; any other node promises nothing.
+`RULES` covers the node classes for which staying in bounds can be proved. Any other node may be out of
+bounds.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from typing import Any, Protocol
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, Qualifier
+from checker.compiler.ir.passes.bodies import Knowing
 from checker.compiler.ir.typing import option_for, options
 from checker.lang.types import (
     BagType,
@@ -23,49 +25,47 @@ from checker.lang.types import (
     UnionType,
 )
 
-Knowing = frozenset[str]
-
 
 class Knower(Protocol):
-    """What a rule may ask about operands."""
+    """The queries that a bounds rule can make about a node's operands."""
 
-    def within(self, node: Expr, known: Knowing) -> bool:
-        """Whether a value surely lies within its type."""
+    def within(self, node: Expr, facts: Knowing) -> bool:
+        """True if the value of an expression is known to be within the bounds of its own type."""
 
-    def fits(self, node: Expr, kind: FiniteType, known: Knowing) -> bool:
-        """Whether a value surely lies within another type."""
+    def fits(self, node: Expr, type_: FiniteType, facts: Knowing) -> bool:
+        """True if the value of an expression is known to be within the bounds of the given type."""
 
-    def of_call(self, node: nodes.Call, known: Knowing) -> tuple[Expr, Knowing]:
-        """The body that a call evaluates, with what is known in it."""
+    def of_call(self, node: nodes.Call, facts: Knowing) -> tuple[Expr, Knowing]:
+        """Return the body of the called function, and the facts that hold inside it."""
 
-    def knowing(self, qualifiers: tuple[Qualifier, ...], known: Knowing) -> Knowing:
-        """What is known after these qualifiers."""
+    def knowing(self, qualifiers: tuple[Qualifier, ...], facts: Knowing) -> Knowing:
+        """Return the facts that hold after a list of qualifiers."""
 
 
 _KNOWN: dict[int, tuple[FiniteType, bool]] = {}
-"""What `has_bounds` has said of types, by `id`; to compare types costs more than the answer."""
+"""The results of `has_bounds`, keyed by `id` because comparing types costs more than recomputing the result."""
 
 
-def has_bounds(kind: FiniteType) -> bool:
-    """Whether a value of the right shape may leave a type."""
-    found = _KNOWN.get(id(kind))
-    if found is None:
-        found = _KNOWN[id(kind)] = (kind, _has_bounds(kind))
-    return found[1]
+def has_bounds(type_: FiniteType) -> bool:
+    """True if a type has a bound that a well-typed value could exceed."""
+    entry = _KNOWN.get(id(type_))
+    if entry is None:
+        entry = _KNOWN[id(type_)] = (type_, _has_bounds(type_))
+    return entry[1]
 
 
-def _has_bounds(kind: FiniteType) -> bool:
-    match kind:
+def _has_bounds(type_: FiniteType) -> bool:
+    match type_:
         case IntType(low=low, high=high):
             return low is not None or high is not None
         case SeqType(item=item, limit=limit):
             return limit is not None or has_bounds(item)
         case SetType(item=item, capacity=capacity):
             return capacity is not None or has_bounds(item)
-        case BagType(item=item, capacity=capacity, max_count=most):
-            return capacity is not None or most is not None or has_bounds(item)
+        case BagType(item=item, capacity=capacity, max_count=max_count):
+            return capacity is not None or max_count is not None or has_bounds(item)
         case MapType(value=value):
-            return has_bounds(value)  # its keys are those of its type
+            return has_bounds(value)  # the keys are always in bounds
         case TupleType(items=items) | UnionType(options=items):
             return any(map(has_bounds, items))
         case RecordType(fields=fields):
@@ -74,13 +74,13 @@ def _has_bounds(kind: FiniteType) -> bool:
             return False
 
 
-def _no_more(limit: int | None, than: int | None) -> bool:
-    """Whether a limit allows no more than another."""
-    return than is None or (limit is not None and limit <= than)
+def _no_more(limit: int | None, maximum: int | None) -> bool:
+    """True if `limit` is at most `maximum`, where None means unlimited."""
+    return maximum is None or (limit is not None and limit <= maximum)
 
 
 def contains(target: FiniteType, source: FiniteType) -> bool:
-    """Whether every value within one type is within another, bounds included."""
+    """True if every value of `source` is a value of `target`, taking bounds into account."""
     if target is source or target == source:
         return True
     if isinstance(target, UnionType) or isinstance(source, UnionType):
@@ -93,13 +93,13 @@ def contains(target: FiniteType, source: FiniteType) -> bool:
         case SetType(), SetType():
             return _no_more(source.capacity, target.capacity) and contains(target.item, source.item)
         case BagType(), BagType():
-            fewer = _no_more(source.capacity, target.capacity) and _no_more(
+            size_fits = _no_more(source.capacity, target.capacity) and _no_more(
                 source.max_count, target.max_count
             )
-            return fewer and contains(target.item, source.item)
+            return size_fits and contains(target.item, source.item)
         case TupleType(), SeqType():
-            long = _no_more(len(source.items), target.limit)
-            return long and all(contains(target.item, item) for item in source.items)
+            length_fits = _no_more(len(source.items), target.limit)
+            return length_fits and all(contains(target.item, item) for item in source.items)
         case TupleType(), TupleType():
             return len(source.items) == len(target.items) and all(map(contains, target.items, source.items))
         case MapType(), MapType():
@@ -112,8 +112,8 @@ def contains(target: FiniteType, source: FiniteType) -> bool:
 
 
 def _in_option(target: FiniteType, option: FiniteType) -> bool:
-    place = option_for(option, target)
-    return place is not None and contains(place, option)
+    target_option = option_for(option, target)
+    return target_option is not None and contains(target_option, option)
 
 
 # -- rules ----------------------------------------------------------------------------------------
@@ -121,104 +121,110 @@ def _in_option(target: FiniteType, option: FiniteType) -> bool:
 Rule = Callable[[Knower, Any, Knowing], bool]
 
 
-def _local(_: Knower, node: nodes.Local, known: Knowing) -> bool:
-    return node.name in known
+def _local(_: Knower, node: nodes.Local, facts: Knowing) -> bool:
+    return node.name in facts
 
 
-def _literal(_: Knower, node: nodes.Literal, known: Knowing) -> bool:
+def _literal(_: Knower, node: nodes.Literal, facts: Knowing) -> bool:
     return node.type.fault(node.value) is None
 
 
-def _let(k: Knower, node: nodes.Let, known: Knowing) -> bool:
-    return k.fits(node.body, node.type, k.knowing((nodes.With(node.name, node.value),), known))
+def _let(analysis: Knower, node: nodes.Let, facts: Knowing) -> bool:
+    return analysis.fits(node.body, node.type, analysis.knowing((nodes.With(node.name, node.value),), facts))
 
 
-def _if(k: Knower, node: nodes.If, known: Knowing) -> bool:
-    return k.fits(node.then, node.type, known) and k.fits(node.other, node.type, known)
+def _if(analysis: Knower, node: nodes.If, facts: Knowing) -> bool:
+    return analysis.fits(node.then, node.type, facts) and analysis.fits(node.other, node.type, facts)
 
 
-def _call(k: Knower, node: nodes.Call, known: Knowing) -> bool:
-    body, inner = k.of_call(node, known)
-    return k.fits(body, node.type, inner)
+def _call(analysis: Knower, node: nodes.Call, facts: Knowing) -> bool:
+    body, inner = analysis.of_call(node, facts)
+    return analysis.fits(body, node.type, inner)
 
 
-def _record(k: Knower, node: nodes.MakeRecord, known: Knowing) -> bool:
-    kind = node.type
-    assert isinstance(kind, RecordType)
-    pairs = zip(node.values, kind.fields, strict=True)
-    return all(k.fits(value, inner, known) for value, (_, inner) in pairs)
+def _record(analysis: Knower, node: nodes.MakeRecord, facts: Knowing) -> bool:
+    type_ = node.type
+    assert isinstance(type_, RecordType)
+    pairs = zip(node.values, type_.fields, strict=True)
+    return all(analysis.fits(value, inner, facts) for value, (_, inner) in pairs)
 
 
-def _update(k: Knower, node: nodes.Update, known: Knowing) -> bool:
+def _update(analysis: Knower, node: nodes.Update, facts: Knowing) -> bool:
     assert isinstance(node.type, RecordType)
     fields = dict(node.type.fields)
-    changed = all(k.fits(value, fields[name], known) for name, value in node.changes)
-    return changed and k.fits(node.record, node.type, known)
+    changed = all(analysis.fits(value, fields[name], facts) for name, value in node.changes)
+    return changed and analysis.fits(node.record, node.type, facts)
 
 
 def _part_of(name: str) -> Rule:
-    """What is taken out of a value, at the type it has there, is within bounds if the value is."""
-    return lambda k, node, known: k.within(getattr(node, name), known)
+    """Build the rule for a projection, which is in bounds if its operand `name` is."""
+    return lambda analysis, node, facts: analysis.within(getattr(node, name), facts)
 
 
 def _same_as(name: str) -> Rule:
-    """What is no more than one of the operands."""
-    return lambda k, node, known: k.fits(getattr(node, name), node.type, known)
+    """Build the rule for a node that is in bounds if its operand `name` fits the node's type."""
+    return lambda analysis, node, facts: analysis.fits(getattr(node, name), node.type, facts)
 
 
-def _items(k: Knower, node: nodes.MakeSeq | nodes.MakeSet, known: Knowing) -> bool:
-    kind: Any = node.type
-    limit = kind.limit if isinstance(kind, SeqType) else kind.capacity
-    return _no_more(len(node.items), limit) and all(k.fits(item, kind.item, known) for item in node.items)
+def _items(analysis: Knower, node: nodes.MakeSeq | nodes.MakeSet, facts: Knowing) -> bool:
+    type_: Any = node.type
+    limit = type_.limit if isinstance(type_, SeqType) else type_.capacity
+    return _no_more(len(node.items), limit) and all(
+        analysis.fits(item, type_.item, facts) for item in node.items
+    )
 
 
-def _tuple(k: Knower, node: nodes.MakeTuple, known: Knowing) -> bool:
+def _tuple(analysis: Knower, node: nodes.MakeTuple, facts: Knowing) -> bool:
     assert isinstance(node.type, TupleType)
-    return all(k.fits(item, kind, known) for item, kind in zip(node.items, node.type.items, strict=True))
+    return all(
+        analysis.fits(item, type_, facts) for item, type_ in zip(node.items, node.type.items, strict=True)
+    )
 
 
-def _set_operation(k: Knower, node: nodes.SetOperation, known: Knowing) -> bool:
+def _set_operation(analysis: Knower, node: nodes.SetOperation, facts: Knowing) -> bool:
     if node.operator in ("&", "-"):
-        return k.fits(node.left, node.type, known)
-    return _is_open(node.type) and k.within(node.left, known) and k.within(node.right, known)
+        return analysis.fits(node.left, node.type, facts)
+    return _is_open(node.type) and analysis.within(node.left, facts) and analysis.within(node.right, facts)
 
 
-def _concat(k: Knower, node: nodes.Concat, known: Knowing) -> bool:
-    return _is_open(node.type) and all(k.fits(part, node.type, known) for part in node.parts)
+def _concat(analysis: Knower, node: nodes.Concat, facts: Knowing) -> bool:
+    return _is_open(node.type) and all(analysis.fits(part, node.type, facts) for part in node.parts)
 
 
-def _is_open(kind: FiniteType) -> bool:
-    """Whether a collection may hold any number of items."""
-    match kind:
+def _is_open(type_: FiniteType) -> bool:
+    """True for a collection type without a size limit."""
+    match type_:
         case SeqType(limit=None) | SetType(capacity=None) | BagType(capacity=None, max_count=None):
             return True
         case _:
             return False
 
 
-def _every(_: Knower, node: nodes.Every, known: Knowing) -> bool:
+def _every(_: Knower, node: nodes.Every, facts: Knowing) -> bool:
     return _is_open(node.type)
 
 
-def _map(k: Knower, node: nodes.Fill | nodes.Put, known: Knowing) -> bool:
+def _map(analysis: Knower, node: nodes.Fill | nodes.Put, facts: Knowing) -> bool:
     assert isinstance(node.type, MapType)
-    kept = isinstance(node, nodes.Fill) or k.fits(node.map, node.type, known)
-    return kept and k.fits(node.value, node.type.value, known)
+    kept = isinstance(node, nodes.Fill) or analysis.fits(node.map, node.type, facts)
+    return kept and analysis.fits(node.value, node.type.value, facts)
 
 
-def _comprehension(k: Knower, node: nodes.Comprehension, known: Knowing) -> bool:
-    kind: Any = node.type
-    return _is_open(kind) and k.fits(node.element, kind.item, k.knowing(node.qualifiers, known))
+def _comprehension(analysis: Knower, node: nodes.Comprehension, facts: Knowing) -> bool:
+    type_: Any = node.type
+    return _is_open(type_) and analysis.fits(
+        node.element, type_.item, analysis.knowing(node.qualifiers, facts)
+    )
 
 
-def _map_comprehension(k: Knower, node: nodes.MapComprehension, known: Knowing) -> bool:
+def _map_comprehension(analysis: Knower, node: nodes.MapComprehension, facts: Knowing) -> bool:
     assert isinstance(node.type, MapType)
-    return k.fits(node.value, node.type.value, k.knowing(node.qualifiers, known))
+    return analysis.fits(node.value, node.type.value, analysis.knowing(node.qualifiers, facts))
 
 
 RULES: dict[type[Any], Rule] = {
     nodes.Literal: _literal,
-    nodes.Constant: lambda k, node, known: True,
+    nodes.Constant: lambda analysis, node, facts: True,
     nodes.Local: _local,
     nodes.Let: _let,
     nodes.If: _if,
@@ -240,14 +246,14 @@ RULES: dict[type[Any], Rule] = {
     nodes.Fill: _map,
     nodes.Get: _part_of("map"),
     nodes.Put: _map,
-    nodes.Keys: lambda k, node, known: _is_open(node.type),
-    nodes.Support: lambda k, node, known: _is_open(node.type) and k.within(node.bag, known),
+    nodes.Keys: lambda analysis, node, facts: _is_open(node.type),
+    nodes.Support: lambda analysis, node, facts: _is_open(node.type) and analysis.within(node.bag, facts),
     nodes.Comprehension: _comprehension,
     nodes.MapComprehension: _map_comprehension,
 }
 
 
-def is_within(knower: Knower, node: Expr, known: Knowing) -> bool:
-    """Whether the value of a node surely lies within its type; asked only of types with bounds."""
+def is_within(analysis: Knower, node: Expr, facts: Knowing) -> bool:
+    """True if the value of a node is known to be in bounds. Called only for types that have bounds."""
     rule = RULES.get(type(node))
-    return rule is not None and rule(knower, node, known)
+    return rule is not None and rule(analysis, node, facts)
