@@ -1,1 +1,1 @@
-"""The IR interpreter: what each node means, in a few hundred lines, over Python values."""
+"""The IR interpreter, which defines the semantics of each node in terms of Python values."""

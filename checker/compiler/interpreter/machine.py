@@ -1,10 +1,9 @@
-"""The interpreter of expressions: what each node of the IR means, over Python's own values.
+"""Evaluates IR expressions on Python values.
 
-`Machine` turns an expression into a function from an environment (names to values) to its value, or
-raises `Stuck` where it has none.  Names are unique within a function, so each call has one environment
-in which binders simply write.  Plainness is the rule: this is the definition that the other backends of
-the IR are held to.  The rows are in `checker.compiler.interpreter.scalars`, `collections` and `ranging`; models,
-states and searches are unknown here.
+`Evaluator` compiles an expression to a closure that takes an environment and returns the value, or raises
+`Stuck`. Names are unique within a function, so each call has a single flat environment that binders write to.
+The code favours simplicity over speed, because it is the reference that the other backends are tested
+against.
 """
 
 from __future__ import annotations
@@ -37,7 +36,7 @@ from checker.lang.types import (
 from checker.lang.values import Bag, Map
 
 Environment = dict[str, Any]
-"""The values."""
+"""The values of the variables in scope, by name."""
 
 Evaluate = Callable[[Environment], Any]
 
@@ -51,21 +50,21 @@ class Machine:
         self._compiled: dict[str, Callable[..., Any]] = {}
 
     def code(self, node: Expr) -> Evaluate:
-        """The function that evaluates an expression."""
+        """Compile an expression to a closure that evaluates it in an environment."""
         return ROWS[type(node)](self, node)
 
     def function(self, name: str) -> Callable[..., Any]:
-        """A function of the program, to be called with the values of its parameters."""
-        found = self._compiled.get(name)
-        if found is None:
+        """Return a function of the program as a Python callable that takes positional arguments."""
+        compiled = self._compiled.get(name)
+        if compiled is None:
             definition = self._functions[name]
             body = self.code(definition.body)
             names = [parameter.name for parameter in definition.parameters]
-            found = self._compiled[name] = lambda *values: body(dict(zip(names, values, strict=True)))
-        return found
+            compiled = self._compiled[name] = lambda *values: body(dict(zip(names, values, strict=True)))
+        return compiled
 
     def value(self, node: Expr, environment: Environment) -> Any:
-        """The value of an expression where these names are known."""
+        """Evaluate an expression in a copy of the given environment."""
         return self.code(node)(dict(environment))
 
 
@@ -74,7 +73,7 @@ Row = Callable[[Machine, Any], Evaluate]
 
 @contextmanager
 def stuck_where(node: Expr, *errors: type[Exception]) -> Iterator[None]:
-    """Be stuck where Python raises one of these."""
+    """Convert the given Python exceptions into `Stuck`."""
     try:
         yield
     except errors as error:
@@ -88,10 +87,12 @@ def _literal(_: Machine, node: nodes.Literal) -> Evaluate:
     return lambda env: node.value
 
 
-def _constant(m: Machine, node: nodes.Constant) -> Evaluate:
-    if node.name not in m.constants:
-        return _stuck(m, nodes.Stuck("its value is given when the program runs", type=node.type, at=node.at))
-    value = m.constants[node.name]
+def _constant(evaluator: Machine, node: nodes.Constant) -> Evaluate:
+    if node.name not in evaluator.constants:
+        return _stuck(
+            evaluator, nodes.Stuck("its value is given when the program runs", type=node.type, at=node.at)
+        )
+    value = evaluator.constants[node.name]
     return lambda env: value
 
 
@@ -99,8 +100,8 @@ def _local(_: Machine, node: nodes.Local) -> Evaluate:
     return operator.itemgetter(node.name)
 
 
-def _let(m: Machine, node: nodes.Let) -> Evaluate:
-    value, body = m.code(node.value), m.code(node.body)
+def _let(evaluator: Machine, node: nodes.Let) -> Evaluate:
+    value, body = evaluator.code(node.value), evaluator.code(node.body)
 
     def evaluate(env: Environment) -> Any:
         env[node.name] = value(env)
@@ -109,8 +110,8 @@ def _let(m: Machine, node: nodes.Let) -> Evaluate:
     return evaluate
 
 
-def _if(m: Machine, node: nodes.If) -> Evaluate:
-    test, then, other = m.code(node.test), m.code(node.then), m.code(node.other)
+def _if(evaluator: Machine, node: nodes.If) -> Evaluate:
+    test, then, other = evaluator.code(node.test), evaluator.code(node.then), evaluator.code(node.other)
     return lambda env: then(env) if test(env) else other(env)
 
 
@@ -121,45 +122,50 @@ def _stuck(_: Machine, node: nodes.Stuck) -> Evaluate:
     return evaluate
 
 
-def _call(m: Machine, node: nodes.Call) -> Evaluate:
-    function, arguments = m.function(node.function), [m.code(argument) for argument in node.arguments]
+def _call(evaluator: Machine, node: nodes.Call) -> Evaluate:
+    function, arguments = (
+        evaluator.function(node.function),
+        [evaluator.code(argument) for argument in node.arguments],
+    )
     return lambda env: function(*[argument(env) for argument in arguments])
 
 
-# -- truth values and integers --------------------------------------------------------------------
+# -- booleans and integers ------------------------------------------------------------------------
 
 
-def _not(m: Machine, node: nodes.Not) -> Evaluate:
-    operand = m.code(node.operand)
+def _not(evaluator: Machine, node: nodes.Not) -> Evaluate:
+    operand = evaluator.code(node.operand)
     return lambda env: not operand(env)
 
 
-def _and(m: Machine, node: nodes.And) -> Evaluate:
-    operands = [m.code(operand) for operand in node.operands]
+def _and(evaluator: Machine, node: nodes.And) -> Evaluate:
+    operands = [evaluator.code(operand) for operand in node.operands]
     return lambda env: all(operand(env) for operand in operands)
 
 
-def _or(m: Machine, node: nodes.Or) -> Evaluate:
-    operands = [m.code(operand) for operand in node.operands]
+def _or(evaluator: Machine, node: nodes.Or) -> Evaluate:
+    operands = [evaluator.code(operand) for operand in node.operands]
     return lambda env: any(operand(env) for operand in operands)
 
 
-def binary(m: Machine, function: Callable[[Any, Any], Any], left: nodes.Expr, right: nodes.Expr) -> Evaluate:
-    """An operation on two operands, the left one evaluated first."""
-    one, other = m.code(left), m.code(right)
-    return lambda env: function(one(env), other(env))
+def binary(
+    evaluator: Machine, function: Callable[[Any, Any], Any], left: nodes.Expr, right: nodes.Expr
+) -> Evaluate:
+    """Compile a binary operation that evaluates its left operand first."""
+    evaluate_left, evaluate_right = evaluator.code(left), evaluator.code(right)
+    return lambda env: function(evaluate_left(env), evaluate_right(env))
 
 
-def _equal(m: Machine, node: nodes.Equal) -> Evaluate:
-    return binary(m, operator.eq, node.left, node.right)
+def _equal(evaluator: Machine, node: nodes.Equal) -> Evaluate:
+    return binary(evaluator, operator.eq, node.left, node.right)
 
 
-def _less(m: Machine, node: nodes.Less) -> Evaluate:
-    return binary(m, operator.lt if node.strict else operator.le, node.left, node.right)
+def _less(evaluator: Machine, node: nodes.Less) -> Evaluate:
+    return binary(evaluator, operator.lt if node.strict else operator.le, node.left, node.right)
 
 
 def power(base: int, exponent: int) -> int:
-    """`base ** exponent` within the integers."""
+    """Return `base ** exponent`. Raise ValueError for a negative exponent."""
     if exponent < 0:
         raise ValueError(f"{base} ** {exponent} is no integer")
     return int(base**exponent)
@@ -175,13 +181,13 @@ ARITHMETIC: dict[str, Callable[[int, int], int]] = {
 }
 
 
-def _arithmetic(m: Machine, node: nodes.Arithmetic) -> Evaluate:
-    left, right, operate = m.code(node.left), m.code(node.right), ARITHMETIC[node.operator]
+def _arithmetic(evaluator: Machine, node: nodes.Arithmetic) -> Evaluate:
+    left, right, operate = evaluator.code(node.left), evaluator.code(node.right), ARITHMETIC[node.operator]
 
     def evaluate(env: Environment) -> int:
-        one, other = left(env), right(env)
+        left_value, right_value = left(env), right(env)
         with stuck_where(node, ZeroDivisionError, ValueError):
-            return operate(one, other)
+            return operate(left_value, right_value)
 
     return evaluate
 
@@ -189,31 +195,31 @@ def _arithmetic(m: Machine, node: nodes.Arithmetic) -> Evaluate:
 EXTREMES: dict[str, Callable[..., Any]] = {"min": min, "max": max}
 
 
-def _extreme(m: Machine, node: nodes.Extreme) -> Evaluate:
-    operands, choose = [m.code(operand) for operand in node.operands], EXTREMES[node.which]
+def _extreme(evaluator: Machine, node: nodes.Extreme) -> Evaluate:
+    operands, choose = [evaluator.code(operand) for operand in node.operands], EXTREMES[node.which]
     return lambda env: choose([operand(env) for operand in operands])
 
 
 # -- records and unions ---------------------------------------------------------------------------
 
 
-def _make_record(m: Machine, node: nodes.MakeRecord) -> Evaluate:
+def _make_record(evaluator: Machine, node: nodes.MakeRecord) -> Evaluate:
     cls: Any = getattr(node.type, "cls", None)
     names = [attribute.alias for attribute in attrs.fields(cls)]
-    values = [m.code(value) for value in node.values]
+    values = [evaluator.code(value) for value in node.values]
     return lambda env: cls(**dict(zip(names, [value(env) for value in values], strict=True)))
 
 
-def _field(m: Machine, node: nodes.Field) -> Evaluate:
-    record, get = m.code(node.record), operator.attrgetter(node.name)
+def _field(evaluator: Machine, node: nodes.Field) -> Evaluate:
+    record, get = evaluator.code(node.record), operator.attrgetter(node.name)
     return lambda env: get(record(env))
 
 
-def _update(m: Machine, node: nodes.Update) -> Evaluate:
+def _update(evaluator: Machine, node: nodes.Update) -> Evaluate:
     cls: Any = getattr(node.type, "cls", None)
-    given = {attribute.name: attribute.alias for attribute in attrs.fields(cls)}
-    record = m.code(node.record)
-    changes = [(given[name], m.code(value)) for name, value in node.changes]
+    aliases = {attribute.name: attribute.alias for attribute in attrs.fields(cls)}
+    record = evaluator.code(node.record)
+    changes = [(aliases[name], evaluator.code(value)) for name, value in node.changes]
 
     def evaluate(env: Environment) -> Any:
         before = record(env)
@@ -222,79 +228,79 @@ def _update(m: Machine, node: nodes.Update) -> Evaluate:
     return evaluate
 
 
-def is_of(kind: FiniteType) -> Callable[[Any], bool]:
-    """Whether a value is of a kind, as far as options of a union are told apart: by its Python type."""
-    match kind:
+def is_of(type_: FiniteType) -> Callable[[Any], bool]:
+    """Return a test for membership of a type. It checks only the Python class, which identifies a union option."""
+    match type_:
         case BoolType():
-            python: Any = bool
+            cls: Any = bool
         case IntType():
-            python = int
+            cls = int
         case NoneType():
-            python = type(None)
+            cls = type(None)
         case TupleType() | SeqType():
-            python = tuple
+            cls = tuple
         case SetType():
-            python = frozenset
+            cls = frozenset
         case MapType():
-            python = Map
+            cls = Map
         case BagType():
-            python = Bag
+            cls = Bag
         case UnionType():
-            tests = [is_of(option) for option in kind.options]
+            tests = [is_of(option) for option in type_.options]
             return lambda value: any(test(value) for test in tests)
         case _:
-            python = kind.cls
-    return lambda value: type(value) is python
+            cls = type_.cls
+    return lambda value: type(value) is cls
 
 
-def _is(m: Machine, node: nodes.Is) -> Evaluate:
-    value, test = m.code(node.value), is_of(node.option)
+def _is(evaluator: Machine, node: nodes.Is) -> Evaluate:
+    value, test = evaluator.code(node.value), is_of(node.option)
     return lambda env: test(value(env))
 
 
-def _as(m: Machine, node: nodes.As) -> Evaluate:
-    value, test = m.code(node.value), is_of(node.type)
+def _as(evaluator: Machine, node: nodes.As) -> Evaluate:
+    value, test = evaluator.code(node.value), is_of(node.type)
 
     def evaluate(env: Environment) -> Any:
-        found = value(env)
-        if not test(found):
-            raise Stuck(f"{found!r} is no {node.type}", node.at)
-        return found
+        result = value(env)
+        if not test(result):
+            raise Stuck(f"{result!r} is no {node.type}", node.at)
+        return result
 
     return evaluate
 
 
-def _coerce(m: Machine, node: nodes.Coerce) -> Evaluate:
-    return m.code(node.value)  # Python's values do not know at which type they are seen
+def _coerce(evaluator: Machine, node: nodes.Coerce) -> Evaluate:
+    return evaluator.code(node.value)  # Python values are the same at every static type
 
 
 # -- tuples ---------------------------------------------------------------------------------------
 
 
-def several(m: Machine, items: tuple[nodes.Expr, ...], make: Callable[[Any], Any]) -> Evaluate:
-    """A collection of some expressions' values."""
-    codes = [m.code(item) for item in items]
+def several(evaluator: Machine, items: tuple[nodes.Expr, ...], make: Callable[[Any], Any]) -> Evaluate:
+    """Compile a node that evaluates `items` and passes the list of their values to `make`."""
+    codes = [evaluator.code(item) for item in items]
     return lambda env: make([code(env) for code in codes])
 
 
-def _make_tuple(m: Machine, node: nodes.MakeTuple | nodes.MakeSeq) -> Evaluate:
-    return several(m, node.items, tuple)
+def _make_tuple(evaluator: Machine, node: nodes.MakeTuple | nodes.MakeSeq) -> Evaluate:
+    return several(evaluator, node.items, tuple)
 
 
-def _item(m: Machine, node: nodes.Item) -> Evaluate:
-    whole, get = m.code(node.tuple), operator.itemgetter(node.place)
-    return lambda env: get(whole(env))
+def _item(evaluator: Machine, node: nodes.Item) -> Evaluate:
+    items, get = evaluator.code(node.tuple), operator.itemgetter(node.place)
+    return lambda env: get(items(env))
 
 
-def unary(m: Machine, function: Callable[[Any], Any], operand: Expr) -> Evaluate:
-    """An operation on one operand."""
-    code = m.code(operand)
+def unary(evaluator: Machine, function: Callable[[Any], Any], operand: Expr) -> Evaluate:
+    """Compile a unary operation."""
+    code = evaluator.code(operand)
     return lambda env: function(code(env))
 
 
-def partial(m: Machine, node: Expr, function: Callable[..., Any], *operands: Expr) -> Evaluate:
-    """An operation that is stuck where Python raises for what it is given."""
-    codes = [m.code(operand) for operand in operands]
+def partial(evaluator: Machine, node: Expr, function: Callable[..., Any], *operands: Expr) -> Evaluate:
+    """Compile an operation that is stuck if `function` raises IndexError, KeyError or ValueError."""
+    codes = [evaluator.code(operand) for operand in operands]
 
     def evaluate(env: Environment) -> Any:
         values = [code(env) for code in codes]
@@ -307,46 +313,46 @@ def partial(m: Machine, node: Expr, function: Callable[..., Any], *operands: Exp
 # -- sequences ------------------------------------------------------------------------------------
 
 
-def _concat(m: Machine, node: nodes.Concat) -> Evaluate:
-    return several(m, node.parts, lambda parts: tuple(chain.from_iterable(parts)))
+def _concat(evaluator: Machine, node: nodes.Concat) -> Evaluate:
+    return several(evaluator, node.parts, lambda parts: tuple(chain.from_iterable(parts)))
 
 
-def _index(m: Machine, node: nodes.Index) -> Evaluate:
-    return partial(m, node, operator.getitem, node.sequence, node.index)
+def _index(evaluator: Machine, node: nodes.Index) -> Evaluate:
+    return partial(evaluator, node, operator.getitem, node.sequence, node.index)
 
 
-def _slice(m: Machine, node: nodes.Slice) -> Evaluate:
-    sequence = m.code(node.sequence)
-    low, high = (None if bound is None else m.code(bound) for bound in (node.low, node.high))
+def _slice(evaluator: Machine, node: nodes.Slice) -> Evaluate:
+    sequence = evaluator.code(node.sequence)
+    low, high = (None if bound is None else evaluator.code(bound) for bound in (node.low, node.high))
 
     def evaluate(env: Environment) -> Any:
-        whole = sequence(env)
-        return whole[slice(None if low is None else low(env), None if high is None else high(env))]
+        items = sequence(env)
+        return items[slice(None if low is None else low(env), None if high is None else high(env))]
 
     return evaluate
 
 
-def _range(m: Machine, node: nodes.Range) -> Evaluate:
-    return binary(m, lambda low, high: tuple(range(low, high, node.step)), node.low, node.high)
+def _range(evaluator: Machine, node: nodes.Range) -> Evaluate:
+    return binary(evaluator, lambda low, high: tuple(range(low, high, node.step)), node.low, node.high)
 
 
-def _zip(m: Machine, node: nodes.Zip) -> Evaluate:
-    return partial(m, node, lambda *parts: tuple(zip(*parts, strict=node.strict)), *node.sequences)
+def _zip(evaluator: Machine, node: nodes.Zip) -> Evaluate:
+    return partial(evaluator, node, lambda *parts: tuple(zip(*parts, strict=node.strict)), *node.sequences)
 
 
-def _enumerate(m: Machine, node: nodes.Enumerate) -> Evaluate:
-    return unary(m, lambda sequence: tuple(enumerate(sequence, node.start)), node.sequence)
+def _enumerate(evaluator: Machine, node: nodes.Enumerate) -> Evaluate:
+    return unary(evaluator, lambda sequence: tuple(enumerate(sequence, node.start)), node.sequence)
 
 
-# -- all kinds, sets ------------------------------------------------------------------------------
+# -- collections and sets -------------------------------------------------------------------------
 
 
-def _length(m: Machine, node: nodes.Length) -> Evaluate:
-    return unary(m, len, node.collection)
+def _length(evaluator: Machine, node: nodes.Length) -> Evaluate:
+    return unary(evaluator, len, node.collection)
 
 
-def _member(m: Machine, node: nodes.Member) -> Evaluate:
-    item, collection = m.code(node.item), m.code(node.collection)
+def _member(evaluator: Machine, node: nodes.Member) -> Evaluate:
+    item, collection = evaluator.code(node.item), evaluator.code(node.collection)
     return lambda env: item(env) in collection(env)
 
 
@@ -356,8 +362,8 @@ def _every(_: Machine, node: nodes.Every) -> Evaluate:
     return lambda env: members
 
 
-def _make_set(m: Machine, node: nodes.MakeSet) -> Evaluate:
-    return several(m, node.items, frozenset)
+def _make_set(evaluator: Machine, node: nodes.MakeSet) -> Evaluate:
+    return several(evaluator, node.items, frozenset)
 
 
 SET_OPERATIONS: dict[str, Callable[[Any, Any], Any]] = {
@@ -368,168 +374,176 @@ SET_OPERATIONS: dict[str, Callable[[Any, Any], Any]] = {
 }
 
 
-def _set_operation(m: Machine, node: nodes.SetOperation) -> Evaluate:
-    return binary(m, SET_OPERATIONS[node.operator], node.left, node.right)
+def _set_operation(evaluator: Machine, node: nodes.SetOperation) -> Evaluate:
+    return binary(evaluator, SET_OPERATIONS[node.operator], node.left, node.right)
 
 
-def _subset(m: Machine, node: nodes.Subset) -> Evaluate:
-    return binary(m, operator.lt if node.strict else operator.le, node.left, node.right)
+def _subset(evaluator: Machine, node: nodes.Subset) -> Evaluate:
+    return binary(evaluator, operator.lt if node.strict else operator.le, node.left, node.right)
 
 
-def _subsets(m: Machine, node: nodes.Subsets) -> Evaluate:
-    return partial(m, node, subsets, node.base, *([] if node.size is None else [node.size]))
+def _subsets(evaluator: Machine, node: nodes.Subsets) -> Evaluate:
+    return partial(evaluator, node, subsets, node.base, *([] if node.size is None else [node.size]))
 
 
 # -- maps -----------------------------------------------------------------------------------------
 
 
-def _fill(m: Machine, node: nodes.Fill) -> Evaluate:
+def _fill(evaluator: Machine, node: nodes.Fill) -> Evaluate:
     key: Any = getattr(node.type, "key", None)
     keys = tuple(key.members())
-    return unary(m, lambda value: Map.fill(keys, value), node.value)
+    return unary(evaluator, lambda value: Map.fill(keys, value), node.value)
 
 
-def _get(m: Machine, node: nodes.Get) -> Evaluate:
-    return partial(m, node, operator.getitem, node.map, node.key)
+def _get(evaluator: Machine, node: nodes.Get) -> Evaluate:
+    return partial(evaluator, node, operator.getitem, node.map, node.key)
 
 
-def _put(m: Machine, node: nodes.Put) -> Evaluate:
-    return partial(m, node, Map.set, node.map, node.key, node.value)
+def _put(evaluator: Machine, node: nodes.Put) -> Evaluate:
+    return partial(evaluator, node, Map.set, node.map, node.key, node.value)
 
 
-def _keys(m: Machine, node: nodes.Keys) -> Evaluate:
-    return unary(m, Map.keys, node.map)
+def _keys(evaluator: Machine, node: nodes.Keys) -> Evaluate:
+    return unary(evaluator, Map.keys, node.map)
 
 
 # -- bags -----------------------------------------------------------------------------------------
 
 
-def _count_of(m: Machine, node: nodes.CountOf) -> Evaluate:
-    return binary(m, operator.getitem, node.bag, node.item)
+def _count_of(evaluator: Machine, node: nodes.CountOf) -> Evaluate:
+    return binary(evaluator, operator.getitem, node.bag, node.item)
 
 
-def _bag_add(m: Machine, node: nodes.BagAdd) -> Evaluate:
-    return partial(m, node, Bag.add, node.bag, node.item, node.copies)
+def _bag_add(evaluator: Machine, node: nodes.BagAdd) -> Evaluate:
+    return partial(evaluator, node, Bag.add, node.bag, node.item, node.copies)
 
 
-def _bag_remove(m: Machine, node: nodes.BagRemove) -> Evaluate:
-    return partial(m, node, Bag.remove, node.bag, node.item, node.copies)
+def _bag_remove(evaluator: Machine, node: nodes.BagRemove) -> Evaluate:
+    return partial(evaluator, node, Bag.remove, node.bag, node.item, node.copies)
 
 
-def _bag_operation(m: Machine, node: nodes.BagOperation) -> Evaluate:
-    return binary(m, operator.add if node.operator == "+" else operator.sub, node.left, node.right)
+def _bag_operation(evaluator: Machine, node: nodes.BagOperation) -> Evaluate:
+    return binary(evaluator, operator.add if node.operator == "+" else operator.sub, node.left, node.right)
 
 
-def _bag_included(m: Machine, node: nodes.BagIncluded) -> Evaluate:
-    return binary(m, operator.le, node.left, node.right)
+def _bag_included(evaluator: Machine, node: nodes.BagIncluded) -> Evaluate:
+    return binary(evaluator, operator.le, node.left, node.right)
 
 
-def _total(m: Machine, node: nodes.Total) -> Evaluate:
-    return unary(m, Bag.total, node.bag)
+def _total(evaluator: Machine, node: nodes.Total) -> Evaluate:
+    return unary(evaluator, Bag.total, node.bag)
 
 
-def _support(m: Machine, node: nodes.Support) -> Evaluate:
-    return unary(m, Bag.support, node.bag)
+def _support(evaluator: Machine, node: nodes.Support) -> Evaluate:
+    return unary(evaluator, Bag.support, node.bag)
 
 
 # -- quantifiers, comprehensions and loops ---------------------------------------------------------
 
 
 Ranging = Callable[[Environment], Iterator[None]]
-"""Yields once for each choice of what qualifiers range over, with their names in the environment."""
+"""A generator that writes each binding of some qualifiers into the environment, and yields once for each."""
 
 
-def ranging(m: Machine, qualifiers: tuple[Qualifier, ...]) -> Ranging:
-    """Every choice, the last qualifier changing quickest."""
+def ranging(evaluator: Machine, qualifiers: tuple[Qualifier, ...]) -> Ranging:
+    """Compile qualifiers to nested loops, with the last qualifier innermost."""
     if not qualifiers:
         return lambda env: iter((None,))
-    first, rest = qualifiers[0], ranging(m, qualifiers[1:])
+    first, rest = qualifiers[0], ranging(evaluator, qualifiers[1:])
     if isinstance(first, For):
-        return _for(first.name, m.code(first.domain), rest)
+        return _for(first.name, evaluator.code(first.domain), rest)
     if isinstance(first, Where):
-        test = m.code(first.test)
+        test = evaluator.code(first.test)
         return lambda env: rest(env) if test(env) else iter(())
-    return _with(first.name, m.code(first.value), rest)
+    return _with(first.name, evaluator.code(first.value), rest)
 
 
 def _for(name: str, domain: Evaluate, rest: Ranging) -> Ranging:
-    def choices(env: Environment) -> Iterator[None]:
+    def bindings(env: Environment) -> Iterator[None]:
         for item in domain(env):
             env[name] = item
             yield from rest(env)
 
-    return choices
+    return bindings
 
 
 def _with(name: str, value: Evaluate, rest: Ranging) -> Ranging:
-    def choices(env: Environment) -> Iterator[None]:
+    def bindings(env: Environment) -> Iterator[None]:
         env[name] = value(env)
         yield from rest(env)
 
-    return choices
+    return bindings
 
 
-def _quantifier(m: Machine, node: nodes.Quantifier) -> Evaluate:
-    choices, body = ranging(m, node.qualifiers), m.code(node.body)
+def _quantifier(evaluator: Machine, node: nodes.Quantifier) -> Evaluate:
+    bindings, body = ranging(evaluator, node.qualifiers), evaluator.code(node.body)
     if node.kind == "all":
-        return lambda env: all(body(env) for _ in choices(env))
-    return lambda env: any(body(env) for _ in choices(env))
+        return lambda env: all(body(env) for _ in bindings(env))
+    return lambda env: any(body(env) for _ in bindings(env))
 
 
-def _comprehension(m: Machine, node: nodes.Comprehension) -> Evaluate:
-    choices, element = ranging(m, node.qualifiers), m.code(node.element)
+def _comprehension(evaluator: Machine, node: nodes.Comprehension) -> Evaluate:
+    bindings, element = ranging(evaluator, node.qualifiers), evaluator.code(node.element)
     make: Any = (
         tuple if isinstance(node.type, SeqType) else Bag if isinstance(node.type, BagType) else frozenset
     )
-    return lambda env: make([element(env) for _ in choices(env)])
+    return lambda env: make([element(env) for _ in bindings(env)])
 
 
-def _map_comprehension(m: Machine, node: nodes.MapComprehension) -> Evaluate:
-    choices, key, value = ranging(m, node.qualifiers), m.code(node.key), m.code(node.value)
-    kind: Any = getattr(node.type, "key", None)
-    keys = frozenset(kind.members())
+def _map_comprehension(evaluator: Machine, node: nodes.MapComprehension) -> Evaluate:
+    bindings, key, value = (
+        ranging(evaluator, node.qualifiers),
+        evaluator.code(node.key),
+        evaluator.code(node.value),
+    )
+    type_: Any = getattr(node.type, "key", None)
+    keys = frozenset(type_.members())
 
     def evaluate(env: Environment) -> Any:
-        table = {key(env): value(env) for _ in choices(env)}
+        table = {key(env): value(env) for _ in bindings(env)}
         if table.keys() != keys:
-            raise Stuck(f"not every {kind} has a value, or others have", node.at)
+            raise Stuck(f"not every {type_} has a value, or others have", node.at)
         return Map(table)
 
     return evaluate
 
 
-def _aggregate(m: Machine, node: nodes.Aggregate) -> Evaluate:
-    choices = ranging(m, node.qualifiers)
+def _aggregate(evaluator: Machine, node: nodes.Aggregate) -> Evaluate:
+    bindings = ranging(evaluator, node.qualifiers)
     if node.body is None:
-        return lambda env: sum(1 for _ in choices(env))
-    body = m.code(node.body)
+        return lambda env: sum(1 for _ in bindings(env))
+    body = evaluator.code(node.body)
     if node.which == "sum":
-        return lambda env: sum(body(env) for _ in choices(env))
-    choose, default = EXTREMES[node.which], None if node.default is None else m.code(node.default)
+        return lambda env: sum(body(env) for _ in bindings(env))
+    choose, default = EXTREMES[node.which], None if node.default is None else evaluator.code(node.default)
 
     def evaluate(env: Environment) -> Any:
-        known = [] if default is None else [default(env)]  # Python evaluates it in any case
-        values = [body(env) for _ in choices(env)]
-        if not values and not known:
+        defaults = [] if default is None else [default(env)]  # Python always evaluates the default
+        values = [body(env) for _ in bindings(env)]
+        if not values and not defaults:
             raise Stuck(f"the {node.which} of nothing", node.at)
-        return choose(values) if values else known[0]
+        return choose(values) if values else defaults[0]
 
     return evaluate
 
 
-def _fold(m: Machine, node: nodes.Fold) -> Evaluate:
-    initial, domain, body = [m.code(value) for value in node.initial], m.code(node.domain), m.code(node.body)
-    until = None if node.until is None else m.code(node.until)
+def _fold(evaluator: Machine, node: nodes.Fold) -> Evaluate:
+    initial, domain, body = (
+        [evaluator.code(value) for value in node.initial],
+        evaluator.code(node.domain),
+        evaluator.code(node.body),
+    )
+    until = None if node.until is None else evaluator.code(node.until)
 
     def evaluate(env: Environment) -> Any:
-        held = tuple([value(env) for value in initial])
+        accumulators = tuple([value(env) for value in initial])
         for item in domain(env):
-            env.update(zip(node.accumulators, held, strict=True))
+            env.update(zip(node.accumulators, accumulators, strict=True))
             if until is not None and until(env):
                 break
             env[node.name] = item
-            held = body(env)
-        return held
+            accumulators = body(env)
+        return accumulators
 
     return evaluate
 
@@ -588,4 +602,4 @@ ROWS: dict[type[Any], Row] = {
     nodes.Aggregate: _aggregate,
     nodes.Fold: _fold,
 }
-"""One row."""
+"""The handler for each node class. A test checks that none is missing."""

@@ -1,4 +1,4 @@
-"""Stuck."""
+"""The exception for IR expressions that fail to evaluate."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from checker.lang.errors import Location
 
 
 class Stuck(Exception):
-    """An expression has no value: Python would have raised there."""
+    """Raised when an expression has no value, because Python would have raised an exception there."""
 
     def __init__(self, reason: str, at: Location | None = None) -> None:
         super().__init__(f"{at}: {reason}" if at else reason)

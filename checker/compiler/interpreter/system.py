@@ -1,8 +1,8 @@
-"""A program of the IR as a transition system, by evaluating it: the twin of the reference backend.
+"""A transition system that interprets an IR program, for differential tests of the compiler and its backends.
 
-It gives the same states, transitions and answers as CPython running the spec, and is what the native
-backend is compared with.  Where CPython would raise, it raises `Stuck`.  It checks nothing twice and
-explains nothing: that is the reference backend's work.
+It must produce the same states, transitions and predicate values as CPython running the spec, and raises
+`Stuck` where CPython would raise. Unlike the reference backend, it makes no extra checks and gives no
+diagnostics.
 """
 
 from __future__ import annotations
@@ -48,163 +48,167 @@ class InterpretedSystem:
     # -- states and transitions --
 
     def initial(self) -> Iterator[State]:
-        """Every initial state, once for each witness."""
+        """Yield the initial states, once for each choice of parameters that produces one."""
         for transition in self._initial:
             for _, state in transition.taken(None):
                 yield state
 
     def successors(self, state: State) -> Iterator[Transition]:
-        """Every transition out of a state, once for each satisfied witness."""
+        """Yield the transitions from a state, one for each enabled choice of parameters."""
         for index, transition in enumerate(self._actions):
             for arguments, successor in transition.taken(state):
                 yield index, arguments, successor
 
     def available(self, index: int, state: State) -> list[Arguments]:
-        """The arguments that an action's choices may take in a state, whatever its guards say."""
+        """Return all argument tuples in the domains of an action's parameters, ignoring its guards."""
         return list(self._actions[index].choices(state))
 
     def apply(self, index: int, state: State, arguments: Arguments) -> State | None:
-        """The successor of a state by one action with these arguments, or None."""
+        """Return the successor of a state under an action with these arguments, or None if it is disabled."""
         return self._actions[index].apply(state, arguments)
 
     def fault(self, state: State, before: State | None) -> Fault | None:
-        """Why a state leaves its types, or None."""
-        found = self.program.state.fault(state)
-        return found and Fault(found.path.removeprefix("."), found.value, found.expected, found.bound)
+        """Describe how a state violates its declared types, or return None if it does not."""
+        violation = self.program.state.fault(state)
+        return violation and Fault(
+            violation.path.removeprefix("."), violation.value, violation.expected, violation.bound
+        )
 
     # -- predicates --
 
     def predicates(self, names: Sequence[str]) -> list[Predicate]:
-        """The properties and lemmas with these names, ready to be asked."""
+        """Return the named properties and lemmas as callable predicates."""
         return [Predicate(name, self._known[name]) for name in names]
 
     def inside(self, state: State) -> bool:
-        """Whether a state lies within the boundary."""
+        """True if a state lies within the boundary."""
         return all(self._known[part.name](state) for part in self.program.boundary)
 
     def final(self, state: State) -> bool:
-        """Whether a behaviour may end here."""
+        """True if a behaviour may end in this state."""
         return any(self._known[part.name](state) for part in self.program.final)
 
     # -- letters --
 
     def atoms_of(self, state: State) -> int:
-        """The bits of the atoms that are true of a state."""
-        return sum(1 << place for place, holds in enumerate(self._atoms) if holds(state))
+        """Return the bitmask of the atoms that hold in a state."""
+        return sum(1 << index for index, holds in enumerate(self._atoms) if holds(state))
 
     def marks_of(
         self, before: State, action: int, arguments: Arguments, after: State, *, inside: bool = True
     ) -> int:
-        """The marks of a step, as bits; one that is not `inside` is asked nothing about where it leads."""
-        found = 0
+        """Return the bitmask of a step's marks. Unless `inside`, conditions on the post-state are assumed true."""
+        marks = 0
         for marking, fixed, where in self._markings:
             if marking.action != action:
                 continue
             names = [choice.name for choice in marking.choices]
-            known = {marking.state: before, **dict(zip(names, arguments, strict=True))}
-            if not fixed(dict(known)):
+            environment = {marking.state: before, **dict(zip(names, arguments, strict=True))}
+            if not fixed(dict(environment)):
                 continue
-            asked = where is not None and (inside or marking.after is None)
-            if where is None or not asked or where({**known, str(marking.after): after}):
-                found |= 1 << marking.mark
-        return found
+            must_evaluate = where is not None and (inside or marking.after is None)
+            if where is None or not must_evaluate or where({**environment, str(marking.after): after}):
+                marks |= 1 << marking.mark
+        return marks
 
-    def _asked(self, part: ir.Predicate) -> Callable[..., bool]:
-        body = self._machine.code(part.body)
-        return lambda *states: body(dict(zip(part.states, states, strict=True)))
+    def _asked(self, predicate: ir.Predicate) -> Callable[..., bool]:
+        body = self._machine.code(predicate.body)
+        return lambda *states: body(dict(zip(predicate.states, states, strict=True)))
 
     # -- for messages --
 
     def describe(self, action: int, arguments: Arguments) -> str:
-        """A transition as a reader wants it; a negative action is the choice of an initial state."""
+        """Format a transition for a message. A negative action index denotes an initial state."""
         if action < 0:
             return "an initial state"
-        given = zip(self.parameter_names[action], arguments, strict=True)
-        return f"{self.action_names[action]}({', '.join(f'{name}={value!r}' for name, value in given)})"
+        pairs = zip(self.parameter_names[action], arguments, strict=True)
+        return f"{self.action_names[action]}({', '.join(f'{name}={value!r}' for name, value in pairs)})"
 
     def not_in_type(
         self, fault: Fault, state: State, before: State | None, action: int, arguments: Arguments
     ) -> Exception:
-        """A typed program makes no value of a wrong type, but initial states may leave their bounds."""
+        """Return the error for an ill-typed state, which in a typed program can only be an out-of-bounds
+        initial state.
+        """
         step = self.describe(action, arguments)
         return InternalError(f"{step} gives {fault.value!r} where {fault.expected} is expected: {fault.path}")
 
     def unhashable(self, state: State, before: State | None, action: int, arguments: Arguments) -> Exception:
-        """A typed program makes no value that could be changed in place."""
+        """Return the error for an unhashable state, which a typed program can never produce."""
         return InternalError(f"{self.describe(action, arguments)} gives a state that has no hash: {state!r}")
 
 
 class _Taken:
-    """One action, or source of initial states."""
+    """Evaluates one action or generator of initial states."""
 
-    def __init__(self, machine: Machine, transition: ir.Transition) -> None:
+    def __init__(self, evaluator: Machine, transition: ir.Transition) -> None:
         self.transition = transition
-        self._domains = [_domain(machine, choice) for choice in transition.choices]
-        self._body = machine.code(transition.body)
+        self._domains = [_domain(evaluator, choice) for choice in transition.choices]
+        self._body = evaluator.code(transition.body)
         self._guards: list[list[Evaluate]] = [
-            [machine.code(guard) for after, guard in transition.guards if after == place]
-            for place in range(len(transition.choices) + 1)
+            [evaluator.code(guard) for after, guard in transition.guards if after == index]
+            for index in range(len(transition.choices) + 1)
         ]
 
     def choices(self, state: State | None) -> Iterator[Arguments]:
-        """Every choice, enabled or not."""
+        """Yield every argument tuple, whether or not it enables the action."""
         return (arguments for _, arguments in self._chosen(self._start(state), (), guarded=False))
 
     def apply(self, state: State | None, arguments: Arguments) -> State | None:
-        """What one choice leads to."""
-        known = self._start(state)
-        for place in range(len(arguments) + 1):
-            if not self._passes(place, known):
+        """Return the successor for one argument tuple, or None if the action is disabled."""
+        environment = self._start(state)
+        for index in range(len(arguments) + 1):
+            if not self._passes(index, environment):
                 return None
-            if place < len(arguments):
-                known[self.transition.choices[place].name] = arguments[place]
-        return self._body(known)
+            if index < len(arguments):
+                environment[self.transition.choices[index].name] = arguments[index]
+        return self._body(environment)
 
     def _start(self, state: State | None) -> Environment:
         return {} if self.transition.state is None else {self.transition.state: state}
 
-    def _passes(self, place: int, known: Environment) -> bool:
-        return all(guard(dict(known)) for guard in self._guards[place])
+    def _passes(self, index: int, environment: Environment) -> bool:
+        return all(guard(dict(environment)) for guard in self._guards[index])
 
     def taken(self, state: State | None) -> Iterator[tuple[Arguments, State]]:
-        """Every choice that gives a state, with the state."""
+        """Yield each enabled argument tuple with its successor."""
         for environment, arguments in self._chosen(self._start(state), (), guarded=True):
             successor = self._body(dict(environment))
             if successor is not None:
                 yield arguments, successor
 
     def _chosen(
-        self, known: Environment, arguments: Arguments, *, guarded: bool
+        self, environment: Environment, arguments: Arguments, *, guarded: bool
     ) -> Iterator[tuple[Environment, Arguments]]:
-        """Every way to go on choosing, given what is chosen; if `guarded`, those that pass the guards."""
-        place = len(arguments)
-        if guarded and not self._passes(place, known):
+        """Yield every completion of a partial argument tuple. If `guarded`, skip those that fail a guard."""
+        index = len(arguments)
+        if guarded and not self._passes(index, environment):
             return
-        if place == len(self._domains):
-            yield known, arguments
+        if index == len(self._domains):
+            yield environment, arguments
             return
-        name = self.transition.choices[place].name
-        for value in self._domains[place](dict(known)):
-            yield from self._chosen({**known, name: value}, (*arguments, value), guarded=guarded)
+        name = self.transition.choices[index].name
+        for value in self._domains[index](dict(environment)):
+            yield from self._chosen({**environment, name: value}, (*arguments, value), guarded=guarded)
 
 
-def _domain(machine: Machine, choice: ir.Choice) -> Domain:
-    """What a choice ranges over, members of sets and bags in canonical order."""
+def _domain(evaluator: Machine, choice: ir.Choice) -> Domain:
+    """Compile the domain of a choice. Sets and bags are enumerated in canonical order."""
     if choice.domain is None:
         return lambda env: choice.type.members()
-    collect = machine.code(choice.domain)
-    kind = choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
-    within = partial(_within, choice, kind)
+    collect = evaluator.code(choice.domain)
+    type_ = choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
+    within = partial(_within, choice, type_)
     if choice.subsets:
         return lambda env: _subsets(within(collect(env)))
     return lambda env: within(collect(env))
 
 
-def _within(choice: ir.Choice, kind: FiniteType, collection: Any) -> Sequence[Any]:
-    """The items of a domain in canonical order; each lies within the bounds of the choice's type."""
+def _within(choice: ir.Choice, type_: FiniteType, collection: Any) -> Sequence[Any]:
+    """Return the items of a domain in canonical order. Raise `Stuck` if one exceeds the bounds of the choice."""
     items = collection if isinstance(collection, tuple) else sorted(collection, key=order)
     for item in items:
-        fault = kind.fault(item)
+        fault = type_.fault(item)
         if fault is not None and fault.bound is not None:
             raise Stuck(f"{choice.name} = {item!r} is outside {fault.bound}")
     return items
