@@ -1,1 +1,1 @@
-"""From the Python source of a model to the typed IR."""
+"""The compiler from the Python source of a model to the typed IR."""

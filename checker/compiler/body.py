@@ -1,9 +1,8 @@
-"""One function being compiled: what every handler of a statement or an expression works with.
+"""The per-function compilation context, which every statement and expression handler receives.
 
-The handlers are functions in modules of their own, one idea each; the table in `checker.compiler.compile_model`
-says which class of syntax goes to which.  A handler for an expression gets the node, what is known at
-its place (`Scope`), and the type that is wanted, if any; it may give a value of another type, and
-`Body.fit` then sees that it fits.
+The tables in `checker.compiler.compile_model` map each AST class to its handler. An expression handler takes
+the node, the current `Scope` and an optional expected type. That type is only a hint: the handler may return
+a value of another type, which `Context.compile_as` then coerces or rejects.
 """
 
 from __future__ import annotations
@@ -36,36 +35,36 @@ from checker.lang.types import (
 )
 
 Handler = Callable[["Body", Any, Scope, FiniteType | None], Expr]
-"""Compiles an expression: the function it is in, the node, its place, the type wanted."""
+"""An expression handler. Takes the context, the AST node, the scope and the expected type."""
 
 
 class Names:
-    """Names for what binds in one function: those of the source, numbered where they repeat."""
+    """Generates unique IR variable names for one function, by numbering repeated source names."""
 
     def __init__(self) -> None:
         self._used: dict[str, int] = {}
 
     def reserve(self, name: str) -> None:
-        """Take a name as it is."""
+        """Mark a name as used, so that `fresh` never returns it."""
         self._used.setdefault(name, 1)
 
     def fresh(self, name: str) -> str:
-        """A name that nothing else in the function has."""
+        """Return a name, derived from `name`, that is unique in the function."""
         name = name.strip("_") or "item"
         count = self._used.get(name, 0) + 1
         self._used[name] = count
-        found = name if count == 1 else f"{name}_{count}"
-        if count > 1 and found in self._used:
+        candidate = name if count == 1 else f"{name}_{count}"
+        if count > 1 and candidate in self._used:
             return self.fresh(name)
-        self._used.setdefault(found, 1)
-        return found
+        self._used.setdefault(candidate, 1)
+        return candidate
 
 
 @frozen(eq=False)
 class Body:
-    """A function of the source being compiled for arguments of certain types.
+    """The context for compiling one source function for particular argument types.
 
-    `result` is the type that it returns, None where that is to be found out.
+    `result` is the function's return type, or None if it must be inferred.
     """
 
     unit: Unit
@@ -73,113 +72,113 @@ class Body:
     result: FiniteType | None
     names: Names = field(factory=Names)
 
-    # -- places --
+    # -- source locations --
 
     def at(self, node: Any) -> Location:
-        """Where a node stands."""
+        """Return the source location of an AST node."""
         return self.source.at(node)
 
     # -- expressions --
 
-    def expr(self, node: ast.expr, scope: Scope, wanted: FiniteType | None = None) -> Expr:
-        """The value of an expression, of the wanted type if that comes by itself."""
+    def expr(self, node: ast.expr, scope: Scope, expected: FiniteType | None = None) -> Expr:
+        """Compile an expression. `expected` guides type inference but is not enforced."""
         handler = self.unit.expressions.get(type(node))
         if handler is None:
             raise outside(
                 "subset/expression",
                 f"this {_noun(node)} is outside the subset",
-                "The compiler reads expressions that compute values of the language.",
-                _INSTEAD.get(type(node), "Say it with what docs/python-subset.md lists."),
+                "The compiler only supports expressions that compute values of the spec language.",
+                _INSTEAD.get(type(node), "Use the constructs listed in docs/python-subset.md."),
                 self.at(node),
             )
         try:
-            found = scope.view(handler(self, node, scope, wanted))
+            value = scope.view(handler(self, node, scope, expected))
         except (QuorateError, InternalError, RecursionError):
             raise
-        except Exception as error:  # a gap in the compiler must not stop CPython
+        except Exception as error:  # a compiler bug must not prevent the fallback to CPython
             raise not_understood(f"`{ast.unparse(node)}`", self.at(node)) from error
-        return found if found.at is not None else evolve(found, at=self.at(node))
+        return value if value.at is not None else evolve(value, at=self.at(node))
 
-    def fit(self, node: ast.expr, scope: Scope, wanted: FiniteType) -> Expr:
-        """The value of an expression at a type; an error where it does not fit."""
-        return self.fitted(self.expr(node, scope, wanted), scope, wanted, self.at(node))
+    def fit(self, node: ast.expr, scope: Scope, expected: FiniteType) -> Expr:
+        """Compile an expression and coerce it to the expected type, or raise a type error."""
+        return self.fitted(self.expr(node, scope, expected), scope, expected, self.at(node))
 
-    def fitted(self, value: Expr, scope: Scope, wanted: FiniteType, at: Location | None) -> Expr:
-        """A value at a type, with what is known of it; an error where it does not fit."""
-        if flavour(wanted) == PLAIN:
+    def fitted(self, value: Expr, scope: Scope, expected: FiniteType, at: Location | None) -> Expr:
+        """Coerce a compiled value to the expected type, using the scope's narrowing facts, or raise a type error."""
+        if flavour(expected) == PLAIN:
             self.immutable(value, at)
-        elif isinstance(value.type, TupleType) or flavour(value.type) != flavour(wanted):
-            raise mismatch(value.type, wanted, at)
-        found = build.coerced(value, wanted)
-        if found is None:
-            found = self._narrowed(value, scope, wanted)
-        if found is None:
-            raise mismatch(value.type, wanted, at)
-        return found
+        elif isinstance(value.type, TupleType) or flavour(value.type) != flavour(expected):
+            raise mismatch(value.type, expected, at)
+        coerced = build.coerced(value, expected)
+        if coerced is None:
+            coerced = self._narrowed(value, scope, expected)
+        if coerced is None:
+            raise mismatch(value.type, expected, at)
+        return coerced
 
     def immutable(self, value: Expr, at: Location | None) -> Expr:
-        """The value; an error if it is a list, a range, …, which other values cannot hold."""
+        """Return the value, or raise if it is a list, range or other object that values cannot contain."""
         require(value.type, at)
         return value
 
-    def _narrowed(self, value: Expr, scope: Scope, wanted: FiniteType) -> Expr | None:
-        """A value of a union whose remaining options all fit, although the whole union does not."""
-        kinds = scope.possible(value)
-        if not isinstance(value.type, UnionType) or not all(fits(kind, wanted) for kind in kinds):
+    def _narrowed(self, value: Expr, scope: Scope, expected: FiniteType) -> Expr | None:
+        """Coerce a narrowed union value whose remaining options all fit the expected type, or return None."""
+        types = scope.possible(value)
+        if not isinstance(value.type, UnionType) or not all(fits(type_, expected) for type_ in types):
             return None
-        return self.cases(value, kinds, lambda option: build.sure(option, wanted))
+        return self.cases(value, types, lambda option: build.sure(option, expected))
 
-    def cases(self, value: Expr, kinds: tuple[FiniteType, ...], each: Callable[[Expr], Expr]) -> Expr:
-        """What is computed from a value of a union, option by option; the last one needs no test."""
-        made = [each(As(value, type=kind, at=value.at)) for kind in kinds]
-        found = made[-1]
-        for kind, one in zip(reversed(kinds[:-1]), reversed(made[:-1]), strict=True):
-            test = Is(value, kind, type=BoolType(), at=value.at)
-            found = build.condition(test, one, found, value.at)
-        return found
+    def cases(self, value: Expr, types: tuple[FiniteType, ...], handle: Callable[[Expr], Expr]) -> Expr:
+        """Build a case split over the given options of a union value. The last case needs no test."""
+        results = [handle(As(value, type=type_, at=value.at)) for type_ in types]
+        chain = results[-1]
+        for type_, branch in zip(reversed(types[:-1]), reversed(results[:-1]), strict=True):
+            test = Is(value, type_, type=BoolType(), at=value.at)
+            chain = build.condition(test, branch, chain, value.at)
+        return chain
 
-    def each_option(self, value: Expr, scope: Scope, each: Callable[[Expr], Expr]) -> Expr:
-        """The same for all options that a value may belong to; the value itself if it is no union."""
+    def each_option(self, value: Expr, scope: Scope, handle: Callable[[Expr], Expr]) -> Expr:
+        """Build a case split over all possible options of a value, or apply `handle` directly to a non-union."""
         if not isinstance(value.type, UnionType):
-            return each(value)
-        kinds = scope.possible(value)
-        if not kinds:
+            return handle(value)
+        types = scope.possible(value)
+        if not types:
             return scope.view(value)
-        return self.named(value, "value", lambda found: self.cases(found, kinds, each))
+        return self.named(value, "value", lambda reference: self.cases(reference, types, handle))
 
     def named(self, value: Expr, name: str, use: Callable[[Expr], Expr]) -> Expr:
-        """What is computed from a value that is used more than once, and computed only once."""
+        """Pass `use` a reference to a value that is safe to duplicate, introducing a `Let` if necessary."""
         if build.simple(value):
             return use(value)
-        found = self.names.fresh(name)
-        return build.let(found, value, use(Local(found, type=value.type, at=value.at)))
+        variable = self.names.fresh(name)
+        return build.let(variable, value, use(Local(variable, type=value.type, at=value.at)))
 
-    # -- truth and numbers --
+    # -- booleans and integers --
 
     def truth(self, node: ast.expr, scope: Scope) -> Expr:
-        """Whether Python takes the value of an expression for true."""
+        """Compile an expression and test its truthiness."""
         return self.true(self.expr(node, scope), scope, node)
 
     def true(self, value: Expr, scope: Scope, node: ast.expr) -> Expr:
-        """Whether Python takes a value for true."""
+        """Build the truthiness test of a compiled value, following Python's rules."""
         require(value.type, self.at(node), *SEVERAL_TIMES)
-        found = build.truth(value, self.at(node))
-        if found is not None:
-            return found
+        test = build.truth(value, self.at(node))
+        if test is not None:
+            return test
         if isinstance(value.type, UnionType):
             return self.each_option(value, scope, lambda option: self.true(option, scope, node))
         always = isinstance(value.type, EnumType | RecordType) or not isinstance(value.type, NoneType)
         items = getattr(value.type, "items", None)
         answer = build.YES if always and items != () else build.NO
-        seen = value.value if isinstance(value, As) else value
-        return self.named(seen, "value", lambda _: answer)  # computing it may be stuck
+        operand = value.value if isinstance(value, As) else value
+        return self.named(operand, "value", lambda _: answer)  # still evaluate it, since it may be stuck
 
     def integer(self, node: ast.expr, scope: Scope) -> Expr:
-        """An integer; a truth value counts as 0 or 1."""
+        """Compile an expression as an integer. A bool converts to 0 or 1."""
         return self.as_integer(self.expr(node, scope, INT), scope, node)
 
     def as_integer(self, value: Expr, scope: Scope, node: ast.expr) -> Expr:
-        """A value as an integer."""
+        """Convert a compiled value to an integer, or raise a type error."""
         if isinstance(value.type, BoolType):
             return build.condition(value, build.number(1), build.number(0), self.at(node))
         if not isinstance(value.type, IntType):
@@ -188,54 +187,54 @@ class Body:
 
     # -- values and names --
 
-    def literal(self, value: Any, node: ast.expr, wanted: FiniteType | None = None) -> Expr:
-        """A value that the source names."""
+    def literal(self, value: Any, node: ast.expr, expected: FiniteType | None = None) -> Expr:
+        """Build a literal for a Python value that the source refers to."""
         at = self.at(node)
-        kind = self.unit.kinds.of_value(value, at)
-        return Literal(value, type=kind, at=at)
+        type_ = self.unit.kinds.of_value(value, at)
+        return Literal(value, type=type_, at=at)
 
     def variable(self, node: ast.Name, scope: Scope) -> Expr | Self | Any:
-        """A local, SELF for the model, or the Python object that a name outside stands for."""
-        known = scope.named(node.id)
-        if known is not None:
-            return known
+        """Resolve a name to a local's value, SELF for the model, or the Python object of a non-local name."""
+        local = scope.named(node.id)
+        if local is not None:
+            return local
         if node.id in scope.gone or node.id in self.unit.locals_of(self.source.node):
             raise unassigned(node.id, self.at(node))
-        found = self.source.lookup(node.id)
-        if found is MISSING:
+        target = self.source.lookup(node.id)
+        if target is MISSING:
             names = [*scope.names, *self.source.function.__globals__]
             raise unknown_name(node.id, names, self.at(node))
-        return found
+        return target
 
     def is_model(self, node: ast.expr, scope: Scope) -> bool:
-        """Whether an expression is the model itself."""
+        """True if an expression is the model's `self`."""
         return isinstance(node, ast.Name) and scope.names.get(node.id) is SELF
 
     def bind(self, name: str, value: Expr, scope: Scope, use: Callable[[Scope], Expr]) -> Expr:
-        """What follows an assignment."""
-        require(value.type, value.at, *SEVERAL_TIMES, DICT)  # an iterator would be used up
+        """Bind a source name to a value, then compile the continuation `use` in the extended scope."""
+        require(value.type, value.at, *SEVERAL_TIMES, DICT)  # an iterator could be exhausted by its first use
         if isinstance(value, Local | Literal) or (name == "_" and build.simple(value)):
             return use(scope.binding(name, value))
         fresh = self.names.fresh(name)
         body = use(scope.binding(name, Local(fresh, type=value.type, at=value.at)))
         return build.let(fresh, value, body)
 
-    def join(self, values: list[FiniteType], at: Location | None) -> FiniteType:
-        """The least type for values of several, which must be told apart."""
-        found = joined(tuple(values))
-        classes = [type(option) for option in options(found)]
+    def join(self, types: list[FiniteType], at: Location | None) -> FiniteType:
+        """Return the least common supertype of several types. Reject a union of bool and int."""
+        joined_type = joined(tuple(types))
+        classes = [type(option) for option in options(joined_type)]
         if BoolType in classes and IntType in classes:
             raise outside(
                 "subset/type",
-                "these are truth values and numbers at once",
-                "Python takes True for 1, so such values could not be told apart.",
-                "Write int(...) around the truth values.",
+                "these values mix bool and int",
+                "Python treats True as equal to 1, so these values could not be distinguished.",
+                "Wrap the bool values in int(...).",
                 at,
             )
-        return found
+        return joined_type
 
     def hint(self, node: ast.expr, what: str) -> FiniteType | None:
-        """The type that an annotation inside the function stands for."""
+        """Resolve an annotation inside the function to a type, or None if the type must be inferred."""
         place = Place(what, lambda: self.at(node))
         if isinstance(node, ast.Constant) and isinstance(node.value, str):
             node = ast.copy_location(ast.parse(node.value, mode="eval").body, node)

@@ -1,7 +1,7 @@
-"""Constructors of IR nodes: each builds the simplest expression, and adds the coercions that the types require.
+"""Smart constructors for IR nodes, which simplify as they build and insert the required coercions.
 
-Nothing here knows Python source.  Where a value cannot be seen at a type the answer is None, and the
-caller, which knows the place, reports the error.
+This module is independent of Python syntax. A failed coercion returns None, and the caller, which knows the
+source location, reports the error.
 """
 
 from __future__ import annotations
@@ -62,17 +62,17 @@ NONE = Literal(None, type=NoneType())
 
 
 def number(value: int, at: Location | None = None) -> Literal:
-    """A number that is known."""
+    """Build an integer literal."""
     return Literal(value, type=INT, at=at)
 
 
 def local(name: str, value: Expr) -> Local:
-    """The variable that stands for a value."""
+    """Build a reference to the variable `name`, with the type and location of `value`."""
     return Local(name, type=value.type, at=value.at)
 
 
 def simple(value: Expr) -> bool:
-    """Whether an expression may be written twice: it is short, and evaluating it cannot be stuck."""
+    """True if an expression is safe to duplicate: it is cheap and cannot be stuck."""
     if isinstance(value, Local | Literal | Constant):
         return True
     if isinstance(value, Field):
@@ -81,80 +81,80 @@ def simple(value: Expr) -> bool:
 
 
 def let(name: str, value: Expr, body: Expr) -> Expr:
-    """`body` in which a name stands for a value."""
+    """Build `let name = value in body`, or just `value` if the body is that variable."""
     if isinstance(body, Local) and body.name == name:
-        return evolve(value, type=body.type)  # a list that is returned as a tuple keeps its items
+        return evolve(value, type=body.type)  # the types differ when a list is returned as a tuple
     return Let(name, value, body, type=body.type, at=value.at)
 
 
 def condition(test: Expr, then: Expr, other: Expr, at: Location | None = None) -> Expr:
-    """One of two values, both seen at the least type that both fit."""
+    """Build a conditional, coercing both branches to their least common supertype."""
     if isinstance(test, Literal):
         return then if test.value else other
-    kind = met(then.type, other.type)
-    return If(test, sure(then, kind), sure(other, kind), type=kind, at=at)
+    type_ = met(then.type, other.type)
+    return If(test, sure(then, type_), sure(other, type_), type=type_, at=at)
 
 
 def conjunction(operands: Iterable[Expr], at: Location | None = None) -> Expr:
-    """Whether all hold; nested ones are one."""
+    """Build the conjunction of the operands, flattening nested conjunctions."""
     flat: list[Expr] = []
     for operand in operands:
         flat.extend(operand.operands if isinstance(operand, And) else (operand,))
-    return _chain(flat, YES, NO, lambda found: And(found, type=BOOL, at=at))
+    return _chain(flat, YES, NO, lambda terms: And(terms, type=BOOL, at=at))
 
 
 def disjunction(operands: Iterable[Expr], at: Location | None = None) -> Expr:
-    """Whether one holds; nested ones are one."""
+    """Build the disjunction of the operands, flattening nested disjunctions."""
     flat: list[Expr] = []
     for operand in operands:
         flat.extend(operand.operands if isinstance(operand, Or) else (operand,))
-    return _chain(flat, NO, YES, lambda found: Or(found, type=BOOL, at=at))
+    return _chain(flat, NO, YES, lambda terms: Or(terms, type=BOOL, at=at))
 
 
 def _chain(
-    operands: list[Expr], neutral: Literal, deciding: Literal, make: Callable[[tuple[Expr, ...]], Expr]
+    operands: list[Expr], neutral: Literal, absorbing: Literal, make: Callable[[tuple[Expr, ...]], Expr]
 ) -> Expr:
-    found: list[Expr] = []
+    kept: list[Expr] = []
     for operand in operands:
         if operand == neutral:
             continue
-        found.append(operand)
-        if operand == deciding:
+        kept.append(operand)
+        if operand == absorbing:
             break
-    if not found:
+    if not kept:
         return neutral
-    return found[0] if len(found) == 1 else make(tuple(found))
+    return kept[0] if len(kept) == 1 else make(tuple(kept))
 
 
 def negation(operand: Expr, at: Location | None = None) -> Expr:
-    """Whether something does not hold."""
+    """Build the negation of a boolean, simplifying literals and double negation."""
     if isinstance(operand, Literal):
         return NO if operand.value else YES
     return operand.operand if isinstance(operand, Not) else Not(operand, type=BOOL, at=at)
 
 
-def belongs(value: Expr, kinds: Iterable[FiniteType], at: Location | None = None) -> Expr:
-    """Whether a value belongs to one of some options of its type."""
-    wanted = tuple(kinds)
+def belongs(value: Expr, types: Iterable[FiniteType], at: Location | None = None) -> Expr:
+    """Build a test of whether a value belongs to one of the given options of its type."""
+    targets = tuple(types)
     if not isinstance(value.type, UnionType):
-        return YES if any(same(value.type, kind) for kind in wanted) else NO
-    if all(any(same(option, kind) for kind in wanted) for option in value.type.options):
+        return YES if any(same(value.type, type_) for type_ in targets) else NO
+    if all(any(same(option, type_) for type_ in targets) for option in value.type.options):
         return YES
-    return disjunction([Is(value, kind, type=BOOL, at=at) for kind in wanted], at)
+    return disjunction([Is(value, type_, type=BOOL, at=at) for type_ in targets], at)
 
 
 def equal(left: Expr, right: Expr, at: Location | None = None) -> Expr:
-    """Whether two values are equal; their types have something in common."""
-    kind = join(left.type, right.type)
+    """Build an equality test between two values whose types overlap."""
+    type_ = join(left.type, right.type)
     if isinstance(left, Literal) and left.value is None:
         left, right = right, left
     if isinstance(right, Literal) and right.value is None:
         return belongs(left, [NoneType()], at)
-    return Equal(sure(left, kind), sure(right, kind), type=BOOL, at=at)
+    return Equal(sure(left, type_), sure(right, type_), type=BOOL, at=at)
 
 
 def truth(value: Expr, at: Location | None = None) -> Expr | None:
-    """Whether Python takes a value for true; None where that would have to be computed in parts."""
+    """Build Python's truthiness test for a bool, integer or collection. Return None for other types."""
     match value.type:
         case BoolType():
             return value
@@ -166,110 +166,115 @@ def truth(value: Expr, at: Location | None = None) -> Expr | None:
             return None
 
 
-def sure(value: Expr, kind: FiniteType) -> Expr:
-    """A value at a type that it is known to fit."""
-    found = coerced(value, kind)
-    assert found is not None, f"{value.type} does not fit {kind}"
-    return found
+def sure(value: Expr, type_: FiniteType) -> Expr:
+    """Coerce a value to a type that it is known to fit."""
+    result = coerced(value, type_)
+    assert result is not None, f"{value.type} does not fit {type_}"
+    return result
 
 
-def coerced(value: Expr, kind: FiniteType) -> Expr | None:
-    """A value at another type, which parts of it that are being made take on at once; None where
-    it does not fit."""
-    kind = closed(kind, value.type)
-    if same(value.type, kind):
+def coerced(value: Expr, type_: FiniteType) -> Expr | None:
+    """Coerce a value to a type, or return None if it does not fit.
+
+    The coercion is pushed into literals, constructors and branches, so that they are built at the target
+    type.
+    """
+    type_ = closed(type_, value.type)
+    if same(value.type, type_):
         return value
     if value.type == NOTHING:
-        if is_open(kind):
+        if is_open(type_):
             return value
         if isinstance(value, Stuck):
-            return evolve(value, type=kind)
-        return Stuck("there is no such value", type=kind, at=value.at)
-    if not fits(value.type, kind):
+            return evolve(value, type=type_)
+        return Stuck("there is no such value", type=type_, at=value.at)
+    if not fits(value.type, type_):
         return None
-    inside = _INSIDE.get(type(value))
-    if inside is not None:
-        return inside(value, kind)
-    if isinstance(kind, UnionType) and not isinstance(value.type, UnionType):
-        option = option_for(value.type, kind)
+    push_down = _INSIDE.get(type(value))
+    if push_down is not None:
+        return push_down(value, type_)
+    if isinstance(type_, UnionType) and not isinstance(value.type, UnionType):
+        option = option_for(value.type, type_)
         assert option is not None
-        return Coerce(sure(value, option), type=kind, at=value.at)
-    return Coerce(value, type=kind, at=value.at)
+        return Coerce(sure(value, option), type=type_, at=value.at)
+    return Coerce(value, type=type_, at=value.at)
 
 
 Change = Callable[[Expr, FiniteType], Expr]
 
 
 def _as_option(change: Change) -> Change:
-    """For nodes whose type is no union: first the option, then the union."""
+    """Extend a constructor's coercion to union targets: coerce to the matching option, then to the union."""
 
-    def made(value: Expr, kind: FiniteType) -> Expr:
-        if not isinstance(kind, UnionType):
-            return change(value, kind)
-        option = option_for(value.type, kind)
+    def coerce_to_option(value: Expr, type_: FiniteType) -> Expr:
+        if not isinstance(type_, UnionType):
+            return change(value, type_)
+        option = option_for(value.type, type_)
         assert option is not None
-        return Coerce(sure(value, option), type=kind, at=value.at)
+        return Coerce(sure(value, option), type=type_, at=value.at)
 
-    return made
-
-
-def _literal(value: Expr, kind: FiniteType) -> Expr:
-    return evolve(value, type=kind)
+    return coerce_to_option
 
 
-def _let(value: Expr, kind: FiniteType) -> Expr:
+def _literal(value: Expr, type_: FiniteType) -> Expr:
+    return evolve(value, type=type_)
+
+
+def _let(value: Expr, type_: FiniteType) -> Expr:
     node = cast(Let, value)
-    return evolve(node, body=sure(node.body, kind), type=kind)
+    return evolve(node, body=sure(node.body, type_), type=type_)
 
 
-def _if(value: Expr, kind: FiniteType) -> Expr:
+def _if(value: Expr, type_: FiniteType) -> Expr:
     node = cast(If, value)
-    return evolve(node, then=sure(node.then, kind), other=sure(node.other, kind), type=kind)
+    return evolve(node, then=sure(node.then, type_), other=sure(node.other, type_), type=type_)
 
 
-def _coerce(value: Expr, kind: FiniteType) -> Expr:
+def _coerce(value: Expr, type_: FiniteType) -> Expr:
     inner = cast(Coerce, value).value
-    return sure(inner, kind) if fits(inner.type, kind) else Coerce(value, type=kind, at=value.at)
+    return sure(inner, type_) if fits(inner.type, type_) else Coerce(value, type=type_, at=value.at)
 
 
-def _tuple(value: Expr, kind: FiniteType) -> Expr:
+def _tuple(value: Expr, type_: FiniteType) -> Expr:
     items = cast(MakeTuple, value).items
-    if isinstance(kind, SeqType):
-        return sequence(items, kind, value.at)
-    assert isinstance(kind, TupleType)
-    made = tuple(sure(item, of) for item, of in zip(items, kind.items, strict=True))
-    return MakeTuple(made, type=kind, at=value.at)
+    if isinstance(type_, SeqType):
+        return sequence(items, type_, value.at)
+    assert isinstance(type_, TupleType)
+    coerced_items = tuple(sure(item, item_type) for item, item_type in zip(items, type_.items, strict=True))
+    return MakeTuple(coerced_items, type=type_, at=value.at)
 
 
-def sequence(items: Iterable[Expr], kind: SeqType, at: Location | None) -> Expr:
-    """A sequence of given items."""
-    made = tuple(sure(item, kind.item) for item in items)
-    return MakeSeq(made, type=kind, at=at) if made else Literal((), type=kind, at=at)
+def sequence(items: Iterable[Expr], type_: SeqType, at: Location | None) -> Expr:
+    """Build a sequence from the given items, coercing each to the item type."""
+    coerced_items = tuple(sure(item, type_.item) for item in items)
+    return MakeSeq(coerced_items, type=type_, at=at) if coerced_items else Literal((), type=type_, at=at)
 
 
-def _items(value: Expr, kind: FiniteType) -> Expr:
+def _items(value: Expr, type_: FiniteType) -> Expr:
     node = cast(MakeSeq | MakeSet, value)
-    assert isinstance(kind, SeqType | SetType)
-    return evolve(node, items=tuple(sure(item, kind.item) for item in node.items), type=kind)
+    assert isinstance(type_, SeqType | SetType)
+    return evolve(node, items=tuple(sure(item, type_.item) for item in node.items), type=type_)
 
 
-def _record(value: Expr, kind: FiniteType) -> Expr:
+def _record(value: Expr, type_: FiniteType) -> Expr:
     node = cast(MakeRecord, value)
-    assert isinstance(kind, RecordType)
-    made = tuple(sure(item, of) for item, (_, of) in zip(node.values, kind.fields, strict=True))
-    return MakeRecord(made, type=kind, at=value.at)
+    assert isinstance(type_, RecordType)
+    values = tuple(
+        sure(item, field_type) for item, (_, field_type) in zip(node.values, type_.fields, strict=True)
+    )
+    return MakeRecord(values, type=type_, at=value.at)
 
 
-def _comprehension(value: Expr, kind: FiniteType) -> Expr:
+def _comprehension(value: Expr, type_: FiniteType) -> Expr:
     node = cast(Comprehension, value)
-    assert isinstance(kind, SeqType | SetType | BagType)
-    return evolve(node, element=sure(node.element, kind.item), type=kind)
+    assert isinstance(type_, SeqType | SetType | BagType)
+    return evolve(node, element=sure(node.element, type_.item), type=type_)
 
 
-def _map_comprehension(value: Expr, kind: FiniteType) -> Expr:
+def _map_comprehension(value: Expr, type_: FiniteType) -> Expr:
     node = cast(MapComprehension, value)
-    assert isinstance(kind, MapType)
-    return evolve(node, key=sure(node.key, kind.key), value=sure(node.value, kind.value), type=kind)
+    assert isinstance(type_, MapType)
+    return evolve(node, key=sure(node.key, type_.key), value=sure(node.value, type_.value), type=type_)
 
 
 _INSIDE: dict[type[object], Change] = {
@@ -288,7 +293,7 @@ _INSIDE: dict[type[object], Change] = {
 
 
 def confusable(left: FiniteType, right: FiniteType) -> bool:
-    """Whether a truth value of one type meets a number of the other, which Python takes for equal."""
+    """True if comparing values of the two types could compare a bool with an int, where True equals 1."""
     return any(_confusable(a, b) for a in options(left) for b in options(right))
 
 
@@ -307,8 +312,8 @@ def _confusable(left: FiniteType, right: FiniteType) -> bool:
     return alike and any(confusable(a, b) for a in _parts(left) for b in _parts(right))
 
 
-def _parts(kind: FiniteType) -> tuple[FiniteType, ...]:
-    match kind:
+def _parts(type_: FiniteType) -> tuple[FiniteType, ...]:
+    match type_:
         case TupleType(items=items):
             return items
         case SeqType(item=item) | SetType(item=item) | BagType(item=item):
@@ -318,7 +323,7 @@ def _parts(kind: FiniteType) -> tuple[FiniteType, ...]:
 
 
 def overlap(left: FiniteType, right: FiniteType) -> bool:
-    """Whether some value may belong to both types."""
+    """True if some value may belong to both types."""
     return any(fits(a, b) or fits(b, a) or _alike(a, b) for a in options(left) for b in options(right))
 
 

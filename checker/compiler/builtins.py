@@ -1,4 +1,4 @@
-"""The functions that the compiler knows: Python's own, and those of the language."""
+"""Handlers for calls of Python's built-in functions and of the spec language's library functions."""
 
 from __future__ import annotations
 
@@ -66,270 +66,283 @@ from checker.lang.values import Bag, Map
 
 
 def _quantifier(kind: Any) -> Handler:
-    def compiled(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-        arguments(body, node, 1, 1)
+    def handler(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+        arguments(ctx, node, 1, 1)
         argument = node.args[0]
         if isinstance(argument, ast.GeneratorExp):
-            qualifiers, inner, _ = comprehended(body, argument.generators, scope)
-            test = condition(body, argument.elt, inner.inner()).value
+            qualifiers, inner, _ = comprehended(ctx, argument.generators, scope)
+            test = condition(ctx, argument.elt, inner.inner()).value
         else:
-            here = domain(body, argument, scope)
-            qualifiers, test = here.qualifiers, body.true(here.item, scope, argument)
-        return Quantifier(kind, qualifiers, build.sure(test, BOOL), type=BOOL, at=body.at(node))
+            iteration = domain(ctx, argument, scope)
+            qualifiers, test = iteration.qualifiers, ctx.true(iteration.item, scope, argument)
+        return Quantifier(kind, qualifiers, build.sure(test, BOOL), type=BOOL, at=ctx.at(node))
 
-    return compiled
+    return handler
 
 
-def _sum(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
-    here = domain(body, node.args[0], scope, wanted=INT)
-    item = body.as_integer(here.item, scope, node.args[0])
+def _sum(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
+    iteration = domain(ctx, node.args[0], scope, expected=INT)
+    item = ctx.as_integer(iteration.item, scope, node.args[0])
     if item == build.number(1):
-        return Aggregate("count", here.qualifiers, None, type=INT, at=body.at(node))
-    return Aggregate("sum", here.qualifiers, item, type=INT, at=body.at(node))
+        return Aggregate("count", iteration.qualifiers, None, type=INT, at=ctx.at(node))
+    return Aggregate("sum", iteration.qualifiers, item, type=INT, at=ctx.at(node))
 
 
 def _extreme(which: Any) -> Handler:
-    def compiled(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-        named = arguments(body, node, 1, 99, "default")
-        at = body.at(node)
+    def handler(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+        keywords = arguments(ctx, node, 1, 99, "default")
+        at = ctx.at(node)
         if len(node.args) > 1:
-            values = [scope.view(body.expr(argument, scope, wanted)) for argument in node.args]
-            kind = _comparable(body, values, node)
-            if isinstance(kind, IntType):
-                values = [body.as_integer(value, scope, node) for value in values]
-            return Extreme(which, tuple(build.sure(value, kind) for value in values), type=kind, at=at)
-        here = domain(body, node.args[0], scope, wanted=wanted)
+            values = [scope.view(ctx.expr(argument, scope, expected)) for argument in node.args]
+            type_ = _comparable(ctx, values, node)
+            if isinstance(type_, IntType):
+                values = [ctx.as_integer(value, scope, node) for value in values]
+            return Extreme(which, tuple(build.sure(value, type_) for value in values), type=type_, at=at)
+        iteration = domain(ctx, node.args[0], scope, expected=expected)
         default = (
-            scope.view(body.expr(named["default"], scope, here.item.type)) if "default" in named else None
+            scope.view(ctx.expr(keywords["default"], scope, iteration.item.type))
+            if "default" in keywords
+            else None
         )
-        numbers = [here.item] if default is None or not _is_number(default) else [here.item, default]
-        kind = _comparable(body, numbers, node)
-        item = build.sure(here.item, kind)
+        numbers = (
+            [iteration.item] if default is None or not _is_number(default) else [iteration.item, default]
+        )
+        type_ = _comparable(ctx, numbers, node)
+        item = build.sure(iteration.item, type_)
         if default is None or _is_number(default):
-            first = None if default is None else build.sure(default, kind)
-            return Aggregate(which, here.qualifiers, item, first, type=kind, at=at)
-        return body.named(
-            collected(body, here, SeqType, node.args[0]), "numbers",
-            lambda found: _or_else(body, which, found, default, node),
+            fallback = None if default is None else build.sure(default, type_)
+            return Aggregate(which, iteration.qualifiers, item, fallback, type=type_, at=at)
+        return ctx.named(
+            collected(ctx, iteration, SeqType, node.args[0]), "numbers",
+            lambda items: _or_else(ctx, which, items, default, node),
         )  # fmt: skip
 
-    return compiled
+    return handler
 
 
-def _or_else(body: Body, which: Any, numbers: Expr, default: Expr, node: ast.Call) -> Expr:
-    """The least or greatest of some numbers, or what is no number where there are none."""
-    at = body.at(node)
-    here = over(body, numbers, Scope({}), node)
-    found = Aggregate(which, here.qualifiers, here.item, type=here.item.type, at=at)
-    there = Less(build.number(0), Length(numbers, type=INT, at=at), True, type=BOOL, at=at)
-    return build.condition(there, found, default, at)
+def _or_else(ctx: Body, which: Any, numbers: Expr, default: Expr, node: ast.Call) -> Expr:
+    """Build the minimum or maximum of a sequence, with a non-numeric default for when it is empty."""
+    at = ctx.at(node)
+    iteration = over(ctx, numbers, Scope({}), node)
+    extreme = Aggregate(which, iteration.qualifiers, iteration.item, type=iteration.item.type, at=at)
+    non_empty = Less(build.number(0), Length(numbers, type=INT, at=at), True, type=BOOL, at=at)
+    return build.condition(non_empty, extreme, default, at)
 
 
 def _is_number(value: Expr) -> bool:
     return isinstance(value.type, IntType | TupleType)
 
 
-def _comparable(body: Body, values: list[Expr], node: ast.Call) -> FiniteType:
-    kind = body.join([value.type for value in values], body.at(node))
-    if not is_ordered(kind):
+def _comparable(ctx: Body, values: list[Expr], node: ast.Call) -> FiniteType:
+    type_ = ctx.join([value.type for value in values], ctx.at(node))
+    if not is_ordered(type_):
         raise outside(
             "subset/operator",
-            f"`{kind}` has no least and no greatest value",
+            f"`{type_}` has no minimum or maximum",
             "Integers and tuples of them are ordered; identities and members of an Enum are not.",
             "Compare numbers.",
-            body.at(node),
+            ctx.at(node),
         )
-    return INT if isinstance(kind, IntType) else kind
+    return INT if isinstance(type_, IntType) else type_
 
 
-def _length(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
+def _length(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
     if isinstance(node.args[0], ast.GeneratorExp):
-        raise refused(SeqType(INT, None, ONCE), body.at(node))
-    if is_lazy(body, node.args[0], scope) and not _is_iterator(node.args[0]):
-        here = domain(body, node.args[0], scope)
-        return Aggregate("count", here.qualifiers, None, type=INT, at=body.at(node))
-    value = scope.view(body.expr(node.args[0], scope))
-    require(value.type, body.at(node), *SEVERAL_TIMES)
+        raise refused(SeqType(INT, None, ONCE), ctx.at(node))
+    if is_lazy(ctx, node.args[0], scope) and not _is_iterator(node.args[0]):
+        iteration = domain(ctx, node.args[0], scope)
+        return Aggregate("count", iteration.qualifiers, None, type=INT, at=ctx.at(node))
+    value = scope.view(ctx.expr(node.args[0], scope))
+    require(value.type, ctx.at(node), *SEVERAL_TIMES)
     if isinstance(value.type, TupleType):
-        return body.named(value, "value", lambda _: build.number(len(value.type.items), body.at(node)))  # type: ignore[union-attr]
-    over(body, value, scope, node.args[0])
-    return Length(value, type=INT, at=body.at(node))
+        return ctx.named(value, "value", lambda _: build.number(len(value.type.items), ctx.at(node)))  # type: ignore[union-attr]
+    over(ctx, value, scope, node.args[0])
+    return Length(value, type=INT, at=ctx.at(node))
 
 
 def _is_iterator(node: ast.expr) -> bool:
-    """Whether this is `m.pairs()` or `b.elements()`, which have no length."""
+    """True for `m.pairs()` and `b.elements()`, which are iterators and have no length."""
     function = node.func if isinstance(node, ast.Call) else None
     return isinstance(function, ast.Attribute) and function.attr in ("pairs", "elements")
 
 
-def _abs(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
-    at = body.at(node)
+def _abs(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
+    at = ctx.at(node)
     zero = build.number(0)
 
-    def size(value: Expr) -> Expr:
+    def absolute(value: Expr) -> Expr:
         test = Less(value, zero, True, type=BOOL, at=at)
         return build.condition(test, Arithmetic("-", zero, value, type=INT, at=at), value, at)
 
-    return body.named(body.integer(node.args[0], scope), "value", size)
+    return ctx.named(ctx.integer(node.args[0], scope), "value", absolute)
 
 
 # -- sets -----------------------------------------------------------------------------------------
 
 
-def _frozenset(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 0, 1)
+def _frozenset(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 0, 1)
     if not node.args:
-        return Literal(frozenset(), type=SetType(NOTHING), at=body.at(node))
-    hint = item_hint(wanted, SetType)
-    return as_set(body, node.args[0], scope, hint, node)
+        return Literal(frozenset(), type=SetType(NOTHING), at=ctx.at(node))
+    hint = item_hint(expected, SetType)
+    return as_set(ctx, node.args[0], scope, hint, node)
 
 
-def _set(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`set(xs)`."""
-    return listed(_frozenset(body, node, scope, wanted))
+def _set(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `set(xs)`."""
+    return listed(_frozenset(ctx, node, scope, expected))
 
 
-def as_set(body: Body, node: ast.expr, scope: Scope, hint: FiniteType | None, at: ast.expr) -> Expr:
-    """The set of what an expression ranges over."""
-    if is_lazy(body, node, scope):
-        here = domain(body, node, scope, wanted=hint)
-        body.immutable(here.item, body.at(node))
-        return collected(body, here, SetType, at, hint)
-    value = scope.view(body.expr(node, scope, None if hint is None else SetType(hint)))
+def as_set(ctx: Body, node: ast.expr, scope: Scope, hint: FiniteType | None, at: ast.expr) -> Expr:
+    """Compile an iterable expression to the set of its items."""
+    if is_lazy(ctx, node, scope):
+        iteration = domain(ctx, node, scope, expected=hint)
+        ctx.immutable(iteration.item, ctx.at(node))
+        return collected(ctx, iteration, SetType, at, hint)
+    value = scope.view(ctx.expr(node, scope, None if hint is None else SetType(hint)))
     match value.type:
         case SetType():
             return settled(value)
         case MapType(key=key):
-            return Keys(value, type=SetType(key), at=body.at(at))
+            return Keys(value, type=SetType(key), at=ctx.at(at))
         case BagType(item=item):
-            return Support(value, type=SetType(item), at=body.at(at))
+            return Support(value, type=SetType(item), at=ctx.at(at))
     if isinstance(value, Literal) and isinstance(value.type, TupleType):
-        kind = body.join(list(value.type.items), body.at(at))
-        return Literal(frozenset(value.value), type=SetType(kind), at=body.at(at))
-    here = over(body, value, scope, node)
-    body.immutable(here.item, body.at(node))
-    return collected(body, here, SetType, at)
+        type_ = ctx.join(list(value.type.items), ctx.at(at))
+        return Literal(frozenset(value.value), type=SetType(type_), at=ctx.at(at))
+    iteration = over(ctx, value, scope, node)
+    ctx.immutable(iteration.item, ctx.at(node))
+    return collected(ctx, iteration, SetType, at)
 
 
-def _subsets(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    named = arguments(body, node, 1, 2, "size")
-    base = as_set(body, node.args[0], scope, None, node.args[0])
-    written = node.args[1] if len(node.args) > 1 else named.get("size")
-    if isinstance(written, ast.Constant) and written.value is None:
-        written = None
-    size = body.integer(written, scope) if written is not None else None
-    return Subsets(base, size, type=SetType(base.type), at=body.at(node))
+def _subsets(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    keywords = arguments(ctx, node, 1, 2, "size")
+    base = as_set(ctx, node.args[0], scope, None, node.args[0])
+    size_node = node.args[1] if len(node.args) > 1 else keywords.get("size")
+    if isinstance(size_node, ast.Constant) and size_node.value is None:
+        size_node = None
+    size = ctx.integer(size_node, scope) if size_node is not None else None
+    return Subsets(base, size, type=SetType(base.type), at=ctx.at(node))
 
 
-def _majorities(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
-    at = body.at(node)
+def _majorities(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
+    at = ctx.at(node)
 
-    def most(base: Expr) -> Expr:
+    def majority_subsets(base: Expr) -> Expr:
         half = Arithmetic("//", Length(base, type=INT, at=at), build.number(2), type=INT, at=at)
         size = Arithmetic("+", half, build.number(1), type=INT, at=at)
         return Subsets(base, size, type=SetType(base.type), at=at)
 
-    return body.named(as_set(body, node.args[0], scope, None, node.args[0]), "members", most)
+    return ctx.named(as_set(ctx, node.args[0], scope, None, node.args[0]), "members", majority_subsets)
 
 
 # -- next ------------------------------------------------------------------------------------------
 
 
-def first_of(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`next(xs)`, `next(xs, default)`."""
-    arguments(body, node, 1, 2)
-    here = domain(body, _iterated(body, node.args[0], scope), scope.inner(), wanted=wanted)
-    default = scope.view(body.expr(node.args[1], scope, wanted)) if len(node.args) > 1 else None
-    if body.unit.kinds.empty(here.item.type):
-        return default or Stuck("there is no item", type=NOTHING, at=body.at(node))
-    body.immutable(here.item, body.at(node))
-    items = collected(body, here, SeqType if here.ordered else SetType, node)
-    choose = _first if here.ordered else _sole
+def first_of(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `next(xs)` or `next(xs, default)`, the counterpart of TLA+'s CHOOSE.
+
+    For a sequence, the result is the first item. A set has no order, so the result is its only member. If it
+    has several, the expression is stuck and the engine falls back to CPython, which takes whichever comes
+    first.
+    """
+    arguments(ctx, node, 1, 2)
+    iteration = domain(ctx, _iterated(ctx, node.args[0], scope), scope.inner(), expected=expected)
+    default = scope.view(ctx.expr(node.args[1], scope, expected)) if len(node.args) > 1 else None
+    if ctx.unit.kinds.empty(iteration.item.type):
+        return default or Stuck("there is no item", type=NOTHING, at=ctx.at(node))
+    ctx.immutable(iteration.item, ctx.at(node))
+    items = collected(ctx, iteration, SeqType if iteration.ordered else SetType, node)
+    choose = _first if iteration.ordered else _sole
     if default is None:
-        return body.named(items, "items", lambda found: choose(body, found, None, node))
-    return body.named(
+        return ctx.named(items, "items", lambda collection: choose(ctx, collection, None, node))
+    return ctx.named(
         default,
         "default",
-        lambda other: body.named(items, "items", lambda found: choose(body, found, other, node)),
+        lambda fallback: ctx.named(
+            items, "items", lambda collection: choose(ctx, collection, fallback, node)
+        ),
     )
 
 
-def _iterated(body: Body, node: ast.expr, scope: Scope) -> ast.expr:
-    """What `next` goes through: a generator, or what stands in `iter(...)`."""
+def _iterated(ctx: Body, node: ast.expr, scope: Scope) -> ast.expr:
+    """Return the iterable that `next` consumes: a generator expression, or the argument of `iter(...)`."""
     if isinstance(node, ast.GeneratorExp):
         return node
     if (
         isinstance(node, ast.Call)
-        and body.source.static(node.func, scope.names) is iter
+        and ctx.source.static(node.func, scope.names) is iter
         and len(node.args) == 1
     ):
         return node.args[0]
     raise outside(
         "subset/arguments",
         "`next` takes a generator",
-        "An iterator is no value: the compiler must see what it goes through.",
+        "An iterator is not a value, so the compiler must see what it iterates over.",
         "Write next(x for x in xs if ...).",
-        body.at(node),
+        ctx.at(node),
     )
 
 
-def _first(body: Body, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
-    """The first item of a sequence."""
+def _first(ctx: Body, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
+    """Build the first item of a sequence, or `default` if the sequence is empty."""
     assert isinstance(items.type, SeqType)
-    at = body.at(node)
+    at = ctx.at(node)
     item = Index(items, build.number(0), type=items.type.item, at=at)
     if default is None:
         return item
-    some = Less(build.number(0), Length(items, type=INT, at=at), True, type=BOOL, at=at)
-    return build.condition(some, item, default, at)
+    non_empty = Less(build.number(0), Length(items, type=INT, at=at), True, type=BOOL, at=at)
+    return build.condition(non_empty, item, default, at)
 
 
-def _sole(body: Body, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
-    """The only member of a set."""
+def _sole(ctx: Body, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
+    """Build the only member of a set, or `default` if the set is empty. Stuck in all other cases."""
     assert isinstance(items.type, SetType)
-    at, kind = body.at(node), items.type.item
-    one = Local(body.names.fresh("item"), type=kind, at=at)
-    listed = Comprehension((For(one.name, items),), one, type=SeqType(kind, None), at=at)
+    at, type_ = ctx.at(node), items.type.item
+    member = Local(ctx.names.fresh("item"), type=type_, at=at)
+    members = Comprehension((For(member.name, items),), member, type=SeqType(type_, None), at=at)
     length = Length(items, type=INT, at=at)
-    alone = Equal(length, build.number(1), type=BOOL, at=at)
-    item = Index(listed, build.number(0), type=kind, at=at)
-    found = build.condition(alone, item, Stuck("there is more than one item, or none", type=kind, at=at), at)
+    is_singleton = Equal(length, build.number(1), type=BOOL, at=at)
+    item = Index(members, build.number(0), type=type_, at=at)
+    only = build.condition(
+        is_singleton, item, Stuck("there is more than one item, or none", type=type_, at=at), at
+    )
     if default is None:
-        return found
-    none = Equal(length, build.number(0), type=BOOL, at=at)
-    return build.condition(none, default, found, at)
+        return only
+    is_empty = Equal(length, build.number(0), type=BOOL, at=at)
+    return build.condition(is_empty, default, only, at)
 
 
 # -- others ---------------------------------------------------------------------------------------
 
 
-def _bool(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
-    return condition(body, node.args[0], scope).value
+def _bool(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
+    return condition(ctx, node.args[0], scope).value
 
 
-def _int(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
-    return body.integer(node.args[0], scope)
+def _int(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
+    return ctx.integer(node.args[0], scope)
 
 
-def _isinstance(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 2, 2)
-    return condition(body, node, scope).value
+def _isinstance(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 2, 2)
+    return condition(ctx, node, scope).value
 
 
-def _cast(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`cast(T, x)`: x, for a type checker to take as a T."""
-    arguments(body, node, 2, 2)
-    return body.expr(node.args[1], scope, wanted)
+def _cast(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `cast(T, x)` to `x`; the cast only matters to type checkers."""
+    arguments(ctx, node, 2, 2)
+    return ctx.expr(node.args[1], scope, expected)
 
 
-def _unreachable(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    return Stuck("no value gets here", type=NOTHING, at=body.at(node))
+def _unreachable(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    return Stuck("no value gets here", type=NOTHING, at=ctx.at(node))
 
 
 FUNCTIONS: dict[Any, Handler] = {

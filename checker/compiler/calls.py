@@ -1,4 +1,4 @@
-"""Compiles calls: the expression before the parentheses selects the handler."""
+"""Compiles call expressions by dispatching on the callee."""
 
 from __future__ import annotations
 
@@ -24,30 +24,30 @@ from checker.lang.types import FiniteType, RecordType, SetType
 from checker.lang.values import Sort
 
 
-def call(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """A call of anything."""
+def call(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile a call of a model method, built-in, record constructor, plain function or method of a value."""
     function = node.func
-    if isinstance(function, ast.Attribute) and body.is_model(function.value, scope):
-        if function.attr == "every" and type(body.unit.model).every is Universe.every:
-            return _every(body, node, scope)
-        return call_method(body, function.attr, node, scope)
+    if isinstance(function, ast.Attribute) and ctx.is_model(function.value, scope):
+        if function.attr == "every" and type(ctx.unit.model).every is Universe.every:
+            return _every(ctx, node, scope)
+        return call_method(ctx, function.attr, node, scope)
     if isinstance(function, ast.Attribute) and _is_super(function.value):
-        return call_method(body, function.attr, node, scope, after=body.source.owner)
-    found = body.source.static(_bare(function), scope.names)
-    if found is not MISSING:
-        return _static(body, found, node, scope, wanted)
+        return call_method(ctx, function.attr, node, scope, after=ctx.source.owner)
+    callee = ctx.source.static(_bare(function), scope.names)
+    if callee is not MISSING:
+        return _static(ctx, callee, node, scope, expected)
     if isinstance(function, ast.Attribute):
-        if isinstance(body.source.static(function.value, scope.names), type):
-            raise unknown_name(ast.unparse(function), [], body.at(function))
-        return _method(body, node, function, scope, wanted)
+        if isinstance(ctx.source.static(function.value, scope.names), type):
+            raise unknown_name(ast.unparse(function), [], ctx.at(function))
+        return _method(ctx, node, function, scope, expected)
     if isinstance(function, ast.Name) and scope.named(function.id) is None:
-        body.variable(function, scope)
+        ctx.variable(function, scope)
     raise outside(
         "subset/call",
         f"`{ast.unparse(function)}` is a value, and cannot be called",
         "Which function is called must be known before the model runs.",
         "Call a function by its name.",
-        body.at(function),
+        ctx.at(function),
     )
 
 
@@ -56,71 +56,73 @@ def _is_super(node: ast.expr) -> bool:
 
 
 def _bare(node: ast.expr) -> ast.expr:
-    """`Packet` of `Packet[N, M]`."""
+    """Strip type arguments from a callee: `Packet[N, M]` becomes `Packet`."""
     return node.value if isinstance(node, ast.Subscript) else node
 
 
-def _every(body: Body, node: ast.Call, scope: Scope) -> Expr:
-    """`self.every(X)`: all values of a type."""
+def _every(ctx: Body, node: ast.Call, scope: Scope) -> Expr:
+    """Compile `self.every(X)`, the set of all values of a type."""
     if len(node.args) != 1 or node.keywords:
         raise outside("subset/arguments", "every takes one type", "It gives the set of all values of that type.",
-                      "Write self.every(Node).", body.at(node))  # fmt: skip
-    place = Place(f"`every({ast.unparse(node.args[0])})`", lambda: body.at(node.args[0]))
-    hint = body.source.evaluated(node.args[0])
-    kind = body.unit.kinds.of_hint(hint, body.source.given, place, bounded=True)
-    if kind is None:
-        raise outside("subset/needs-type", "it is not known what this type parameter stands for",
-                      "All values of a type can only be given for a type that is known.",
-                      "Name the type.", body.at(node.args[0]))  # fmt: skip
-    return Every(type=SetType(kind), at=body.at(node))
+                      "Write self.every(Node).", ctx.at(node))  # fmt: skip
+    place = Place(f"`every({ast.unparse(node.args[0])})`", lambda: ctx.at(node.args[0]))
+    hint = ctx.source.evaluated(node.args[0])
+    type_ = ctx.unit.kinds.of_hint(hint, ctx.source.given, place, bounded=True)
+    if type_ is None:
+        raise outside("subset/needs-type", "the type argument for this type parameter is unknown",
+                      "Only the values of a concrete type can be enumerated.",
+                      "Name the type.", ctx.at(node.args[0]))  # fmt: skip
+    return Every(type=SetType(type_), at=ctx.at(node))
 
 
-def _static(body: Body, found: Any, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """A call of what the source names outside of functions."""
-    handler = FUNCTIONS.get(found) if _hashable(found) else None
+def _static(ctx: Body, callee: Any, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile a call whose callee is a Python object known at compile time."""
+    handler = FUNCTIONS.get(callee) if _hashable(callee) else None
     if handler is not None:
-        return handler(body, node, scope, wanted)
-    if isinstance(found, type) and attrs.has(found):
-        hint = body.source.evaluated(node.func) if isinstance(node.func, ast.Subscript) else found
-        return make(body, found, hint, node, scope, wanted)
-    origin = get_origin(found)
+        return handler(ctx, node, scope, expected)
+    if isinstance(callee, type) and attrs.has(callee):
+        hint = ctx.source.evaluated(node.func) if isinstance(node.func, ast.Subscript) else callee
+        return make(ctx, callee, hint, node, scope, expected)
+    origin = get_origin(callee)
     if isinstance(origin, type) and attrs.has(origin):
-        return make(body, origin, found, node, scope, wanted)
-    if isinstance(found, type) and issubclass(found, Sort):
+        return make(ctx, origin, callee, node, scope, expected)
+    if isinstance(callee, type) and issubclass(callee, Sort):
         raise outside(
             "subset/identity",
-            f"this names one member of the sort `{found.__name__}`",
-            "Identities are exchangeable: a model that singles one out is not symmetric.",
+            f"this names one member of the sort `{callee.__name__}`",
+            "Identities are interchangeable: a model that singles one out is not symmetric.",
             "Let a parameter of an action choose one, or keep it in the state.",
-            body.at(node),
+            ctx.at(node),
         )
-    ours = str(getattr(found, "__module__", "")).startswith("checker.lang.")
-    if not ours and (isinstance(found, FunctionType) or plain(found) is not None):
-        return call_function(body, found, node, scope)
-    raise _unknown(body, found, node)
+    is_library = str(getattr(callee, "__module__", "")).startswith("checker.lang.")
+    if not is_library and (isinstance(callee, FunctionType) or plain(callee) is not None):
+        return call_function(ctx, callee, node, scope)
+    raise _unknown(ctx, callee, node)
 
 
-def _hashable(found: Any) -> bool:
-    return getattr(type(found), "__hash__", None) is not None and not isinstance(found, tuple | frozenset)
+def _hashable(value: Any) -> bool:
+    return getattr(type(value), "__hash__", None) is not None and not isinstance(value, tuple | frozenset)
 
 
-def _unknown(body: Body, found: Any, node: ast.Call) -> Exception:
+def _unknown(ctx: Body, callee: Any, node: ast.Call) -> Exception:
     name = ast.unparse(node.func)
-    advice = _ADVICE.get(name, "Write a function of your own, with what docs/python-subset.md lists.")
-    if isinstance(found, type) and issubclass(found, Enum):
+    advice = _ADVICE.get(
+        name, "Write your own function, using the constructs listed in docs/python-subset.md."
+    )
+    if isinstance(callee, type) and issubclass(callee, Enum):
         advice = "Name the member: Phase.WORKING."
     return outside(
         "subset/call",
         f"`{name}` is outside the subset",
-        "The compiler reads the functions of the spec, and knows a list of Python's own.",
+        "The compiler supports the spec's own functions and a fixed list of Python's built-ins.",
         advice,
-        body.at(node.func),
+        ctx.at(node.func),
     )
 
 
 _ADVICE = {
     "dict": "Write Map({...}).",
-    "print": "Leave it out: a spec only computes.",
+    "print": "Remove it: a spec has no side effects.",
     "map": "Write a comprehension: tuple(f(x) for x in xs).",
     "filter": "Write a comprehension: tuple(x for x in xs if p(x)).",
     "str": "Use an Enum: the language has no strings.",
@@ -134,26 +136,26 @@ _ADVICE = {
 
 
 def _method(
-    body: Body, node: ast.Call, function: ast.Attribute, scope: Scope, wanted: FiniteType | None
+    ctx: Body, node: ast.Call, function: ast.Attribute, scope: Scope, expected: FiniteType | None
 ) -> Expr:
-    """A method of a value."""
-    owner = body.expr(function.value, scope)
-    kinds = scope.possible(owner)
-    having = tuple(k for k in kinds if (type(k), function.attr) in METHODS or _of_record(k, function.attr))
-    if not having:
-        return method(body, owner, node, function, scope, wanted)
+    """Compile a method call on a value, with a case split if the value is a union."""
+    owner = ctx.expr(function.value, scope)
+    types = scope.possible(owner)
+    receivers = tuple(k for k in types if (type(k), function.attr) in METHODS or _of_record(k, function.attr))
+    if not receivers:
+        return method(ctx, owner, node, function, scope, expected)
 
-    def one(option: Expr) -> Expr:
-        found = _of_record(option.type, function.attr)
-        if isinstance(option.type, RecordType) and found is not None:
-            return call_record(body, option, found, node, scope)
-        return method(body, option, node, function, scope, wanted)
+    def call_on(option: Expr) -> Expr:
+        callee = _of_record(option.type, function.attr)
+        if isinstance(option.type, RecordType) and callee is not None:
+            return call_record(ctx, option, callee, node, scope)
+        return method(ctx, option, node, function, scope, expected)
 
     if not hasattr(owner.type, "options"):
-        return one(owner)
-    return body.named(owner, "value", lambda found: body.cases(found, having, one))
+        return call_on(owner)
+    return ctx.named(owner, "value", lambda value: ctx.cases(value, receivers, call_on))
 
 
-def _of_record(kind: FiniteType, name: str) -> FunctionType | None:
-    found = own_attribute(kind.cls, name) if isinstance(kind, RecordType) else None
-    return found if isinstance(found, FunctionType) else None
+def _of_record(type_: FiniteType, name: str) -> FunctionType | None:
+    attribute = own_attribute(type_.cls, name) if isinstance(type_, RecordType) else None
+    return attribute if isinstance(attribute, FunctionType) else None

@@ -1,4 +1,4 @@
-"""Comparisons: equality, order, and membership."""
+"""Compiles comparisons: equality, ordering and membership."""
 
 from __future__ import annotations
 
@@ -48,129 +48,130 @@ from checker.lang.types import (
 )
 
 
-def comparison(body: Body, node: ast.Compare, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """A comparison, or a chain of them; what stands in the middle is computed once."""
+def comparison(ctx: Body, node: ast.Compare, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile a comparison. In a chain such as `a < b < c`, each middle operand is evaluated once."""
     if len(node.ops) == 1:
-        told = condition(body, node, scope) if _asks_for_none(node) else None
+        test = condition(ctx, node, scope) if _asks_for_none(node) else None
         return (
-            told.value if told else _compared(body, node.left, node.ops[0], node.comparators[0], scope, node)
+            test.value if test else _compared(ctx, node.left, node.ops[0], node.comparators[0], scope, node)
         )
-    right = body.expr(node.comparators[0], scope)
+    right = ctx.expr(node.comparators[0], scope)
 
     def rest(middle: Expr) -> Expr:
-        name = body.names.fresh("middle")
+        name = ctx.names.fresh("middle")
         inner = scope.inner().binding(name, middle)
-        read = ast.copy_location(ast.Name(name, ast.Load()), node.comparators[0])
-        first = _compared(body, node.left, node.ops[0], read, scope.binding(name, middle), node)
-        others = ast.copy_location(ast.Compare(read, node.ops[1:], node.comparators[1:]), node)
-        return build.conjunction([first, comparison(body, others, inner, None)], body.at(node))
+        reference = ast.copy_location(ast.Name(name, ast.Load()), node.comparators[0])
+        first = _compared(ctx, node.left, node.ops[0], reference, scope.binding(name, middle), node)
+        others = ast.copy_location(ast.Compare(reference, node.ops[1:], node.comparators[1:]), node)
+        return build.conjunction([first, comparison(ctx, others, inner, None)], ctx.at(node))
 
-    return body.named(right, "middle", rest)
+    return ctx.named(right, "middle", rest)
 
 
 def _asks_for_none(node: ast.Compare) -> bool:
     right = node.comparators[0]
-    asks = isinstance(node.ops[0], ast.Is | ast.IsNot | ast.Eq | ast.NotEq)
-    return asks and isinstance(right, ast.Constant) and right.value is None
+    is_equality = isinstance(node.ops[0], ast.Is | ast.IsNot | ast.Eq | ast.NotEq)
+    return is_equality and isinstance(right, ast.Constant) and right.value is None
 
 
 def _compared(
-    body: Body, left: ast.expr, op: ast.cmpop, right: ast.expr, scope: Scope, node: ast.Compare
+    ctx: Body, left: ast.expr, op: ast.cmpop, right: ast.expr, scope: Scope, node: ast.Compare
 ) -> Expr:
-    at = body.at(node)
+    at = ctx.at(node)
     if isinstance(op, ast.In | ast.NotIn):
-        found = _member(body, left, right, scope, node)
-        return found if isinstance(op, ast.In) else build.negation(found, at)
-    first = body.expr(left, scope)
-    second = body.expr(right, scope, first.type)
+        test = _member(ctx, left, right, scope, node)
+        return test if isinstance(op, ast.In) else build.negation(test, at)
+    first = ctx.expr(left, scope)
+    second = ctx.expr(right, scope, first.type)
     if isinstance(op, ast.Is | ast.IsNot):
         _single_objects(first, second, at)
     if isinstance(op, ast.Eq | ast.Is):
-        return equality(body, first, second, scope, node)
+        return equality(ctx, first, second, scope, node)
     if isinstance(op, ast.NotEq | ast.IsNot):
-        return build.negation(equality(body, first, second, scope, node), at)
+        return build.negation(equality(ctx, first, second, scope, node), at)
     if isinstance(op, ast.Gt | ast.GtE):
         first, second = second, first
-    return _ordered(body, first, second, isinstance(op, ast.Lt | ast.Gt), scope, node)
+    return _ordered(ctx, first, second, isinstance(op, ast.Lt | ast.Gt), scope, node)
 
 
 def _single_objects(left: Expr, right: Expr, at: Location) -> None:
-    """Refuse `is` between values that Python may hold several equal objects for."""
-    if not any(all(isinstance(kind, _SINGLE) for kind in options(side.type)) for side in (left, right)):
+    """Reject `is` unless one side has a singleton type, for which identity and equality coincide."""
+    if not any(all(isinstance(type_, _SINGLE) for type_ in options(side.type)) for side in (left, right)):
         raise outside(
             "subset/operator",
-            f"`is` stands between values of `{left.type}` and `{right.type}`",
-            "Python asks whether they are one object: two that are equal may be two, and a spec cannot tell.",
-            "Write == or !=; `is` is for None, truth values, members of an Enum, and identities.",
+            f"`is` compares values of `{left.type}` and `{right.type}`",
+            "`is` tests object identity, and Python may represent equal values by different objects.",
+            "Write == or !=; `is` is for None, bools, members of an Enum, and identities.",
             at,
         )
 
 
 _SINGLE = (NoneType, BoolType, EnumType, SortType)
-"""Types each of whose values is one object."""
+"""The types whose values are singletons in Python."""
 
 
-def equality(body: Body, left: Expr, right: Expr, scope: Scope, node: Any) -> Expr:
-    """Whether two values are equal; False where their types have nothing in common."""
-    at = body.at(node)
-    left, right = _pairs(body, left), _pairs(body, right)
+def equality(ctx: Body, left: Expr, right: Expr, scope: Scope, node: Any) -> Expr:
+    """Build an equality test. If the types are disjoint, evaluate both sides and yield False."""
+    at = ctx.at(node)
+    left, right = _pairs(ctx, left), _pairs(ctx, right)
     for side in (left, right):
-        for one in options(side.type):
-            if isinstance(one, SeqType) and flavour(one) in (DICT, ITEMS, MIXED):
-                require(one, at)
+        for option in options(side.type):
+            if isinstance(option, SeqType) and flavour(option) in (DICT, ITEMS, MIXED):
+                require(option, at)
     _one_flavour(left.type, right.type, at)
-    _told_apart(body, left, right, node)
+    _told_apart(ctx, left, right, node)
     if build.overlap(left.type, right.type):
         return build.equal(left, right, at)
-    return body.named(left, "left", lambda _: body.named(right, "right", lambda _: build.NO))
+    return ctx.named(left, "left", lambda _: ctx.named(right, "right", lambda _: build.NO))
 
 
-def _pairs(body: Body, value: Expr) -> Expr:
-    """`m.items()` as the set that Python compares; any other value as it is."""
+def _pairs(ctx: Body, value: Expr) -> Expr:
+    """Convert `m.items()` to the set of pairs that Python compares it as. Return other values unchanged."""
     if flavour(value.type) != ITEMS or not isinstance(value.type, SeqType):
         return value
-    item = Local(body.names.fresh("item"), type=value.type.item, at=value.at)
+    item = Local(ctx.names.fresh("item"), type=value.type.item, at=value.at)
     return Comprehension((For(item.name, value),), item, type=SetType(item.type), at=value.at)
 
 
 def _one_flavour(left: FiniteType, right: FiniteType, at: Location) -> None:
-    """Refuse a comparison of a tuple with a list, a range, …, which are never equal, or of what has no equal."""
+    """Reject equality between sequences of different flavours, or flavours that compare by identity."""
     sequences = [
-        [one for one in options(side) if isinstance(one, SeqType | TupleType)] for side in (left, right)
+        [option for option in options(side) if isinstance(option, SeqType | TupleType)]
+        for side in (left, right)
     ]
-    if all(sequences) and len({flavour(one) for side in sequences for one in side} | {PLAIN}) > 1:
-        for one, other in product(*sequences):
-            if flavour(one) != flavour(other) or flavour(one) not in (MUTABLE, RANGE):
-                require(one, at)
+    if all(sequences) and len({flavour(option) for side in sequences for option in side} | {PLAIN}) > 1:
+        for option, other in product(*sequences):
+            if flavour(option) != flavour(other) or flavour(option) not in (MUTABLE, RANGE):
+                require(option, at)
                 require(other, at)
 
 
-def _told_apart(body: Body, left: Expr, right: Expr, node: Any) -> None:
-    """Refuse a comparison of truth values with numbers, of which Python finds True and 1 equal."""
+def _told_apart(ctx: Body, left: Expr, right: Expr, node: Any) -> None:
+    """Reject a comparison of bools with integers, because Python treats True and 1 as equal."""
     if build.confusable(left.type, right.type):
         raise outside(
             "subset/type",
-            "a truth value is compared with a number",
+            "a bool is compared with a number",
             "In Python True equals 1; in the language they are values of different types.",
-            "Write int(...) around the truth value, or compare it with True.",
-            body.at(node),
+            "Wrap the bool in int(...), or compare it with True.",
+            ctx.at(node),
         )
 
 
-def _ordered(body: Body, left: Expr, right: Expr, strict: bool, scope: Scope, node: Any) -> Expr:
-    at = body.at(node)
+def _ordered(ctx: Body, left: Expr, right: Expr, strict: bool, scope: Scope, node: Any) -> Expr:
+    at = ctx.at(node)
     left, right = scope.view(left), scope.view(right)
     if isinstance(left.type, BoolType | IntType) and isinstance(right.type, BoolType | IntType):
-        first, second = body.as_integer(left, scope, node), body.as_integer(right, scope, node)
+        first, second = ctx.as_integer(left, scope, node), ctx.as_integer(right, scope, node)
         return Less(first, second, strict, type=BOOL, at=at)
     if isinstance(left.type, SetType) and isinstance(right.type, SetType):
-        first, second = alike(body, left, right, node)
+        first, second = alike(ctx, left, right, node)
         return Subset(first, second, strict, type=BOOL, at=at)
     if isinstance(left.type, BagType) and isinstance(right.type, BagType) and not strict:
-        first, second = alike(body, left, right, node)
+        first, second = alike(ctx, left, right, node)
         return BagIncluded(first, second, type=BOOL, at=at)
     if is_ordered(left.type) and is_ordered(right.type):
-        first, second = alike(body, left, right, node)
+        first, second = alike(ctx, left, right, node)
         if isinstance(first.type, TupleType):
             return Less(first, second, strict, type=BOOL, at=at)
     raise outside(
@@ -178,81 +179,83 @@ def _ordered(body: Body, left: Expr, right: Expr, strict: bool, scope: Scope, no
         f"`{left.type}` and `{right.type}` have no order",
         "Integers, tuples of them, sets and bags can be compared with `<` and `<=`; identities and "
         "members of an Enum cannot.",
-        "Compare numbers, or ask for equality.",
+        "Compare numbers, or test for equality.",
         at,
     )
 
 
-def alike(body: Body, left: Expr, right: Expr, node: Any) -> tuple[Expr, Expr]:
-    """Two values at the least type that both fit."""
-    kind = body.join([left.type, right.type], body.at(node))
-    first, second = build.coerced(left, kind), build.coerced(right, kind)
+def alike(ctx: Body, left: Expr, right: Expr, node: Any) -> tuple[Expr, Expr]:
+    """Coerce two values to their least common supertype."""
+    type_ = ctx.join([left.type, right.type], ctx.at(node))
+    first, second = build.coerced(left, type_), build.coerced(right, type_)
     if first is None or second is None:
-        raise outside("subset/type", f"`{left.type}` and `{right.type}` do not go together",
-                      "Both sides of an operator are of one type.", "Change one of them.", body.at(node))  # fmt: skip
+        raise outside("subset/type", f"`{left.type}` and `{right.type}` are incompatible",
+                      "Both operands must have the same type.", "Change one of them.", ctx.at(node))  # fmt: skip
     return first, second
 
 
-def _member(body: Body, left: ast.expr, right: ast.expr, scope: Scope, node: Any) -> Expr:
-    """`x in collection`; in a display of simple values, whether it is one of them."""
-    value = body.expr(left, scope)
+def _member(ctx: Body, left: ast.expr, right: ast.expr, scope: Scope, node: Any) -> Expr:
+    """Compile `x in collection`. A display of simple values becomes a disjunction of equalities."""
+    value = ctx.expr(left, scope)
     if isinstance(right, ast.Tuple | ast.List | ast.Set):
         if isinstance(right, ast.Set):
-            body.immutable(value, body.at(left))  # Python looks for its hash
-        plain = not any(isinstance(part, ast.Starred) for part in right.elts)
-        items = [body.expr(part, scope, value.type) for part in right.elts] if plain else []
-        if plain and build.simple(value) and all(build.simple(one) for one in items):
-            found = [equality(body, value, one, scope, node) for one in items]
-            return build.disjunction(found, body.at(node))
-    if is_lazy(body, right, scope):
-        here = domain(body, right, scope.inner())
-        if body.source.static(right, scope.names) is not MISSING and value.type != here.item.type:
-            raise mismatch(value.type, here.item.type, body.at(left))  # Python raises for it
-        test = equality(body, value, here.item, scope, node)
-        return Quantifier("any", here.qualifiers, test, type=BOOL, at=body.at(node))
-    return member(body, value, collection(body, right, scope), scope, node)
+            ctx.immutable(value, ctx.at(left))  # Python hashes the value
+        unstarred = not any(isinstance(part, ast.Starred) for part in right.elts)
+        items = [ctx.expr(part, scope, value.type) for part in right.elts] if unstarred else []
+        if unstarred and build.simple(value) and all(build.simple(element) for element in items):
+            tests = [equality(ctx, value, element, scope, node) for element in items]
+            return build.disjunction(tests, ctx.at(node))
+    if is_lazy(ctx, right, scope):
+        iteration = domain(ctx, right, scope.inner())
+        if ctx.source.static(right, scope.names) is not MISSING and value.type != iteration.item.type:
+            raise mismatch(value.type, iteration.item.type, ctx.at(left))  # Python raises here
+        test = equality(ctx, value, iteration.item, scope, node)
+        return Quantifier("any", iteration.qualifiers, test, type=BOOL, at=ctx.at(node))
+    return member(ctx, value, collection(ctx, right, scope), scope, node)
 
 
-def member(body: Body, value: Expr, collection: Expr, scope: Scope, node: Any) -> Expr:
-    """Whether a value belongs to a collection."""
-    at = body.at(node)
-    body.immutable(value, at)
+def member(ctx: Body, value: Expr, collection: Expr, scope: Scope, node: Any) -> Expr:
+    """Build a membership test for a compiled value and collection."""
+    at = ctx.at(node)
+    ctx.immutable(value, at)
     collection = as_sequence(scope.view(collection))
-    kind = item_of(collection.type)
-    if kind is None:
-        raise outside("subset/type", f"`{collection.type}` is no collection",
-                      "`in` asks a set, a sequence, a map for a key, or a bag.", "Ask one of these.", at)  # fmt: skip
-    if kind == NOTHING:
-        return body.named(value, "value", lambda _: build.NO)
-    if build.confusable(value.type, kind):
-        _told_apart(body, value, Local("item", type=kind), node)
-    if fits(value.type, kind):
-        return Member(build.sure(value, kind), collection, type=BOOL, at=at)
-    fitting = [option for option in scope.possible(value) if fits(option, kind)]
+    type_ = item_of(collection.type)
+    if type_ is None:
+        raise outside("subset/type", f"`{collection.type}` is not a collection",
+                      "`in` works on sets, sequences, bags and the keys of maps.", "Use one of these.", at)  # fmt: skip
+    if type_ == NOTHING:
+        return ctx.named(value, "value", lambda _: build.NO)
+    if build.confusable(value.type, type_):
+        _told_apart(ctx, value, Local("item", type=type_), node)
+    if fits(value.type, type_):
+        return Member(build.sure(value, type_), collection, type=BOOL, at=at)
+    fitting = [option for option in scope.possible(value) if fits(option, type_)]
     if not fitting or not isinstance(value.type, UnionType):
-        if build.overlap(value.type, kind):
-            return body.named(
-                value, "value", lambda found: _among(body, found, collection, kind, scope, node)
+        if build.overlap(value.type, type_):
+            return ctx.named(
+                value, "value", lambda reference: _among(ctx, reference, collection, type_, scope, node)
             )
-        return body.named(value, "left", lambda _: body.named(collection, "right", lambda _: build.NO))
+        return ctx.named(value, "left", lambda _: ctx.named(collection, "right", lambda _: build.NO))
 
-    def ask(found: Expr) -> Expr:
-        each = [
+    def test_options(reference: Expr) -> Expr:
+        tests = [
             build.conjunction(
                 [
-                    Is(found, option, type=BOOL, at=at),
-                    Member(build.sure(As(found, type=option, at=at), kind), collection, type=BOOL, at=at),
+                    Is(reference, option, type=BOOL, at=at),
+                    Member(
+                        build.sure(As(reference, type=option, at=at), type_), collection, type=BOOL, at=at
+                    ),
                 ]
             )
             for option in fitting
         ]
-        return build.disjunction(each, at)
+        return build.disjunction(tests, at)
 
-    return body.named(value, "value", ask)
+    return ctx.named(value, "value", test_options)
 
 
-def _among(body: Body, value: Expr, collection: Expr, kind: FiniteType, scope: Scope, node: Any) -> Expr:
-    """Whether a value is equal to a member of a collection whose members are of another type."""
-    item = Local(body.names.fresh("item"), type=kind, at=body.at(node))
-    test = equality(body, value, item, scope, node)
-    return Quantifier("any", (For(item.name, collection),), test, type=BOOL, at=body.at(node))
+def _among(ctx: Body, value: Expr, collection: Expr, type_: FiniteType, scope: Scope, node: Any) -> Expr:
+    """Build a membership test as an `any` over equalities, for a collection with a different item type."""
+    item = Local(ctx.names.fresh("item"), type=type_, at=ctx.at(node))
+    test = equality(ctx, value, item, scope, node)
+    return Quantifier("any", (For(item.name, collection),), test, type=BOOL, at=ctx.at(node))

@@ -1,7 +1,7 @@
-"""From a declared model to its program in the IR: the way into the compiler.
+"""The compiler's entry point, and its tables of handlers for Python syntax.
 
-`compile_model` compiles initial states, actions, properties and whatever they call.  What lies outside
-the subset of Python that the compiler reads is a located `SpecError` with a code `subset/...`.
+`compile_model` compiles a model's initial states, actions and properties, and every function they call. Code
+outside the supported Python subset raises a `SpecError` with a source location and a `subset/...` code.
 """
 
 from __future__ import annotations
@@ -73,15 +73,15 @@ STATEMENTS: Mapping[type[ast.stmt], Statement] = {**SIMPLE, ast.For: loop, ast.M
 
 
 def compile_model(declaration: Declaration, letters: Letters | None = None) -> Program:
-    """The program of a declared model, with letters of its states and steps if any are wanted.
+    """Compile a model to an IR program, including the state and step labels in `letters`, if given.
 
-    Raises SpecError for what the compiler does not read.
+    Raises SpecError if the model uses Python that the compiler does not support.
     """
     return _Compiler(declaration).program(letters)
 
 
 class _Compiler:
-    """Compiles the marked methods of one model."""
+    """Compiles the decorated methods of one model: initial states, actions and predicates."""
 
     def __init__(self, declaration: Declaration):
         self.declaration = declaration
@@ -89,24 +89,24 @@ class _Compiler:
         state = self.unit.kinds.interned(declaration.state)
         assert isinstance(state, RecordType)
         self.state = state
-        everything: tuple[Action | Property, ...] = (*declaration.initial, *declaration.actions, *declaration.properties,
+        methods: tuple[Action | Property, ...] = (*declaration.initial, *declaration.actions, *declaration.properties,
                       *declaration.lemmas, *declaration.final, *declaration.boundary)  # fmt: skip
-        for one in everything:
-            self.unit.fresh_name(one.name)
+        for method in methods:
+            self.unit.fresh_name(method.name)
 
     def program(self, letters: Letters | None) -> Program:
         declared = self.declaration
         program = Program(
             name=declared.name,
             constants=tuple((c.name, c.type, c.value) for c in declared.constants),
-            state=self.declaration.state,  # as declared: bounds keep their own texts
-            initial=tuple(self._transition(one, initial=True) for one in declared.initial),
-            actions=tuple(self._transition(one, initial=False) for one in declared.actions),
+            state=self.declaration.state,  # not interned, so that each bound keeps its source text
+            initial=tuple(self._transition(method, initial=True) for method in declared.initial),
+            actions=tuple(self._transition(method, initial=False) for method in declared.actions),
             properties=tuple(
-                self._predicate(one, one.kind) for one in (*declared.properties, *declared.lemmas)
+                self._predicate(method, method.kind) for method in (*declared.properties, *declared.lemmas)
             ),
-            final=tuple(self._predicate(one, "final") for one in declared.final),
-            boundary=tuple(self._predicate(one, "boundary") for one in declared.boundary),
+            final=tuple(self._predicate(method, "final") for method in declared.final),
+            boundary=tuple(self._predicate(method, "boundary") for method in declared.boundary),
             functions=(),
         )
         if letters is not None:
@@ -115,63 +115,67 @@ class _Compiler:
         return drop_unused(attrs.evolve(program, functions=functions, sources=tuple(self.unit.files)))
 
     def _source(self, function: Callable[..., Any]) -> Source:
-        order = type(self.declaration.model).__mro__
-        owner = next(owner for owner in order if function in vars(owner).values())
+        mro = type(self.declaration.model).__mro__
+        owner = next(owner for owner in mro if function in vars(owner).values())
         return self.unit.source(function, owner, places.at_function(function))
 
     def _begun(self, function: Callable[..., Any], result: FiniteType) -> tuple[Body, list[str]]:
-        """A marked method as a body to compile, and the names of its parameters."""
+        """Create the compilation context for a decorated method, and return it with the parameter names."""
         source = self._source(function)
         arguments = source.node.args
-        body = Body(self.unit, source, result)
-        names = [one.arg for one in (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs)]
+        ctx = Body(self.unit, source, result)
+        names = [
+            argument.arg for argument in (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs)
+        ]
         for name in names[1:]:
-            body.names.reserve(name)
-        return body, names
+            ctx.names.reserve(name)
+        return ctx, names
 
     def _transition(self, action: Action, *, initial: bool) -> Transition:
         result = UnionType((self.state, NoneType()))
-        body, names = self._begun(action.function, result)
-        bound: dict[str, Bound] = {names[0]: SELF}
+        ctx, names = self._begun(action.function, result)
+        bindings: dict[str, Bound] = {names[0]: SELF}
         state = None if initial else names[1]
         if state is not None:
-            bound[state] = Local(state, type=self.state)
+            bindings[state] = Local(state, type=self.state)
         choices = []
         for parameter in action.parameters:
-            choices.append(self._choice(body, parameter, bound, state))
-            bound[parameter.name] = Local(parameter.name, type=choices[-1].type)
+            choices.append(self._choice(ctx, parameter, bindings, state))
+            bindings[parameter.name] = Local(parameter.name, type=choices[-1].type)
         at = places.at_function(action.function)
-        value = self.unit.finished(whole(body, Scope(bound), at), names[1:])
+        value = self.unit.finished(whole(ctx, Scope(bindings), at), names[1:])
         return Transition(action.name, state, tuple(choices), value, action.doc, at, fault=action.fault)
 
-    def _choice(self, body: Body, parameter: Parameter, bound: dict[str, Bound], state: str | None) -> Choice:
-        kind = self.unit.kinds.interned(parameter.type)
+    def _choice(
+        self, ctx: Body, parameter: Parameter, bindings: dict[str, Bound], state: str | None
+    ) -> Choice:
+        type_ = self.unit.kinds.interned(parameter.type)
         domain: Expr | None = None
         if parameter.field is not None:
             assert state is not None
-            of = dict(self.state.fields)[parameter.field]
-            domain = Field(Local(state, type=self.state), parameter.field, type=of)
+            field_type = dict(self.state.fields)[parameter.field]
+            domain = Field(Local(state, type=self.state), parameter.field, type=field_type)
         elif parameter.function is not None:
-            values = [bound[state or ""] if name == "" else bound[name] for name in parameter.arguments]
-            domain = self._domain(body, parameter.function, values)
-        held = None if domain is None else item_of(domain.type)
-        wanted = kind.item if parameter.subsets and isinstance(kind, SetType) else kind
-        if held is not None and not fits(held, wanted):
-            raise mismatch(held, wanted, places.at_parameter(body.source.function, parameter.name))
-        return Choice(parameter.name, kind, domain, parameter.subsets)
+            values = [bindings[state or ""] if name == "" else bindings[name] for name in parameter.arguments]
+            domain = self._domain(ctx, parameter.function, values)
+        item_type = None if domain is None else item_of(domain.type)
+        expected = type_.item if parameter.subsets and isinstance(type_, SetType) else type_
+        if item_type is not None and not fits(item_type, expected):
+            raise mismatch(item_type, expected, places.at_parameter(ctx.source.function, parameter.name))
+        return Choice(parameter.name, type_, domain, parameter.subsets)
 
-    def _domain(self, body: Body, function: Callable[..., Any], values: list[Bound]) -> Expr:
-        """The collection that a method gives for the state and earlier choices."""
-        order = type(self.declaration.model).__mro__
-        owner = next((owner for owner in order if function in vars(owner).values()), None)
+    def _domain(self, ctx: Body, function: Callable[..., Any], values: list[Bound]) -> Expr:
+        """Compile the call of a method that computes a parameter's domain from the state and earlier choices."""
+        mro = type(self.declaration.model).__mro__
+        owner = next((owner for owner in mro if function in vars(owner).values()), None)
         source = self.unit.source(function, owner, places.at_function(function))
-        return call_values(body, Target(source), [SELF, *values])
+        return call_values(ctx, Target(source), [SELF, *values])
 
     def _predicate(self, declared: Property, kind: Any) -> Predicate:
-        body, names = self._begun(declared.function, BOOL)
-        bound: dict[str, Bound] = {names[0]: SELF}
+        ctx, names = self._begun(declared.function, BOOL)
+        bindings: dict[str, Bound] = {names[0]: SELF}
         for name in names[1:]:
-            bound[name] = Local(name, type=self.state)
+            bindings[name] = Local(name, type=self.state)
         at = places.at_function(declared.function)
-        value = self.unit.finished(whole(body, Scope(bound), at), names[1:])
+        value = self.unit.finished(whole(ctx, Scope(bindings), at), names[1:])
         return Predicate(declared.name, kind, tuple(names[1:]), value, declared.doc, at)

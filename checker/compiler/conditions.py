@@ -1,7 +1,7 @@
 """Compiles conditions, and records how each narrows types in its true branch and in its false branch.
 
-`isinstance`, comparisons with None, and the truth of a value that may be None tell to which options
-of its union a value belongs; `and`, `or` and `not` combine what their parts tell.
+`isinstance`, comparisons with None and truthiness tests of optional values narrow a union to some of its
+options. `and`, `or` and `not` combine the facts of their operands.
 """
 
 from __future__ import annotations
@@ -41,170 +41,172 @@ from checker.lang.values import Bag, Map
 
 @frozen
 class Condition:
-    """A truth value, and the facts where it is true and where it is false."""
+    """A compiled boolean test, with the narrowing facts that hold if it is true and if it is false."""
 
     value: Expr
     yes: Facts = field(factory=dict)
     no: Facts = field(factory=dict)
     raw: Expr | None = None
-    """The value itself, where it is no truth value and only its truth was asked for."""
+    """The original non-boolean value, if the test is only its truthiness."""
 
 
-def condition(body: Body, node: ast.expr, scope: Scope) -> Condition:
-    """An expression as a condition."""
+def condition(ctx: Body, node: ast.expr, scope: Scope) -> Condition:
+    """Compile an expression as a condition, with its narrowing facts."""
     handler = _CONDITIONS.get(type(node))
-    found = handler(body, node, scope) if handler is not None else None
-    if found is None:
-        return _plain(body, node, scope)
-    if impossible(found.yes):
-        return Condition(build.NO, found.yes, found.no) if _sure(found.value) else found
-    return found
+    result = handler(ctx, node, scope) if handler is not None else None
+    if result is None:
+        return _plain(ctx, node, scope)
+    if impossible(result.yes):
+        return Condition(build.NO, result.yes, result.no) if _sure(result.value) else result
+    return result
 
 
 def _sure(value: Expr) -> bool:
     return value in (build.YES, build.NO)
 
 
-def _plain(body: Body, node: ast.expr, scope: Scope) -> Condition:
-    """Any other expression; the truth of a value that may be None tells that it is not."""
-    value = body.expr(node, scope)
-    test = body.true(value, scope, node)
-    where = path(value)
-    if isinstance(value.type, UnionType) and where is not None:
-        kept = tuple(kind for kind in scope.possible(value) if not isinstance(kind, NoneType))
-        return Condition(test, {where: kept}, {}, value)
+def _plain(ctx: Body, node: ast.expr, scope: Scope) -> Condition:
+    """Compile a truthiness test. If it succeeds, an optional value is narrowed to exclude None."""
+    value = ctx.expr(node, scope)
+    test = ctx.true(value, scope, node)
+    access_path = path(value)
+    if isinstance(value.type, UnionType) and access_path is not None:
+        kept = tuple(type_ for type_ in scope.possible(value) if not isinstance(type_, NoneType))
+        return Condition(test, {access_path: kept}, {}, value)
     return Condition(test, raw=None if isinstance(value.type, BoolType) else value)
 
 
-def _junction(body: Body, node: ast.BoolOp, scope: Scope) -> Condition:
-    """`and` and `or`: each part is asked only where those before it have not decided."""
+def _junction(ctx: Body, node: ast.BoolOp, scope: Scope) -> Condition:
+    """Compile `and` or `or`. Each operand sees the facts implied by not short-circuiting earlier."""
     conjunction = isinstance(node.op, ast.And)
-    found: list[Condition] = []
-    passed: Facts = {}  # what is known where all parts so far have not decided
-    stopped: Facts | None = None  # what is known where one has
+    operands: list[Condition] = []
+    passed: Facts = {}  # facts if no operand so far has short-circuited
+    stopped: Facts | None = None  # facts if some operand has
     for part in node.values:
-        here = condition(body, part, scope)
-        found.append(here)
-        go, stop = (here.yes, here.no) if conjunction else (here.no, here.yes)
-        before = both(passed, stop)
+        operand = condition(ctx, part, scope)
+        operands.append(operand)
+        if_continued, if_stopped = (operand.yes, operand.no) if conjunction else (operand.no, operand.yes)
+        before = both(passed, if_stopped)
         stopped = before if stopped is None else either(stopped, before)
-        passed = both(passed, go)
-        scope = scope.inner().knowing(go)
-        if here.value == (build.NO if conjunction else build.YES):
+        passed = both(passed, if_continued)
+        scope = scope.inner().knowing(if_continued)
+        if operand.value == (build.NO if conjunction else build.YES):
             break
-    at = body.at(node)
+    at = ctx.at(node)
     raw = (
-        _chosen(body, found, conjunction, scope, node) if any(one.raw is not None for one in found) else None
+        _chosen(ctx, operands, conjunction, scope, node)
+        if any(compiled.raw is not None for compiled in operands)
+        else None
     )
-    values = [one.value for one in found]
+    values = [compiled.value for compiled in operands]
     if conjunction:
         return Condition(build.conjunction(values, at), passed, stopped or {}, raw)
     return Condition(build.disjunction(values, at), stopped or {}, passed, raw)
 
 
-def _chosen(body: Body, parts: list[Condition], conjunction: bool, scope: Scope, node: ast.BoolOp) -> Expr:
-    """The value of `and` or `or` between values that are no truth values: that of the deciding part."""
+def _chosen(ctx: Body, parts: list[Condition], conjunction: bool, scope: Scope, node: ast.BoolOp) -> Expr:
+    """Build the value of `and` or `or` on non-boolean operands, which is the last operand evaluated."""
     values = [part.value if part.raw is None else part.raw for part in parts]
-    found = values[-1]
+    result = values[-1]
     for value in reversed(values[:-1]):
-        found = _decided(body, value, found, conjunction, scope, node)
-    return found
+        result = _decided(ctx, value, result, conjunction, scope, node)
+    return result
 
 
-def _decided(body: Body, value: Expr, rest: Expr, conjunction: bool, scope: Scope, node: ast.BoolOp) -> Expr:
-    def one(option: Expr) -> Expr:
-        test = body.true(option, scope, node)
+def _decided(ctx: Body, value: Expr, rest: Expr, conjunction: bool, scope: Scope, node: ast.BoolOp) -> Expr:
+    def choose(option: Expr) -> Expr:
+        test = ctx.true(option, scope, node)
         then, other = (rest, option) if conjunction else (option, rest)
-        return build.condition(test, then, other, body.at(node))
+        return build.condition(test, then, other, ctx.at(node))
 
-    return body.named(value, "value", lambda found: body.each_option(found, Scope({}), one))
+    return ctx.named(value, "value", lambda reference: ctx.each_option(reference, Scope({}), choose))
 
 
-def _negation(body: Body, node: ast.UnaryOp, scope: Scope) -> Condition | None:
+def _negation(ctx: Body, node: ast.UnaryOp, scope: Scope) -> Condition | None:
     if not isinstance(node.op, ast.Not):
         return None
-    inner = condition(body, node.operand, scope)
-    return Condition(build.negation(inner.value, body.at(node)), inner.no, inner.yes)
+    inner = condition(ctx, node.operand, scope)
+    return Condition(build.negation(inner.value, ctx.at(node)), inner.no, inner.yes)
 
 
-def _comparison(body: Body, node: ast.Compare, scope: Scope) -> Condition | None:
-    """`x is None`, `x == None`, and their negations."""
+def _comparison(ctx: Body, node: ast.Compare, scope: Scope) -> Condition | None:
+    """Compile `x is None`, `x == None` or their negations. Return None for other comparisons."""
     right = node.comparators[0]
     if len(node.ops) > 1 or not isinstance(node.ops[0], ast.Is | ast.IsNot | ast.Eq | ast.NotEq):
         return None
     if not (isinstance(right, ast.Constant) and right.value is None):
         return None
-    value = body.expr(node.left, scope)
-    found = among(body, value, scope, lambda kind: isinstance(kind, NoneType), node)
+    value = ctx.expr(node.left, scope)
+    test = among(ctx, value, scope, lambda type_: isinstance(type_, NoneType), node)
     if isinstance(node.ops[0], ast.Is | ast.Eq):
-        return found
-    return Condition(build.negation(found.value, body.at(node)), found.no, found.yes)
+        return test
+    return Condition(build.negation(test.value, ctx.at(node)), test.no, test.yes)
 
 
 def among(
-    body: Body, value: Expr, scope: Scope, wanted: Callable[[FiniteType], bool], node: ast.AST
+    ctx: Body, value: Expr, scope: Scope, accepts: Callable[[FiniteType], bool], node: ast.AST
 ) -> Condition:
-    """Whether a value belongs to those options of its union that are wanted."""
-    kinds = tuple(kind for kind in scope.possible(value) if not body.unit.kinds.empty(kind))
-    yes = tuple(kind for kind in kinds if wanted(kind))
-    no = tuple(kind for kind in kinds if not wanted(kind))
-    where = path(value)
-    test = build.YES if not no else build.NO if not yes else _shorter(value, yes, no, body.at(node))
+    """Build a narrowing test of whether a value belongs to a union option that `accepts` selects."""
+    types = tuple(type_ for type_ in scope.possible(value) if not ctx.unit.kinds.empty(type_))
+    yes = tuple(type_ for type_ in types if accepts(type_))
+    no = tuple(type_ for type_ in types if not accepts(type_))
+    access_path = path(value)
+    test = build.YES if not no else build.NO if not yes else _shorter(value, yes, no, ctx.at(node))
     if not build.simple(value) and test in (build.YES, build.NO):
-        test = body.named(value, "value", lambda _: test)
-    if where is None or not isinstance(value.type, UnionType):
+        test = ctx.named(value, "value", lambda _: test)
+    if access_path is None or not isinstance(value.type, UnionType):
         return Condition(test)
-    return Condition(test, {where: yes}, {where: no})
+    return Condition(test, {access_path: yes}, {access_path: no})
 
 
 def _shorter(value: Expr, yes: tuple[FiniteType, ...], no: tuple[FiniteType, ...], at: Any) -> Expr:
-    """The test for some options, or the negation of that for the others."""
+    """Test for the options in `yes`, or against those in `no`, whichever takes fewer tests."""
     if len(yes) <= len(no):
         return build.belongs(value, yes, at)
     return build.negation(build.belongs(value, no, at), at)
 
 
-def _call(body: Body, node: ast.Call, scope: Scope) -> Condition | None:
-    """`isinstance(value, classes)`."""
-    if body.source.static(node.func, scope.names) is not isinstance:
+def _call(ctx: Body, node: ast.Call, scope: Scope) -> Condition | None:
+    """Compile `isinstance(value, classes)`. Return None for other calls."""
+    if ctx.source.static(node.func, scope.names) is not isinstance:
         return None
     if len(node.args) != 2 or node.keywords:
         return None
-    classes = classes_of(body, node.args[1], scope)
-    value = body.expr(node.args[0], scope)
-    for kind in options(value.type):
-        if flavour(kind) in (MIXED, ONCE):
-            raise refused(kind, body.at(node))
-    return among(body, value, scope, lambda kind: any(is_of(kind, cls) for cls in classes), node)
+    classes = classes_of(ctx, node.args[1], scope)
+    value = ctx.expr(node.args[0], scope)
+    for type_ in options(value.type):
+        if flavour(type_) in (MIXED, ONCE):
+            raise refused(type_, ctx.at(node))
+    return among(ctx, value, scope, lambda type_: any(is_of(type_, cls) for cls in classes), node)
 
 
-def classes_of(body: Body, node: ast.expr, scope: Scope) -> tuple[Any, ...]:
-    """The classes that the second argument of isinstance names: one, a tuple, a union of them."""
+def classes_of(ctx: Body, node: ast.expr, scope: Scope) -> tuple[Any, ...]:
+    """Resolve the second argument of `isinstance` (a class, tuple or union) to a tuple of classes."""
     if isinstance(node, ast.Tuple):
-        return tuple(cls for part in node.elts for cls in classes_of(body, part, scope))
+        return tuple(cls for part in node.elts for cls in classes_of(ctx, part, scope))
     if isinstance(node, ast.BinOp) and isinstance(node.op, ast.BitOr):
-        return (*classes_of(body, node.left, scope), *classes_of(body, node.right, scope))
+        return (*classes_of(ctx, node.left, scope), *classes_of(ctx, node.right, scope))
     if isinstance(node, ast.Constant) and node.value is None:
         return (type(None),)
-    found = body.source.static(node, scope.names)
-    classes = _flat(found)
-    if found is MISSING or not all(isinstance(cls, type) for cls in classes):
+    target = ctx.source.static(node, scope.names)
+    classes = _flat(target)
+    if target is MISSING or not all(isinstance(cls, type) for cls in classes):
         raise outside(
             "subset/call",
-            "isinstance asks for something that is no class",
-            "Which class is asked for must be known before the model runs.",
+            "the second argument of isinstance is not a class",
+            "The class must be known before the model runs.",
             "Name a class, several in a tuple, or a union of classes.",
-            body.at(node),
+            ctx.at(node),
         )
     return classes
 
 
-def _flat(found: Any) -> tuple[Any, ...]:
-    if isinstance(found, tuple):
-        return tuple(cls for part in found for cls in _flat(part))
-    if isinstance(found, PythonUnion) or get_origin(found) is Union:
-        return tuple(cls for part in get_args(found) for cls in _flat(part))
-    return (get_origin(found) or found,)
+def _flat(target: Any) -> tuple[Any, ...]:
+    if isinstance(target, tuple):
+        return tuple(cls for part in target for cls in _flat(part))
+    if isinstance(target, PythonUnion) or get_origin(target) is Union:
+        return tuple(cls for part in get_args(target) for cls in _flat(part))
+    return (get_origin(target) or target,)
 
 
 _PYTHON: dict[type[Any], type[Any]] = {
@@ -229,13 +231,13 @@ _FLAVOURS: dict[tuple[type[Any], str], type[Any]] = {
 }
 
 
-def is_of(kind: FiniteType, cls: type[Any]) -> bool:
-    """Whether values of a type, no union, are instances of a Python class."""
-    if isinstance(kind, RecordType | EnumType | SortType):
-        return issubclass(kind.cls, cls)
-    if flavour(kind) != PLAIN:
-        return issubclass(_FLAVOURS.get((type(kind), flavour(kind)), object), cls)
-    return issubclass(_PYTHON[type(kind)], cls)
+def is_of(type_: FiniteType, cls: type[Any]) -> bool:
+    """True if the values of a non-union type are instances of a Python class."""
+    if isinstance(type_, RecordType | EnumType | SortType):
+        return issubclass(type_.cls, cls)
+    if flavour(type_) != PLAIN:
+        return issubclass(_FLAVOURS.get((type(type_), flavour(type_)), object), cls)
+    return issubclass(_PYTHON[type(type_)], cls)
 
 
 _CONDITIONS: dict[type[ast.expr], Callable[[Body, Any, Scope], Condition | None]] = {

@@ -1,4 +1,4 @@
-"""Syntax."""
+"""Syntactic analyses of Python statements: how control leaves them, and which names they assign or use."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 
 
 def falls(statements: Sequence[ast.stmt]) -> bool:
-    """Whether a block may come to its end."""
+    """True if control may reach the end of a block."""
     return all(_falls(statement) for statement in statements)
 
 
@@ -19,14 +19,16 @@ def _falls(node: ast.stmt) -> bool:
             return falls(then) or falls(other)
         case ast.Match(cases=cases):
             last = cases[-1]
-            whole = last.guard is None and isinstance(last.pattern, ast.MatchAs) and not last.pattern.pattern
-            return not whole or any(falls(case.body) for case in cases)
+            has_catch_all = (
+                last.guard is None and isinstance(last.pattern, ast.MatchAs) and not last.pattern.pattern
+            )
+            return not has_catch_all or any(falls(case.body) for case in cases)
         case _:
             return True
 
 
 def leaves(statements: Sequence[ast.stmt]) -> bool:
-    """Whether a block may be left by `return`, `continue` or `break` before its end."""
+    """True if a block may exit early through `return`, `continue` or `break`."""
     return any(_leaves(statement, in_loop=False) for statement in statements)
 
 
@@ -37,12 +39,12 @@ def _leaves(node: ast.AST, *, in_loop: bool) -> bool:
         return not in_loop
     if isinstance(node, ast.expr):
         return False
-    inside = in_loop or isinstance(node, ast.For)
-    return any(_leaves(child, in_loop=inside) for child in ast.iter_child_nodes(node))
+    nested = in_loop or isinstance(node, ast.For)
+    return any(_leaves(child, in_loop=nested) for child in ast.iter_child_nodes(node))
 
 
 def has_break(statements: list[ast.stmt]) -> bool:
-    """Whether a `break` among statements is one of this loop."""
+    """True if a loop body contains a `break` that is not inside a nested loop."""
     for statement in statements:
         if isinstance(statement, ast.Break):
             return True
@@ -57,17 +59,17 @@ def has_break(statements: list[ast.stmt]) -> bool:
 
 
 def assigned(nodes: Iterable[ast.AST]) -> list[str]:
-    """The names that statements give a value, in order, each once."""
-    found: dict[str, None] = {}
+    """Return the distinct names that the statements assign, in a deterministic order."""
+    names: dict[str, None] = {}
     for node in nodes:
         for inner in ast.walk(node):
             if isinstance(inner, ast.Name) and isinstance(inner.ctx, ast.Store):
-                found[inner.id] = None
+                names[inner.id] = None
             elif isinstance(inner, ast.MatchAs | ast.MatchStar) and inner.name is not None:
-                found[inner.name] = None
-    return list(found)
+                names[inner.name] = None
+    return list(names)
 
 
 def read(nodes: Iterable[ast.AST]) -> set[str]:
-    """The names whose values statements use."""
+    """Return every name that the statements mention, which over-approximates the names they read."""
     return {n.id for node in nodes for n in ast.walk(node) if isinstance(n, ast.Name)}

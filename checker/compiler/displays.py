@@ -1,6 +1,6 @@
-"""Displays and comprehensions: tuples, lists, sets, written item by item or by a rule.
+"""Compiles tuple, list and set displays and comprehensions.
 
-A list is a tuple here: values are never changed in place.
+Values are never mutated, so a list becomes an ordinary sequence whose type has the MUTABLE flavour.
 """
 
 from __future__ import annotations
@@ -23,151 +23,153 @@ from checker.lang.types import BagType, FiniteType, SeqType, SetType, TupleType
 
 
 def item_hint(
-    wanted: FiniteType | None, kinds: type[SeqType] | type[SetType] | type[BagType]
+    expected: FiniteType | None, cls: type[SeqType] | type[SetType] | type[BagType]
 ) -> FiniteType | None:
-    """The type of items that is wanted, where a collection of a kind is."""
-    found = [kind for kind in options(wanted) if isinstance(kind, kinds)] if wanted is not None else []
-    return found[0].item if len(found) == 1 else None
+    """Return the item type of the expected type's only option of this collection class, or None."""
+    matches = [type_ for type_ in options(expected) if isinstance(type_, cls)] if expected is not None else []
+    return matches[0].item if len(matches) == 1 else None
 
 
-def sequence(body: Body, node: ast.Tuple | ast.List, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`(a, b)`, `[a, b]`, `(*a, b)`."""
+def sequence(ctx: Body, node: ast.Tuple | ast.List, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile a tuple or list display: `(a, b)`, `[a, b]` or `(*a, b)`."""
     if isinstance(node, ast.List):
-        return _list(body, node, scope, wanted)
+        return _list(ctx, node, scope, expected)
     if any(isinstance(part, ast.Starred) for part in node.elts):
-        return _with_stars(body, node, scope, item_hint(wanted, SeqType))
-    hints = _hints(len(node.elts), wanted)
+        return _with_stars(ctx, node, scope, item_hint(expected, SeqType))
+    hints = _hints(len(node.elts), expected)
     items = tuple(
-        body.immutable(scope.view(body.expr(part, scope, hint)), body.at(part))
+        ctx.immutable(scope.view(ctx.expr(part, scope, hint)), ctx.at(part))
         for part, hint in zip(node.elts, hints, strict=True)
     )
-    kind = TupleType(tuple(value.type for value in items))
+    type_ = TupleType(tuple(value.type for value in items))
     if all(isinstance(value, Literal) for value in items):
         values = tuple(value.value for value in items if isinstance(value, Literal))
-        return Literal(values, type=kind, at=body.at(node))
-    return MakeTuple(items, type=kind, at=body.at(node))
+        return Literal(values, type=type_, at=ctx.at(node))
+    return MakeTuple(items, type=type_, at=ctx.at(node))
 
 
-def _list(body: Body, node: ast.List, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """A list: a sequence that may not be part of a value."""
-    hint = item_hint(wanted, SeqType)
+def _list(ctx: Body, node: ast.List, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile a list display to a sequence that cannot be stored in another value."""
+    hint = item_hint(expected, SeqType)
     if any(isinstance(part, ast.Starred) for part in node.elts):
-        found = as_sequence(_with_stars(body, node, scope, hint))
+        result = as_sequence(_with_stars(ctx, node, scope, hint))
     else:
-        items = [scope.view(body.expr(part, scope, hint)) for part in node.elts]
-        kind = SeqType(body.join([value.type for value in items], body.at(node)), None)
-        found = build.sequence(items, kind, body.at(node))
-    return listed(found)
+        items = [scope.view(ctx.expr(part, scope, hint)) for part in node.elts]
+        type_ = SeqType(ctx.join([value.type for value in items], ctx.at(node)), None)
+        result = build.sequence(items, type_, ctx.at(node))
+    return listed(result)
 
 
 def listed(value: Expr) -> Expr:
-    """A sequence or a set as one that Python could change in place."""
-    kind = value.type
-    return evolve(value, type=flavoured(kind, MUTABLE))
+    """Mark a sequence or set as mutable, that is, as a Python list or set."""
+    type_ = value.type
+    return evolve(value, type=flavoured(type_, MUTABLE))
 
 
-def _hints(count: int, wanted: FiniteType | None) -> list[FiniteType | None]:
-    for kind in options(wanted) if wanted is not None else ():
-        if isinstance(kind, TupleType) and len(kind.items) == count:
-            return list(kind.items)
-        if isinstance(kind, SeqType):
-            return [kind.item] * count
+def _hints(count: int, expected: FiniteType | None) -> list[FiniteType | None]:
+    for type_ in options(expected) if expected is not None else ():
+        if isinstance(type_, TupleType) and len(type_.items) == count:
+            return list(type_.items)
+        if isinstance(type_, SeqType):
+            return [type_.item] * count
     return [None] * count
 
 
-def _with_stars(body: Body, node: ast.Tuple | ast.List, scope: Scope, hint: FiniteType | None) -> Expr:
+def _with_stars(ctx: Body, node: ast.Tuple | ast.List, scope: Scope, hint: FiniteType | None) -> Expr:
     parts: list[Expr] = []
-    plain: list[Expr] = []
+    pending: list[Expr] = []
 
-    def close() -> None:
-        if plain:
-            kind = TupleType(tuple(value.type for value in plain))
-            parts.append(MakeTuple(tuple(plain), type=kind, at=body.at(node)))
-            plain.clear()
+    def flush() -> None:
+        if pending:
+            type_ = TupleType(tuple(value.type for value in pending))
+            parts.append(MakeTuple(tuple(pending), type=type_, at=ctx.at(node)))
+            pending.clear()
 
     for part in node.elts:
         if not isinstance(part, ast.Starred):
-            plain.append(body.expr(part, scope, hint))
+            pending.append(ctx.expr(part, scope, hint))
             continue
-        close()
-        wanted = None if hint is None else SeqType(hint, None)
-        parts.append(_starred(body, part.value, scope, wanted))
-    close()
+        flush()
+        expected = None if hint is None else SeqType(hint, None)
+        parts.append(_starred(ctx, part.value, scope, expected))
+    flush()
     if hint is not None:
         fitting = [build.coerced(part, SeqType(hint, None)) for part in parts]
-        if all(one is not None for one in fitting):
-            parts = [one for one in fitting if one is not None]
-    return concatenated(body, parts, node)
+        if all(candidate is not None for candidate in fitting):
+            parts = [candidate for candidate in fitting if candidate is not None]
+    return concatenated(ctx, parts, node)
 
 
-def _starred(body: Body, node: ast.expr, scope: Scope, wanted: FiniteType | None) -> Expr:
-    if not is_lazy(body, node, scope):
-        value = scope.view(body.expr(node, scope, wanted))
+def _starred(ctx: Body, node: ast.expr, scope: Scope, expected: FiniteType | None) -> Expr:
+    if not is_lazy(ctx, node, scope):
+        value = scope.view(ctx.expr(node, scope, expected))
         if isinstance(value.type, TupleType | SeqType):
             return value
-    return collected(body, domain(body, node, scope), SeqType, node)
+    return collected(ctx, domain(ctx, node, scope), SeqType, node)
 
 
-def set_display(body: Body, node: ast.Set, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`{a, b}`, `{*a, b}`."""
-    hint = item_hint(wanted, SetType)
+def set_display(ctx: Body, node: ast.Set, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile a set display: `{a, b}` or `{*a, b}`."""
+    hint = item_hint(expected, SetType)
     items = [
-        body.immutable(scope.view(body.expr(part, scope, hint)), body.at(part))
+        ctx.immutable(scope.view(ctx.expr(part, scope, hint)), ctx.at(part))
         for part in node.elts
         if not isinstance(part, ast.Starred)
     ]
-    whole = None
+    result = None
     if items:
-        kind = body.join([value.type for value in items], body.at(node))
-        made = tuple(build.sure(value, kind) for value in items)
-        whole = _set(made, SetType(kind), body, node)
+        type_ = ctx.join([value.type for value in items], ctx.at(node))
+        members = tuple(build.sure(value, type_) for value in items)
+        result = _set(members, SetType(type_), ctx, node)
     for part in node.elts:
         if isinstance(part, ast.Starred):
-            more = collected(body, domain(body, part.value, scope), SetType, part)
-            whole = more if whole is None else set_operation(body, "|", whole, more, node)
-    assert whole is not None
-    return listed(whole)
+            unpacked = collected(ctx, domain(ctx, part.value, scope), SetType, part)
+            result = unpacked if result is None else set_operation(ctx, "|", result, unpacked, node)
+    assert result is not None
+    return listed(result)
 
 
-def _set(items: tuple[Expr, ...], kind: SetType, body: Body, node: ast.expr) -> Expr:
+def _set(items: tuple[Expr, ...], type_: SetType, ctx: Body, node: ast.expr) -> Expr:
     if all(isinstance(value, Literal) for value in items):
         values = frozenset(value.value for value in items if isinstance(value, Literal))
-        return Literal(values, type=kind, at=body.at(node))
-    return MakeSet(items, type=kind, at=body.at(node))
+        return Literal(values, type=type_, at=ctx.at(node))
+    return MakeSet(items, type=type_, at=ctx.at(node))
 
 
-def list_comprehension(body: Body, node: ast.ListComp, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`[f(x) for x in xs if p(x)]`."""
-    return _comprehension(body, node, scope, item_hint(wanted, SeqType), SeqType)
+def list_comprehension(ctx: Body, node: ast.ListComp, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `[f(x) for x in xs if p(x)]`."""
+    return _comprehension(ctx, node, scope, item_hint(expected, SeqType), SeqType)
 
 
-def set_comprehension(body: Body, node: ast.SetComp, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`{f(x) for x in xs if p(x)}`."""
-    return _comprehension(body, node, scope, item_hint(wanted, SetType), SetType)
+def set_comprehension(ctx: Body, node: ast.SetComp, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `{f(x) for x in xs if p(x)}`."""
+    return _comprehension(ctx, node, scope, item_hint(expected, SetType), SetType)
 
 
 def _comprehension(
-    body: Body,
+    ctx: Body,
     node: ast.ListComp | ast.SetComp,
     scope: Scope,
     hint: FiniteType | None,
-    kind: type[SeqType] | type[SetType],
+    cls: type[SeqType] | type[SetType],
 ) -> Expr:
-    qualifiers, inner, _ = comprehended(body, node.generators, scope)
-    element = inner.view(body.expr(node.elt, inner.inner(), hint))
+    qualifiers, inner, _ = comprehended(ctx, node.generators, scope)
+    element = inner.view(ctx.expr(node.elt, inner.inner(), hint))
     element = element if hint is None else build.coerced(element, hint) or element
-    if kind is SetType:
-        body.immutable(element, body.at(node.elt))
-    made = SeqType(element.type, None, MUTABLE) if kind is SeqType else SetType(element.type, None, MUTABLE)
-    return Comprehension(qualifiers, element, type=made, at=body.at(node))
+    if cls is SetType:
+        ctx.immutable(element, ctx.at(node.elt))
+    result_type = (
+        SeqType(element.type, None, MUTABLE) if cls is SeqType else SetType(element.type, None, MUTABLE)
+    )
+    return Comprehension(qualifiers, element, type=result_type, at=ctx.at(node))
 
 
-def generator(body: Body, node: ast.GeneratorExp, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """A generator by itself, which is no value."""
+def generator(ctx: Body, node: ast.GeneratorExp, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Reject a generator expression that is used as a value."""
     raise outside(
         "subset/expression",
-        "a generator is no value of the language",
-        "It can be read only once, so it could be no part of a state.",
+        "a generator is not a value in the spec language",
+        "It can be consumed only once, so it cannot be stored in a state.",
         "Write tuple(...) or frozenset(...) around it.",
-        body.at(node),
+        ctx.at(node),
     )

@@ -1,4 +1,4 @@
-"""Expressions that name, read and choose: constants, names, attributes, subscripts, conditions."""
+"""Compiles constants, names, attribute accesses, subscripts and conditional expressions."""
 
 from __future__ import annotations
 
@@ -47,264 +47,268 @@ from checker.lang.types import (
 # -- constants and names --------------------------------------------------------------------------
 
 
-def constant(body: Body, node: ast.Constant, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """A number, a truth value or None; the language has no other constants."""
+def constant(ctx: Body, node: ast.Constant, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile an integer, bool or None constant. Reject all others, such as strings and floats."""
     if isinstance(node.value, bool | int) or node.value is None:
-        return body.literal(node.value, node)
-    noun = {str: "string", bytes: "bytes", float: "fraction", complex: "complex number"}
+        return ctx.literal(node.value, node)
+    noun = {str: "string", bytes: "bytes", float: "float", complex: "complex number"}
     advice = {
         str: "Use an Enum with a member for each string.",
         float: "Use integers, in a unit of your choice.",
     }
-    kind = type(node.value)
+    type_ = type(node.value)
     raise outside(
         "subset/expression",
-        f"a {noun.get(kind, kind.__name__)} is no value of the language",
+        f"a {noun.get(type_, type_.__name__)} is not a value in the spec language",
         "Values are bool, int, Enum, Sort, None, frozen records, tuples, frozenset, Map and Bag.",
-        advice.get(kind, "Use an integer or an Enum."),
-        body.at(node),
+        advice.get(type_, "Use an integer or an Enum."),
+        ctx.at(node),
     )
 
 
-def compile_name(body: Body, node: ast.Name, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """A local, or a constant at the top level of a module."""
-    found = body.variable(node, scope)
-    if isinstance(found, NODES):
-        return found  # type: ignore[no-any-return]
-    if isinstance(found, Self):
+def compile_name(ctx: Body, node: ast.Name, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile a reference to a local variable or a module-level constant."""
+    target = ctx.variable(node, scope)
+    if isinstance(target, NODES):
+        return target  # type: ignore[no-any-return]
+    if isinstance(target, Self):
         raise outside(
             "subset/expression",
-            "the model itself is no value",
+            "the model itself is not a value",
             "A model has constants and methods; it is not part of a state.",
             "Use its constants, or call its methods.",
-            body.at(node),
+            ctx.at(node),
         )
-    return _static(body, found, node)
+    return _static(ctx, target, node)
 
 
-def _static(body: Body, found: Any, node: ast.expr) -> Expr:
-    """A Python object that the source names outside of functions."""
-    if isinstance(found, type) or callable(found):
+def _static(ctx: Body, target: Any, node: ast.expr) -> Expr:
+    """Compile a Python object known at compile time to a literal. Reject functions and classes."""
+    if isinstance(target, type) or callable(target):
         raise outside(
             "subset/expression",
-            f"`{ast.unparse(node)}` is no value of the language",
-            "A function or a class can be called, not passed on.",
+            f"`{ast.unparse(node)}` is not a value in the spec language",
+            "A function or a class can be called, but not passed as a value.",
             "Call it, or write the call where it is needed.",
-            body.at(node),
+            ctx.at(node),
         )
-    return body.literal(found, node)
+    return ctx.literal(target, node)
 
 
-def walrus(body: Body, node: ast.NamedExpr, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`(name := value)`, where it is surely evaluated."""
+def walrus(ctx: Body, node: ast.NamedExpr, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `(name := value)`, which is only allowed where it is evaluated unconditionally."""
     if not scope.may_bind or scope.walrus is None:
         raise outside(
             "subset/walrus",
-            "`:=` stands where it is perhaps not evaluated",
-            "The name would have a value on some ways and not on others.",
-            "Assign in a statement of its own before.",
-            body.at(node),
+            "`:=` is in a position that may not be evaluated",
+            "The name would be assigned on only some paths.",
+            "Assign it in a separate statement first.",
+            ctx.at(node),
         )
-    value = body.expr(node.value, scope, wanted)
-    found = build.local(body.names.fresh(node.target.id), value)
-    scope.walrus.append((node.target.id, found, value))
-    return found
+    value = ctx.expr(node.value, scope, expected)
+    local = build.local(ctx.names.fresh(node.target.id), value)
+    scope.walrus.append((node.target.id, local, value))
+    return local
 
 
 # -- attributes -----------------------------------------------------------------------------------
 
 
-def attribute(body: Body, node: ast.Attribute, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """A constant of the model, a member of an Enum, a field or a property of a record."""
-    if body.is_model(node.value, scope):
-        return _of_model(body, node, scope)
-    found = body.source.static(node, scope.names)
-    if found is not MISSING:
-        return _static(body, found, node)
-    owner = body.source.static(node.value, scope.names)
+def attribute(ctx: Body, node: ast.Attribute, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile an attribute access: a model constant, an Enum member, or a record's field or property."""
+    if ctx.is_model(node.value, scope):
+        return _of_model(ctx, node, scope)
+    target = ctx.source.static(node, scope.names)
+    if target is not MISSING:
+        return _static(ctx, target, node)
+    owner = ctx.source.static(node.value, scope.names)
     if isinstance(owner, type):
         raise outside("subset/unknown-name", f"`{owner.__name__}` has no member `{node.attr}`",
-                      "A member of an Enum is named as its class declares it.",
-                      _members(owner, node.attr), body.at(node))  # fmt: skip
-    return of_value(body, body.expr(node.value, scope), node, scope)
+                      "An Enum has only the members that its class declares.",
+                      _members(owner, node.attr), ctx.at(node))  # fmt: skip
+    return of_value(ctx, ctx.expr(node.value, scope), node, scope)
 
 
 def _members(owner: type[Any], name: str) -> str:
-    return suggestion(name, [known for known in vars(owner) if not known.startswith("_")])
+    return suggestion(name, [member for member in vars(owner) if not member.startswith("_")])
 
 
-def of_value(body: Body, value: Expr, node: ast.Attribute, scope: Scope) -> Expr:
-    """A field or property of a record."""
-    kinds = scope.possible(value)
-    if any(isinstance(kind, EnumType) for kind in kinds) and node.attr == "value":
-        return body.each_option(value, scope, lambda option: _member_value(body, option, node))
+def of_value(ctx: Body, value: Expr, node: ast.Attribute, scope: Scope) -> Expr:
+    """Compile an attribute access on a value: a record's field, property or class constant, or an Enum's `value`."""
+    types = scope.possible(value)
+    if any(isinstance(type_, EnumType) for type_ in types) and node.attr == "value":
+        return ctx.each_option(value, scope, lambda option: _member_value(ctx, option, node))
     properties = [
-        kind
-        for kind in kinds
-        if isinstance(kind, RecordType) and isinstance(own_attribute(kind.cls, node.attr), property)
+        type_
+        for type_ in types
+        if isinstance(type_, RecordType) and isinstance(own_attribute(type_.cls, node.attr), property)
     ]
     if not properties:
-        constants = [k for k in kinds if isinstance(k, RecordType) and _class_constant(k, node.attr)]
-        if constants and len(constants) == len(kinds) == 1:
-            return body.literal(own_attribute(constants[0].cls, node.attr), node)
-        return field_of(body, value, node.attr, scope, node)
+        constants = [k for k in types if isinstance(k, RecordType) and _class_constant(k, node.attr)]
+        if constants and len(constants) == len(types) == 1:
+            return ctx.literal(own_attribute(constants[0].cls, node.attr), node)
+        return field_of(ctx, value, node.attr, scope, node)
 
-    def one(option: Expr) -> Expr:
+    def read_attribute(option: Expr) -> Expr:
         if isinstance(option.type, RecordType):
-            found = own_attribute(option.type.cls, node.attr)
-            if isinstance(found, property):
-                return call_record(body, option, found.fget, node, scope)
-        return field_of(body, option, node.attr, scope, node)
+            descriptor = own_attribute(option.type.cls, node.attr)
+            if isinstance(descriptor, property):
+                return call_record(ctx, option, descriptor.fget, node, scope)
+        return field_of(ctx, option, node.attr, scope, node)
 
-    return body.each_option(value, scope, one)
+    return ctx.each_option(value, scope, read_attribute)
 
 
-def _member_value(body: Body, member: Expr, node: ast.Attribute) -> Expr:
-    """The value of a member of an Enum: one of those that the class declares."""
+def _member_value(ctx: Body, member: Expr, node: ast.Attribute) -> Expr:
+    """Compile `member.value` to a case split over the members of the Enum."""
     if not isinstance(member.type, EnumType):
-        return Stuck("this has no value", type=NOTHING, at=body.at(node))
+        return Stuck("this has no value", type=NOTHING, at=ctx.at(node))
     members = list(member.type.cls)
-    values = [body.literal(one.value, node) for one in members]
+    values = [ctx.literal(candidate.value, node) for candidate in members]
 
-    def chosen(found: Expr) -> Expr:
+    def select_value(reference: Expr) -> Expr:
         result = values[-1]
-        for one, value in zip(members[-2::-1], values[-2::-1], strict=True):
-            test = Equal(found, Literal(one, type=found.type), type=BOOL, at=body.at(node))
-            result = build.condition(test, value, result, body.at(node))
+        for candidate, value in zip(members[-2::-1], values[-2::-1], strict=True):
+            test = Equal(reference, Literal(candidate, type=reference.type), type=BOOL, at=ctx.at(node))
+            result = build.condition(test, value, result, ctx.at(node))
         return result
 
-    return body.named(member, "member", chosen)
+    return ctx.named(member, "member", select_value)
 
 
-def _class_constant(kind: RecordType, name: str) -> bool:
-    found = own_attribute(kind.cls, name)
-    return found is not None and name not in dict(kind.fields) and not callable(found)
+def _class_constant(type_: RecordType, name: str) -> bool:
+    value = own_attribute(type_.cls, name)
+    return value is not None and name not in dict(type_.fields) and not callable(value)
 
 
-def _of_model(body: Body, node: ast.Attribute, scope: Scope) -> Expr:
-    known = body.unit.constants.get(node.attr)
-    if known is not None:
-        return Constant(node.attr, type=known, at=body.at(node))
-    found = body.unit.attribute(node.attr)
-    if isinstance(found, property):
-        return call_method(body, node.attr, node, scope)
-    if found is MISSING:
-        names = [n for n in dir(type(body.unit.model)) if not n.startswith("_")]
+def _of_model(ctx: Body, node: ast.Attribute, scope: Scope) -> Expr:
+    constant_type = ctx.unit.constants.get(node.attr)
+    if constant_type is not None:
+        return Constant(node.attr, type=constant_type, at=ctx.at(node))
+    target = ctx.unit.attribute(node.attr)
+    if isinstance(target, property):
+        return call_method(ctx, node.attr, node, scope)
+    if target is MISSING:
+        names = [n for n in dir(type(ctx.unit.model)) if not n.startswith("_")]
         raise unknown_field(
-            node.attr, type(body.unit.model).__name__, [*body.unit.constants, *names], body.at(node)
+            node.attr, type(ctx.unit.model).__name__, [*ctx.unit.constants, *names], ctx.at(node)
         )
-    return _static(body, found, node)
+    return _static(ctx, target, node)
 
 
 # -- subscripts -----------------------------------------------------------------------------------
 
 
-def subscript(body: Body, node: ast.Subscript, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """The value at a key or a place, a slice, or how many copies a bag holds."""
-    value = scope.view(body.expr(node.value, scope))
+def subscript(ctx: Body, node: ast.Subscript, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `x[i]`: a map lookup, a sequence index or slice, or the number of copies in a bag."""
+    value = scope.view(ctx.expr(node.value, scope))
     if isinstance(value.type, UnionType) and value.type != NOTHING:
-        kinds = tuple(
+        types = tuple(
             k for k in scope.possible(value) if isinstance(k, MapType | SeqType | TupleType | BagType)
         )
-        if not kinds:
-            raise _no_subscript(body, node, value)
-        return body.named(
-            value, "value", lambda found: body.cases(found, kinds, lambda one: _at(body, one, node, scope))
+        if not types:
+            raise _no_subscript(ctx, node, value)
+        return ctx.named(
+            value,
+            "value",
+            lambda reference: ctx.cases(reference, types, lambda option: _at(ctx, option, node, scope)),
         )
-    return _at(body, value, node, scope)
+    return _at(ctx, value, node, scope)
 
 
-def _no_subscript(body: Body, node: ast.Subscript, value: Expr) -> Exception:
+def _no_subscript(ctx: Body, node: ast.Subscript, value: Expr) -> Exception:
     return outside(
         "subset/type",
-        f"`{value.type}` has no items to be read with [...]",
-        "A map is read at a key, a sequence at a place, a bag at a member.",
-        "Read a field with a dot, or ask first which option of a union it is.",
-        body.at(node),
+        f"`{value.type}` cannot be indexed with [...]",
+        "A map is indexed by key, a sequence by position, and a bag by member.",
+        "Read a field with a dot, or narrow the union first.",
+        ctx.at(node),
     )
 
 
-def _at(body: Body, value: Expr, node: ast.Subscript, scope: Scope) -> Expr:
-    at = body.at(node)
+def _at(ctx: Body, value: Expr, node: ast.Subscript, scope: Scope) -> Expr:
+    at = ctx.at(node)
     match value.type:
-        case MapType(key=key, value=kind):
-            return Get(value, key_of(body, node.slice, key, scope), type=kind, at=at)
-        case BagType(item=kind):
-            return CountOf(value, body.fit(node.slice, scope, kind), type=INT, at=at)
+        case MapType(key=key, value=type_):
+            return Get(value, key_of(ctx, node.slice, key, scope), type=type_, at=at)
+        case BagType(item=type_):
+            return CountOf(value, ctx.fit(node.slice, scope, type_), type=INT, at=at)
         case TupleType() | SeqType():
             require(value.type, at, MUTABLE, RANGE)
             if isinstance(node.slice, ast.Slice):
-                return _slice(body, value, node.slice, scope, at)
-            return _index(body, value, node.slice, scope, at)
+                return _slice(ctx, value, node.slice, scope, at)
+            return _index(ctx, value, node.slice, scope, at)
     if value.type == NOTHING:
         return value
-    raise _no_subscript(body, node, value)
+    raise _no_subscript(ctx, node, value)
 
 
-def key_of(body: Body, node: ast.expr, kind: FiniteType, scope: Scope) -> Expr:
-    """A key of a map; where it may be something else, stuck."""
-    key = body.expr(node, scope, kind)
-    found = build.coerced(key, kind)
-    if found is not None:
-        return found
-    fitting = tuple(option for option in scope.possible(key) if fits(option, kind))
+def key_of(ctx: Body, node: ast.expr, type_: FiniteType, scope: Scope) -> Expr:
+    """Compile a map key. A union value is downcast to the key type, and is stuck if that fails."""
+    key = ctx.expr(node, scope, type_)
+    coerced = build.coerced(key, type_)
+    if coerced is not None:
+        return coerced
+    fitting = tuple(option for option in scope.possible(key) if fits(option, type_))
     if not fitting or not isinstance(key.type, UnionType):
-        raise mismatch(key.type, kind, body.at(node))
-    return body.named(key, "key", lambda k: body.cases(k, fitting, lambda one: build.sure(one, kind)))
+        raise mismatch(key.type, type_, ctx.at(node))
+    return ctx.named(
+        key, "key", lambda k: ctx.cases(k, fitting, lambda narrowed: build.sure(narrowed, type_))
+    )
 
 
-def _index(body: Body, value: Expr, node: ast.expr, scope: Scope, at: Any) -> Expr:
-    place = body.integer(node, scope)
+def _index(ctx: Body, value: Expr, node: ast.expr, scope: Scope, at: Any) -> Expr:
+    index = ctx.integer(node, scope)
     if isinstance(value.type, TupleType):
         count = len(value.type.items)
-        if isinstance(place, Literal) and -count <= place.value < count:
-            number = place.value % count
-            return body.named(value, "items", lambda whole: item(whole, number))
-        if not value.type.items or isinstance(place, Literal):
-            raise outside("subset/type", f"this tuple has {count} items, and none at this place",
-                          "A tuple of fixed length has a known number of items.", "Take another place.", at)  # fmt: skip
+        if isinstance(index, Literal) and -count <= index.value < count:
+            number = index.value % count
+            return ctx.named(value, "items", lambda items: item(items, number))
+        if not value.type.items or isinstance(index, Literal):
+            raise outside("subset/type", f"this tuple has {count} items, so this index is out of range",
+                          "A tuple of fixed length has a known number of items.", "Use an index that is in range.", at)  # fmt: skip
         value = as_sequence(value)
     assert isinstance(value.type, SeqType)
-    return Index(value, place, type=value.type.item, at=at)
+    return Index(value, index, type=value.type.item, at=at)
 
 
-def _slice(body: Body, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Expr:
+def _slice(ctx: Body, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Expr:
     if node.step is not None:
-        raise outside("subset/expression", "a slice with a step is outside the subset", "A slice is a part of a sequence.",
-                      "Write tuple(s[i] for i in range(low, high, step)).", body.at(node.step))  # fmt: skip
-    low = body.integer(node.lower, scope) if node.lower is not None else None
-    high = body.integer(node.upper, scope) if node.upper is not None else None
-    known = all(bound is None or isinstance(bound, Literal) for bound in (low, high))
-    if isinstance(value.type, TupleType) and known:
+        raise outside("subset/expression", "a slice with a step is outside the subset", "Only contiguous slices are supported.",
+                      "Write tuple(s[i] for i in range(low, high, step)).", ctx.at(node.step))  # fmt: skip
+    low = ctx.integer(node.lower, scope) if node.lower is not None else None
+    high = ctx.integer(node.upper, scope) if node.upper is not None else None
+    is_constant = all(bound is None or isinstance(bound, Literal) for bound in (low, high))
+    if isinstance(value.type, TupleType) and is_constant:
         bounds = [bound.value if isinstance(bound, Literal) else None for bound in (low, high)]
-        places = range(len(value.type.items))[slice(*bounds)]
+        indices = range(len(value.type.items))[slice(*bounds)]
 
-        def part(whole: Expr) -> Expr:
-            items = tuple(item(whole, place) for place in places)
-            return MakeTuple(items, type=TupleType(tuple(one.type for one in items)), at=at)
+        def take_items(reference: Expr) -> Expr:
+            items = tuple(item(reference, index) for index in indices)
+            return MakeTuple(items, type=TupleType(tuple(element.type for element in items)), at=at)
 
-        return body.named(value, "items", part)  # all of it is evaluated, whatever is left out
+        return ctx.named(value, "items", take_items)  # items outside the slice are still evaluated
     value = as_sequence(value)
     return Slice(value, low, high, type=value.type, at=at)
 
 
-# -- choices --------------------------------------------------------------------------------------
+# -- conditionals ---------------------------------------------------------------------------------
 
 
-def choice(body: Body, node: ast.IfExp, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`a if test else b`."""
-    told = condition(body, node.test, scope)
+def choice(ctx: Body, node: ast.IfExp, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `a if test else b`."""
+    test = condition(ctx, node.test, scope)
     inner = scope.inner()
-    if told.value == build.YES:
-        return body.expr(node.body, inner.knowing(told.yes), wanted)
-    if told.value == build.NO:
-        return body.expr(node.orelse, inner.knowing(told.no), wanted)
-    then = body.expr(node.body, inner.knowing(told.yes), wanted)
-    other = body.expr(node.orelse, inner.knowing(told.no), then.type if wanted is None else wanted)
-    return build.condition(told.value, then, other, body.at(node))
+    if test.value == build.YES:
+        return ctx.expr(node.body, inner.knowing(test.yes), expected)
+    if test.value == build.NO:
+        return ctx.expr(node.orelse, inner.knowing(test.no), expected)
+    then = ctx.expr(node.body, inner.knowing(test.yes), expected)
+    other = ctx.expr(node.orelse, inner.knowing(test.no), then.type if expected is None else expected)
+    return build.condition(test.value, then, other, ctx.at(node))
 
 
-def junction(body: Body, node: ast.BoolOp, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`and` and `or`; between values that are no truth values, the one that decides."""
-    told = condition(body, node, scope)
-    return told.value if told.raw is None else told.raw
+def junction(ctx: Body, node: ast.BoolOp, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `and` or `or` as a value. On non-boolean operands, the result is the last operand evaluated."""
+    test = condition(ctx, node, scope)
+    return test.value if test.raw is None else test.raw

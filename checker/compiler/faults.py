@@ -1,7 +1,7 @@
-"""Mistakes that the front end finds: what lies outside the subset, and what cannot be typed.
+"""Constructors for the compiler's diagnostics: unsupported Python and type errors.
 
-Each is a `SpecError` that points at the expression, says why, and what to write instead.  The codes
-are described in docs/errors.md.
+Each returns a `SpecError` that points at the expression, explains the problem and suggests a fix. The error
+codes are documented in docs/errors.md.
 """
 
 from __future__ import annotations
@@ -15,58 +15,58 @@ SLOW = "With --engine auto or python the reference engine runs the spec, more sl
 
 
 def outside(code: str, what: str, why: str, instead: str, at: Location | None) -> SpecError:
-    """Something that Python has and the subset has not."""
+    """Return the error for valid Python that is outside the supported subset."""
     return SpecError(code, what, why=why, instead=instead, at=at, notes=(SLOW,))
 
 
 def not_understood(what: str, at: Location | None) -> SpecError:
-    """What the compiler should read, and does not."""
+    """Return the error for code that should compile but hit a bug or gap in the compiler."""
     return outside(
         "subset/not-understood",
         f"the compiler does not understand {what}",
-        "This is a gap in Quorate, and no mistake of the spec.",
-        "Write it in another way, with what docs/python-subset.md shows.",
+        "This is a limitation of Quorate, not a mistake in the spec.",
+        "Rewrite it using the constructs listed in docs/python-subset.md.",
         at,
     )
 
 
-def mismatch(found: FiniteType, expected: FiniteType, at: Location | None) -> SpecError:
-    """A value where one of another type is needed."""
+def mismatch(actual: FiniteType, expected: FiniteType, at: Location | None) -> SpecError:
+    """Return the error for a value whose type differs from the expected type."""
     return SpecError(
         "subset/type",
-        f"this is `{found}`, and `{expected}` is needed here",
-        why="Every value that a spec computes has one type, which must fit where it goes.",
-        instead=_advice(found, expected),
+        f"this is `{actual}`, and `{expected}` is needed here",
+        why="Every value in a spec has a static type, which must match the type expected where it is used.",
+        instead=_advice(actual, expected),
         at=at,
     )
 
 
-def _advice(found: FiniteType, expected: FiniteType) -> str:
-    if str(found) == "bool" and str(expected).startswith(("int", "-", "0", "1")):
-        return "Write int(...) around it to count with a truth value."
-    if str(found) == str(expected):
-        return "They have the same name but not the same content: look at their type arguments."
-    return "Change the value, or the annotation that asks for the other type."
+def _advice(actual: FiniteType, expected: FiniteType) -> str:
+    if str(actual) == "bool" and str(expected).startswith(("int", "-", "0", "1")):
+        return "Wrap it in int(...) to use a bool as a number."
+    if str(actual) == str(expected):
+        return "The two types have the same name but differ: check their type arguments."
+    return "Change the value, or the annotation that requires the other type."
 
 
-def unknown_field(name: str, owner: str, known: list[str], at: Location | None) -> SpecError:
-    """A field that a record has not."""
+def unknown_field(name: str, owner: str, candidates: list[str], at: Location | None) -> SpecError:
+    """Return the error for a field that the record does not have."""
     return SpecError(
         "subset/unknown-field",
         f"`{owner}` has no field `{name}`",
         why="The fields of a record are those that its class declares.",
-        instead=suggestion(name, known),
+        instead=suggestion(name, candidates),
         at=at,
     )
 
 
-def unknown_name(name: str, known: list[str], at: Location | None) -> SpecError:
-    """A name that nothing defines."""
-    close = get_close_matches(name, known, n=1, cutoff=0.6)
+def unknown_name(name: str, candidates: list[str], at: Location | None) -> SpecError:
+    """Return the error for an undefined name."""
+    close = get_close_matches(name, candidates, n=1, cutoff=0.6)
     return SpecError(
         "subset/unknown-name",
         f"`{name}` is not defined",
-        why="A name is a local variable, or something at the top level of a module.",
+        why="A name must be a local variable or be defined at the top level of a module.",
         instead=f"Did you mean `{close[0]}`?"
         if close
         else "Define it, or import it, at the top of the file.",
@@ -75,22 +75,22 @@ def unknown_name(name: str, known: list[str], at: Location | None) -> SpecError:
 
 
 def unassigned(name: str, at: Location | None) -> SpecError:
-    """A local that has no value on some way to this place."""
+    """Return the error for a local variable that is unassigned on some path to its use."""
     return outside(
         "subset/unassigned",
         f"`{name}` may have no value here",
-        "It is assigned on some ways to this place, and not on all of them.",
+        "It is assigned on only some of the paths that lead here.",
         f"Give `{name}` a value before the branch or the loop.",
         at,
     )
 
 
-def unknown_method(name: str, kind: FiniteType, known: list[str], at: Location | None) -> SpecError:
-    """A method that the values of a type do not have, or that the subset does not."""
+def unknown_method(name: str, type_: FiniteType, candidates: list[str], at: Location | None) -> SpecError:
+    """Return the error for a method that a type lacks, or that the subset does not support."""
     return outside(
         "subset/call",
-        f"`{kind}` has no method `{name}` in the subset",
-        "The compiler knows what each method computes, so there is a list of them.",
-        f"Known methods: {nearest(name, known)}",
+        f"`{type_}` has no method `{name}` in the subset",
+        "The compiler supports a fixed list of methods on built-in values.",
+        f"Known methods: {nearest(name, candidates)}",
         at,
     )

@@ -1,8 +1,8 @@
-"""What Python tells apart and the IR does not: a tuple, a list, a range, the values of a map, an iterator.
+"""Flavours: the Python collection classes that share one IR type.
 
-To the IR each of them is a sequence, and a set is a set whether it can be changed or not.  Where Python gives
-another answer for one of them, the compiler must know which it has.  So the `text` of a type says it; types that
-differ in nothing else are equal.
+Tuples, lists, ranges, map views and iterators are all sequences in the IR, and sets and frozensets are both
+sets. Python treats them differently (a list never equals a tuple), so the compiler must track which one it
+has. The flavour is stored in the `text` of a type, which type equality ignores.
 """
 
 from __future__ import annotations
@@ -15,76 +15,83 @@ from checker.lang.errors import Location, SpecError
 from checker.lang.types import FiniteType, SeqType, SetType, TupleType, UnionType
 
 PLAIN = ""
-"""A tuple or a frozenset: what may be part of other values."""
+"""A tuple or frozenset. Only these may be stored inside other values."""
 
 MUTABLE = "mutable"
-"""A list or a set, which Python could change in place."""
+"""A list or set, which Python could mutate."""
 
 RANGE = "range"
 VIEW = "view"
-"""`m.values()`, equal to nothing but itself."""
+"""The result of `m.values()`, which is equal only to itself."""
 
 ITEMS = "items"
-"""`m.items()`, equal to the set of its pairs."""
+"""The result of `m.items()`, which is equal to the set of its pairs."""
 
 ONCE = "once"
-"""What gives its items one by one, and once: `reversed(...)`, `zip(...)`, `m.pairs()`."""
+"""A single-use iterator, such as `reversed(...)`, `zip(...)` or `m.pairs()`."""
 
 DICT = "dict"
-"""A dict as its pairs of key and value: a map can be made of it, or changed by it, and nothing else is known."""
+"""A dict, represented by its key-value pairs. It can only be used to build or update a map."""
 
 MIXED = "mixed"
-"""One of these on some ways, and another on others."""
+"""A value whose flavour depends on the path taken."""
 
 _ALL = {MUTABLE, RANGE, VIEW, ITEMS, ONCE, DICT, MIXED}
 
 SEVERAL_TIMES = (MUTABLE, RANGE, VIEW, ITEMS, MIXED)
-"""What can be gone through again, has a length, and is true where it holds something."""
+"""The flavours that can be iterated repeatedly, have a length, and are truthy when not empty."""
 
 
-def flavour(kind: FiniteType) -> str:
-    """Which of Python's sequences or sets the values of a type are."""
-    text = kind.text if isinstance(kind, SeqType | SetType) else PLAIN
-    return text if text in _ALL else PLAIN  # the text of a state's field names its bound
+def flavour(type_: FiniteType) -> str:
+    """Return the flavour of a type. Types other than sequences and sets are PLAIN."""
+    text = type_.text if isinstance(type_, SeqType | SetType) else PLAIN
+    return text if text in _ALL else PLAIN  # for a state field, the text names its bound instead
 
 
-def flavours(kind: FiniteType) -> frozenset[str]:
-    """What the values of a type, or of one of its options, are beside tuples and frozensets."""
-    return frozenset(map(flavour, options(kind))) - {PLAIN}
+def flavours(type_: FiniteType) -> frozenset[str]:
+    """Return the flavours other than PLAIN among the options of a type."""
+    return frozenset(map(flavour, options(type_))) - {PLAIN}
 
 
-def flavoured(kind: FiniteType, which: str) -> FiniteType:
-    """The same type for another of Python's sequences or sets."""
+def flavoured(type_: FiniteType, new_flavour: str) -> FiniteType:
+    """Return a sequence or set type with its flavour replaced. Other types are returned unchanged."""
     return (
-        evolve(kind, text=which) if isinstance(kind, SeqType | SetType) and flavour(kind) != which else kind
+        evolve(type_, text=new_flavour)
+        if isinstance(type_, SeqType | SetType) and flavour(type_) != new_flavour
+        else type_
     )
 
 
 def met(left: FiniteType, right: FiniteType) -> FiniteType:
-    """The least type that both fit, where a value is of one on some ways and of the other on others."""
+    """Return the least common supertype of two branches' types, with their flavours merged."""
     return remembered(join(left, right), left, right)
 
 
-def remembered(kind: FiniteType, left: FiniteType, right: FiniteType) -> FiniteType:
-    """A type that two others fit, with what their values are to Python."""
-    if isinstance(kind, TupleType) and isinstance(left, TupleType) and isinstance(right, TupleType):
-        if not len(kind.items) == len(left.items) == len(right.items):
-            return kind
-        items = tuple(map(remembered, kind.items, left.items, right.items))
-        return kind if all(a is b for a, b in zip(items, kind.items, strict=True)) else TupleType(items)
-    if isinstance(kind, UnionType):
-        parts = tuple(remembered(option, left, right) for option in kind.options)
-        return kind if all(a is b for a, b in zip(parts, kind.options, strict=True)) else UnionType(parts)
-    if not isinstance(kind, SeqType | SetType):
-        return kind
-    classes = (SeqType, TupleType) if isinstance(kind, SeqType) else (SetType,)
-    found = {flavour(one) for side in (left, right) for one in options(side) if isinstance(one, classes)}
-    if len(found) <= 1:
-        return flavoured(kind, found.pop() if found else PLAIN)
-    return flavoured(kind, next((one for one in (DICT, ONCE) if one in found), MIXED))
+def remembered(type_: FiniteType, left: FiniteType, right: FiniteType) -> FiniteType:
+    """Annotate a common supertype of `left` and `right` with their merged flavours."""
+    if isinstance(type_, TupleType) and isinstance(left, TupleType) and isinstance(right, TupleType):
+        if not len(type_.items) == len(left.items) == len(right.items):
+            return type_
+        items = tuple(map(remembered, type_.items, left.items, right.items))
+        return type_ if all(a is b for a, b in zip(items, type_.items, strict=True)) else TupleType(items)
+    if isinstance(type_, UnionType):
+        parts = tuple(remembered(option, left, right) for option in type_.options)
+        return type_ if all(a is b for a, b in zip(parts, type_.options, strict=True)) else UnionType(parts)
+    if not isinstance(type_, SeqType | SetType):
+        return type_
+    classes = (SeqType, TupleType) if isinstance(type_, SeqType) else (SetType,)
+    seen = {
+        flavour(candidate)
+        for side in (left, right)
+        for candidate in options(side)
+        if isinstance(candidate, classes)
+    }
+    if len(seen) <= 1:
+        return flavoured(type_, seen.pop() if seen else PLAIN)
+    return flavoured(type_, next((candidate for candidate in (DICT, ONCE) if candidate in seen), MIXED))
 
 
-# -- what Python does not do with them ------------------------------------------------------------
+# -- diagnostics ----------------------------------------------------------------------------------
 
 _NOUNS = {
     (SeqType, MUTABLE): (
@@ -93,25 +100,28 @@ _NOUNS = {
     ),
     (SetType, MUTABLE): ("set", "It can be changed in place, so no other value can hold it."),
     (SeqType, RANGE): ("range", "It is not equal to the tuple with the same items."),
-    (SeqType, VIEW): ("view of a map's values", "It is equal to nothing but itself, and has no places."),
-    (SeqType, ITEMS): ("view of a map's items", "It is a set to Python, though it has the order of the map."),
+    (SeqType, VIEW): ("view of a map's values", "It is equal only to itself, and cannot be indexed."),
+    (SeqType, ITEMS): (
+        "view of a map's items",
+        "Python compares it as a set, although it iterates in map order.",
+    ),
     (SeqType, ONCE): (
         "iterator",
-        "It gives its items once, and is always true and equal to nothing but itself.",
+        "It can be consumed only once, is always truthy, and is equal only to itself.",
     ),
     (SeqType, DICT): ("dict", "It can be changed in place, so no other value can hold it."),
     (SeqType, MIXED): (
-        "tuple on some ways and none on others",
+        "tuple on only some paths",
         "A tuple is never equal to a list or a range.",
     ),
-    (SetType, MIXED): ("frozenset on some ways and a set on others", "A set can be changed in place."),
+    (SetType, MIXED): ("frozenset on some paths and a set on others", "A set can be changed in place."),
 }
 
 
-def refused(kind: FiniteType, at: Location | None) -> SpecError:
-    """The error for a list, a range, … where a tuple or a frozenset is needed."""
-    noun, why = _NOUNS[type(kind), flavour(kind)]
-    needed = "Map" if flavour(kind) == DICT else "tuple" if isinstance(kind, SeqType) else "frozenset"
+def refused(type_: FiniteType, at: Location | None) -> SpecError:
+    """Return the error for using a list, range or similar object where an immutable value is needed."""
+    noun, why = _NOUNS[type(type_), flavour(type_)]
+    needed = "Map" if flavour(type_) == DICT else "tuple" if isinstance(type_, SeqType) else "frozenset"
     article = "an" if noun[0] in "aeiou" else "a"
     return outside(
         "subset/mutable",
@@ -122,8 +132,8 @@ def refused(kind: FiniteType, at: Location | None) -> SpecError:
     )
 
 
-def require(kind: FiniteType, at: Location | None, *allowed: str) -> None:
-    """Refuse what Python would not take here, or would give another answer for."""
-    for option in options(kind):
+def require(type_: FiniteType, at: Location | None, *allowed: str) -> None:
+    """Raise a subset error unless every option of a type is PLAIN or has one of the allowed flavours."""
+    for option in options(type_):
         if flavour(option) not in (PLAIN, *allowed):
             raise refused(option, at)

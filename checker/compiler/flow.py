@@ -1,7 +1,7 @@
-"""Blocks: what comes after a statement, and what `return`, `continue` and `break` lead to.
+"""Compiles blocks of statements in continuation-passing style.
 
-What follows a statement is compiled for the scope that the statement leaves (`Flow.rest`).  The
-handlers of the statements themselves are in `checker.compiler.statements`, `loops` and `patterns`.
+Each statement handler receives a `Flow`, whose `rest` compiles the following code in the scope that the
+statement leaves. The handlers are in `checker.compiler.statements`, `loops` and `patterns`.
 """
 
 from __future__ import annotations
@@ -26,9 +26,10 @@ Rest = Callable[[Scope], Expr]
 
 @frozen
 class Flow:
-    """Where a block leads: what comes after it, and what `return`, `continue` and `break` do.
+    """The continuations of a block: for falling through, and for `return`, `continue` and `break`.
 
-    `following` are the statements that come after, `needed` further names that are read after them.
+    `following` holds the statements after the block, and `live_out` any other names that are read after
+    those.
     """
 
     rest: Rest
@@ -42,24 +43,24 @@ class Flow:
 Statement = Callable[[Body, Any, Scope, Flow], Expr]
 
 
-def block(body: Body, statements: Sequence[ast.stmt], scope: Scope, flow: Flow) -> Expr:
-    """The value of a block and all that comes after it."""
+def block(ctx: Body, statements: Sequence[ast.stmt], scope: Scope, flow: Flow) -> Expr:
+    """Compile a list of statements, followed by their continuation, to one expression."""
     if not statements:
         return flow.rest(scope)
     first, *others = statements
     walrus: list[tuple[str, Local, Expr]] = []
     after = evolve(
         flow,
-        rest=lambda scope: block(body, others, scope.with_walrus(walrus), flow),
+        rest=lambda scope: block(ctx, others, scope.with_walrus(walrus), flow),
         following=(*others, *flow.following),
     )
-    handler = body.unit.statements.get(type(first))
+    handler = ctx.unit.statements.get(type(first))
     if handler is None:
-        raise _outside(first, body.at(first))
-    found = handler(body, first, scope.opened(walrus), after)
+        raise _outside(first, ctx.at(first))
+    result = handler(ctx, first, scope.opened(walrus), after)
     for _, local, value in reversed(walrus):
-        found = build.let(local.name, value, found)
-    return found
+        result = build.let(local.name, value, result)
+    return result
 
 
 def _outside(node: ast.stmt, at: Location) -> Exception:
@@ -67,7 +68,7 @@ def _outside(node: ast.stmt, at: Location) -> Exception:
     return outside(
         "subset/statement",
         f"`{noun}` is outside the subset",
-        "A function of a spec computes a value, in a number of steps that is known beforehand.",
+        "A function in a spec must compute a value in a bounded number of steps.",
         instead,
         evolve(at, end=at.column + len(noun.split()[0])) if at.column else at,
     )
@@ -75,29 +76,29 @@ def _outside(node: ast.stmt, at: Location) -> Exception:
 
 _UNKNOWN: dict[type[ast.stmt], tuple[str, str]] = {
     ast.While: ("while", "Write a `for` over a range that is long enough, and leave it with `break`."),
-    ast.Try: ("try", "Ask with `if` whether the operation is possible."),
-    ast.With: ("with", "Leave it out: a spec has no resources."),
+    ast.Try: ("try", "Check with `if` whether the operation is possible."),
+    ast.With: ("with", "Remove it: a spec has no resources."),
     ast.FunctionDef: ("def", "Define the function at the top level, or as a method of the model."),
     ast.ClassDef: ("class", "Define the class at the top level of the module."),
     ast.Import: ("import", "Import at the top of the module."),
     ast.ImportFrom: ("from", "Import at the top of the module."),
     ast.Global: ("global", "Keep what must be remembered in the state."),
     ast.Nonlocal: ("nonlocal", "Keep what must be remembered in the state."),
-    ast.Delete: ("del", "Leave it out: values are never changed in place."),
+    ast.Delete: ("del", "Remove it: values are never changed in place."),
 }
 
 
-def returned(body: Body, scope: Scope, node: ast.Return | None) -> Expr:
-    """The result of a function: of a `return`, or None where a block ends without one."""
+def returned(ctx: Body, scope: Scope, node: ast.Return | None) -> Expr:
+    """Compile the value of a `return` statement, or the implicit None at the end of a function."""
     if node is not None and node.value is not None:
-        if body.result is None:
-            return body.expr(node.value, scope)
-        return body.fit(node.value, scope, body.result)
-    nothing = Literal(None, type=NoneType(), at=body.at(node) if node is not None else None)
-    if body.result is None:
-        return nothing
-    if not fits(nothing.type, body.result):
-        where = body.at(node) if node is not None else body.at(body.source.node)
-        kind = NOTHING if is_open(body.result) else body.result
-        return Stuck(f"`{body.source.title}` ends without a result", type=kind, at=where)
-    return build.sure(nothing, body.result)
+        if ctx.result is None:
+            return ctx.expr(node.value, scope)
+        return ctx.fit(node.value, scope, ctx.result)
+    none = Literal(None, type=NoneType(), at=ctx.at(node) if node is not None else None)
+    if ctx.result is None:
+        return none
+    if not fits(none.type, ctx.result):
+        location = ctx.at(node) if node is not None else ctx.at(ctx.source.node)
+        type_ = NOTHING if is_open(ctx.result) else ctx.result
+        return Stuck(f"`{ctx.source.title}` ends without a result", type=type_, at=location)
+    return build.sure(none, ctx.result)

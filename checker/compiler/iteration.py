@@ -1,7 +1,8 @@
-"""What `for` ranges over, in statements and in comprehensions.
+"""Compiles the iterables of `for` statements and comprehensions.
 
-A domain is a list of qualifiers and the item that they lead to: one `For` over a collection, with an
-item that may be computed from what it takes (`m.items()`), or all qualifiers of a generator.
+An iterable becomes a `Domain`: qualifiers, plus an expression for the current item. A collection needs one
+`For`, a view such as `m.items()` computes its item from the loop variable, and a generator contributes all
+its qualifiers.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ from checker.lang.types import (
 
 @frozen
 class Domain:
-    """Qualifiers, and the item for each choice that they give; `ordered` if the order matters."""
+    """A compiled iterable: its qualifiers, the item for each binding, and whether the iteration order is defined."""
 
     qualifiers: tuple[Qualifier, ...]
     item: Expr
@@ -56,85 +57,85 @@ class Domain:
 
 
 def domain(
-    body: Body, node: ast.expr, scope: Scope, name: str = "item", wanted: FiniteType | None = None
+    ctx: Body, node: ast.expr, scope: Scope, name: str = "item", expected: FiniteType | None = None
 ) -> Domain:
-    """What an expression ranges over; `name` is what the item is called, `wanted` its wanted type."""
+    """Compile an iterable. `name` suggests a name for the loop variable, and `expected` hints at the item type."""
     if isinstance(node, ast.GeneratorExp):
-        qualifiers, inner, ordered = comprehended(body, node.generators, scope)
-        return Domain(qualifiers, body.expr(node.elt, inner.inner(), wanted), ordered)
-    members = _enum(body, node, scope)
+        qualifiers, inner, ordered = comprehended(ctx, node.generators, scope)
+        return Domain(qualifiers, ctx.expr(node.elt, inner.inner(), expected), ordered)
+    members = _enum(ctx, node, scope)
     if members is not None:
-        return over(body, members, scope, node, name)
-    if _is_view(body, node, scope):
+        return over(ctx, members, scope, node, name)
+    if _is_view(ctx, node, scope):
         assert isinstance(node, ast.Call)
         assert isinstance(node.func, ast.Attribute)
-        owner = scope.view(body.expr(node.func.value, scope))
-        found = _VIEWS[node.func.attr](body, owner, name)
-        if found is not None:
-            return found
-    return over(body, body.expr(node, scope), scope, node, name)
+        owner = scope.view(ctx.expr(node.func.value, scope))
+        view = _VIEWS[node.func.attr](ctx, owner, name)
+        if view is not None:
+            return view
+    return over(ctx, ctx.expr(node, scope), scope, node, name)
 
 
-def _is_view(body: Body, node: ast.expr, scope: Scope) -> bool:
-    """Whether an expression is `m.items()` or another view of a map or a bag."""
+def _is_view(ctx: Body, node: ast.expr, scope: Scope) -> bool:
+    """True if an expression is a view of a map or bag, such as `m.items()`."""
     if not (isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute)) or node.args:
         return False
-    if node.func.attr not in _VIEWS or body.is_model(node.func.value, scope):
+    if node.func.attr not in _VIEWS or ctx.is_model(node.func.value, scope):
         return False
-    return body.source.static(node.func.value, scope.names) is MISSING
+    return ctx.source.static(node.func.value, scope.names) is MISSING
 
 
-def is_lazy(body: Body, node: ast.expr, scope: Scope) -> bool:
-    """Whether an expression gives its items one by one, and is no value by itself."""
+def is_lazy(ctx: Body, node: ast.expr, scope: Scope) -> bool:
+    """True for an iterable that is not a value: a generator, a view or an Enum class."""
     return (
         isinstance(node, ast.GeneratorExp)
-        or _is_view(body, node, scope)
-        or _enum(body, node, scope) is not None
+        or _is_view(ctx, node, scope)
+        or _enum(ctx, node, scope) is not None
     )
 
 
-def _enum(body: Body, node: ast.expr, scope: Scope) -> Expr | None:
-    """The members of an Enum whose class is named, in the order of their definition."""
-    found = body.source.static(node, scope.names)
-    if not (isinstance(found, type) and issubclass(found, Enum)):
+def _enum(ctx: Body, node: ast.expr, scope: Scope) -> Expr | None:
+    """Return the members of the Enum class that an expression names, in definition order, or None."""
+    target = ctx.source.static(node, scope.names)
+    if not (isinstance(target, type) and issubclass(target, Enum)):
         return None
-    kind = body.unit.kinds.interned(EnumType(found))
-    return Literal(tuple(found), type=SeqType(kind, None), at=body.at(node))
+    type_ = ctx.unit.kinds.interned(EnumType(target))
+    return Literal(tuple(target), type=SeqType(type_, None), at=ctx.at(node))
 
 
-def collection(body: Body, node: ast.expr, scope: Scope, wanted: FiniteType | None = None) -> Expr:
-    """The collection that an expression stands for; what is no value by itself becomes a sequence."""
-    if is_lazy(body, node, scope):
-        return collected(body, domain(body, node, scope.inner()), SeqType, node)
-    return as_sequence(scope.view(body.expr(node, scope, wanted)))
+def collection(ctx: Body, node: ast.expr, scope: Scope, expected: FiniteType | None = None) -> Expr:
+    """Compile an iterable to a collection value. Lazy iterables and tuples become sequences."""
+    if is_lazy(ctx, node, scope):
+        return collected(ctx, domain(ctx, node, scope.inner()), SeqType, node)
+    return as_sequence(scope.view(ctx.expr(node, scope, expected)))
 
 
-def over(body: Body, value: Expr, scope: Scope, node: ast.expr, name: str = "item") -> Domain:
-    """What a collection ranges over."""
+def over(ctx: Body, value: Expr, scope: Scope, node: ast.expr, name: str = "item") -> Domain:
+    """Return the domain that iterates over a compiled collection."""
     value = as_sequence(scope.view(value))
     item = item_of(value.type)
     if item is None:
         raise outside(
             "subset/type",
-            f"`{value.type}` is no collection",
-            "A `for` ranges over a set, a sequence, the keys of a map, or the different members of a bag.",
+            f"`{value.type}` is not a collection",
+            "A `for` ranges over a set, a sequence, the keys of a map, or the distinct members of a bag.",
             "Range over one of these.",
-            body.at(node),
+            ctx.at(node),
         )
-    local = Local(body.names.fresh(name), type=item, at=body.at(node))
+    local = Local(ctx.names.fresh(name), type=item, at=ctx.at(node))
     return Domain((For(local.name, value),), local, isinstance(value.type, SeqType))
 
 
 # -- views of maps and bags -----------------------------------------------------------------------
 
 
-def items_of(body: Body, owner: Expr, name: str) -> Domain | None:
-    """`items()` and `pairs()`: the pairs of key and value, or of member and count."""
+def items_of(ctx: Body, owner: Expr, name: str) -> Domain | None:
+    """Return the domain of `items()` or `pairs()`: (key, value) for a map, (member, count) for a bag."""
     if isinstance(owner.type, BagType):
-        member = Local(body.names.fresh("member"), type=owner.type.item, at=owner.at)
+        member = Local(ctx.names.fresh("member"), type=owner.type.item, at=owner.at)
         count: Expr = CountOf(owner, member, type=INT, at=owner.at)
     elif isinstance(owner.type, MapType):
-        member = Local(body.names.fresh("key"), type=owner.type.key, at=owner.at)
+        member = Local(ctx.names.fresh("key"), type=owner.type.key, at=owner.at)
         count = Get(owner, member, type=owner.type.value, at=owner.at)
     else:
         return None
@@ -142,20 +143,20 @@ def items_of(body: Body, owner: Expr, name: str) -> Domain | None:
     return Domain((For(member.name, owner),), MakeTuple((member, count), type=pair, at=owner.at), False)
 
 
-def _values(body: Body, owner: Expr, name: str) -> Domain | None:
+def _values(ctx: Body, owner: Expr, name: str) -> Domain | None:
     if not isinstance(owner.type, MapType):
         return None
-    key = Local(body.names.fresh("key"), type=owner.type.key, at=owner.at)
+    key = Local(ctx.names.fresh("key"), type=owner.type.key, at=owner.at)
     return Domain((For(key.name, owner),), Get(owner, key, type=owner.type.value, at=owner.at), False)
 
 
-def _elements(body: Body, owner: Expr, name: str) -> Domain | None:
-    """Every copy of every member of a bag."""
+def _elements(ctx: Body, owner: Expr, name: str) -> Domain | None:
+    """Return the domain of `elements()`, which yields each member of a bag once per copy."""
     if not isinstance(owner.type, BagType):
         return None
-    member = Local(body.names.fresh(name), type=owner.type.item, at=owner.at)
+    member = Local(ctx.names.fresh(name), type=owner.type.item, at=owner.at)
     copies = Range(build.number(0), CountOf(owner, member, type=INT), type=SeqType(INT, None), at=owner.at)
-    return Domain((For(member.name, owner), For(body.names.fresh("copy"), copies)), member, False)
+    return Domain((For(member.name, owner), For(ctx.names.fresh("copy"), copies)), member, False)
 
 
 _VIEWS: dict[str, Callable[[Body, Expr, str], Domain | None]] = {
@@ -170,68 +171,71 @@ _VIEWS: dict[str, Callable[[Body, Expr, str], Domain | None]] = {
 
 
 def comprehended(
-    body: Body, generators: list[ast.comprehension], scope: Scope
+    ctx: Body, generators: list[ast.comprehension], scope: Scope
 ) -> tuple[tuple[Qualifier, ...], Scope, bool]:
-    """The qualifiers of a comprehension, what is known inside it, and whether it has an order."""
-    found: list[Qualifier] = []
+    """Compile the `for` and `if` clauses of a comprehension.
+
+    Return the qualifiers, the scope inside them, and whether the iteration order is defined.
+    """
+    qualifiers: list[Qualifier] = []
     ordered = True
     for generator in generators:
         name = generator.target.id if isinstance(generator.target, ast.Name) else "item"
-        here = domain(body, generator.iter, scope.inner(), name)
-        ordered = ordered and here.ordered
-        found.extend(here.qualifiers)
-        scope = bound(body, generator.target, here.item, scope, found)
+        iteration = domain(ctx, generator.iter, scope.inner(), name)
+        ordered = ordered and iteration.ordered
+        qualifiers.extend(iteration.qualifiers)
+        scope = bound(ctx, generator.target, iteration.item, scope, qualifiers)
         for test in generator.ifs:
             walrus: list[tuple[str, Local, Expr]] = []
-            told = condition(body, test, scope.opened(walrus))
-            _new_names(body, walrus, scope, test)
-            found.extend(With(local.name, value) for _, local, value in walrus)
-            found.append(Where(told.value))
-            scope = scope.with_walrus(walrus).knowing(told.yes)
-    kept = tuple(q for q in found if not (isinstance(q, Where) and q.test == build.YES))
+            compiled = condition(ctx, test, scope.opened(walrus))
+            _new_names(ctx, walrus, scope, test)
+            qualifiers.extend(With(local.name, value) for _, local, value in walrus)
+            qualifiers.append(Where(compiled.value))
+            scope = scope.with_walrus(walrus).knowing(compiled.yes)
+    kept = tuple(q for q in qualifiers if not (isinstance(q, Where) and q.test == build.YES))
     return kept, scope, ordered
 
 
-def _new_names(body: Body, walrus: list[tuple[str, Local, Expr]], scope: Scope, test: ast.expr) -> None:
-    """Refuse `:=` in a comprehension for a name that has a value: Python changes it for good."""
+def _new_names(ctx: Body, walrus: list[tuple[str, Local, Expr]], scope: Scope, test: ast.expr) -> None:
+    """Reject `:=` on an existing variable in a comprehension, because Python rebinds it in the enclosing scope."""
     for name, _, _ in walrus:
         if scope.named(name) is not None:
             raise outside(
                 "subset/walrus",
                 f"`:=` in a comprehension changes `{name}`, which has a value already",
-                "The name would keep what the last round gives it, if there is a round at all.",
-                "Take another name in the comprehension.",
-                body.at(test),
+                "After the comprehension, its value would depend on the last iteration, if there is one.",
+                "Use a different name in the comprehension.",
+                ctx.at(test),
             )
 
 
-def bound(body: Body, target: ast.expr, item: Expr, scope: Scope, found: list[Qualifier]) -> Scope:
-    """The scope in which a target stands for an item; what must be computed becomes qualifiers."""
+def bound(ctx: Body, target: ast.expr, item: Expr, scope: Scope, qualifiers: list[Qualifier]) -> Scope:
+    """Bind a loop target to the current item and return the new scope. Append any `With` needed to `qualifiers`."""
     if not isinstance(target, ast.Name) and not isinstance(item, MakeTuple) and not build.simple(item):
-        local = Local(body.names.fresh("item"), type=item.type, at=item.at)
-        found.append(With(local.name, item))
+        local = Local(ctx.names.fresh("item"), type=item.type, at=item.at)
+        qualifiers.append(With(local.name, item))
         item = local
-    for name, part in parts(body, target, item, scope):
+    for name, part in parts(ctx, target, item, scope):
         value = part
         if not isinstance(part, Local):
-            value = Local(body.names.fresh(name), type=part.type, at=part.at)
-            found.append(With(value.name, part))
+            value = Local(ctx.names.fresh(name), type=part.type, at=part.at)
+            qualifiers.append(With(value.name, part))
         scope = scope.binding(name, value)
     return scope
 
 
 def collected(
-    body: Body,
-    here: Domain,
-    kind: type[SeqType] | type[SetType],
+    ctx: Body,
+    iteration: Domain,
+    cls: type[SeqType] | type[SetType],
     node: ast.AST,
     item: FiniteType | None = None,
 ) -> Expr:
-    """All items of a domain as a sequence or a set."""
-    value = here.item if item is None else build.coerced(here.item, item) or here.item
-    if len(here.qualifiers) == 1 and isinstance(only := here.qualifiers[0], For):
-        whole = only.domain
-        if isinstance(whole.type, kind) and value == Local(only.name, type=value.type):
-            return whole
-    made = SeqType(value.type, None) if kind is SeqType else SetType(value.type)
-    return Comprehension(here.qualifiers, value, type=made, at=body.at(node))
+    """Collect the items of a domain into a sequence or set."""
+    value = iteration.item if item is None else build.coerced(iteration.item, item) or iteration.item
+    if len(iteration.qualifiers) == 1 and isinstance(only := iteration.qualifiers[0], For):
+        iterable = only.domain
+        if isinstance(iterable.type, cls) and value == Local(only.name, type=value.type):
+            return iterable
+    result_type = SeqType(value.type, None) if cls is SeqType else SetType(value.type)
+    return Comprehension(iteration.qualifiers, value, type=result_type, at=ctx.at(node))

@@ -1,8 +1,8 @@
-"""Compiles the join points of a function, where control flow merges after branches.
+"""Compiles join points, where control flow merges after a branching statement.
 
-If no way returns, the values of the names that the ways change are carried over in a tuple.  If some
-do, what follows is compiled once for each way that goes on where it is short; otherwise it becomes a
-function of its own, so that many branches one after the other cost no more than their sum.
+If no branch exits early, the variables that the branches assign are passed to the continuation in a tuple.
+Otherwise a short continuation is duplicated into each branch that falls through, and a long one is lifted
+into its own function. This keeps code size linear in the number of consecutive branching statements.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ from checker.lang.errors import InternalError
 from checker.lang.types import FiniteType, IntType, TupleType
 
 SHORT = 30
-"""So many nodes of syntax are compiled twice rather than made a function."""
+"""The maximum size, in AST nodes, of a continuation that is duplicated instead of lifted into a function."""
 
 
 @frozen
 class Branch:
-    """One way: its statements, what is known at their beginning, and names that get values there."""
+    """One branch of a statement: its body, its initial scope, and the names that are bound on entry."""
 
     statements: Sequence[ast.stmt]
     scope: Scope
@@ -38,58 +38,58 @@ class Branch:
 
 
 Choose = Callable[[list[Callable[[], Expr]]], Expr]
-"""Makes the value of all branches from what compiles each of them."""
+"""Builds the conditional expression from one thunk per branch, each of which compiles that branch."""
 
 
-def branches(body: Body, ways: list[Branch], scope: Scope, flow: Flow, choose: Choose) -> Expr:
-    """The value of a statement with several ways, and all that comes after it."""
-    going_on = [way for way in ways if falls(way.statements)]
-    if len(going_on) <= 1:
-        return choose([_way(body, way, flow) for way in ways])
-    if not any(leaves(way.statements) for way in ways):
-        return _carried(body, ways, scope, flow, choose)
+def branches(ctx: Body, arms: list[Branch], scope: Scope, flow: Flow, choose: Choose) -> Expr:
+    """Compile a branching statement and its continuation."""
+    continuing = [arm for arm in arms if falls(arm.statements)]
+    if len(continuing) <= 1:
+        return choose([_way(ctx, arm, flow) for arm in arms])
+    if not any(leaves(arm.statements) for arm in arms):
+        return _carried(ctx, arms, scope, flow, choose)
     if sum(1 for statement in flow.following for _ in ast.walk(statement)) > SHORT:
-        changed = assigned([statement for way in ways for statement in way.statements])
-        flow = evolve(flow, rest=_Lifted(body, scope, flow, frozenset(changed)).rest)
-    return choose([_way(body, way, flow) for way in ways])
+        changed = assigned([statement for arm in arms for statement in arm.statements])
+        flow = evolve(flow, rest=_Lifted(ctx, scope, flow, frozenset(changed)).rest)
+    return choose([_way(ctx, arm, flow) for arm in arms])
 
 
-def _way(body: Body, way: Branch, flow: Flow) -> Callable[[], Expr]:
+def _way(ctx: Body, arm: Branch, flow: Flow) -> Callable[[], Expr]:
     def enter(names: tuple[tuple[str, Expr], ...], scope: Scope) -> Expr:
         if not names:
-            return block(body, way.statements, scope, flow)
+            return block(ctx, arm.statements, scope, flow)
         (name, value), *others = names
-        return body.bind(name, value, scope, lambda scope: enter(tuple(others), scope))
+        return ctx.bind(name, value, scope, lambda scope: enter(tuple(others), scope))
 
-    return lambda: enter(way.names, way.scope)
+    return lambda: enter(arm.names, arm.scope)
 
 
-# -- carrying values over -------------------------------------------------------------------------
+# -- merging variables ----------------------------------------------------------------------------
 
 
 class _LostError(Exception):
-    """A name that has no value at the end of some way."""
+    """Raised when a variable is unassigned at the end of some branch."""
 
 
-def _carried(body: Body, ways: list[Branch], scope: Scope, flow: Flow, choose: Choose) -> Expr:
-    changed = assigned([statement for way in ways for statement in way.statements])
-    changed += [name for way in ways for name, _ in way.names if name not in changed]
+def _carried(ctx: Body, arms: list[Branch], scope: Scope, flow: Flow, choose: Choose) -> Expr:
+    changed = assigned([statement for arm in arms for statement in arm.statements])
+    changed += [name for arm in arms for name, _ in arm.names if name not in changed]
     used = read(flow.following) | flow.needed
     names = [name for name in changed if name in used]
     while True:
         try:
-            value = choose([_way(body, way, _collecting(flow, names)) for way in ways])
+            value = choose([_way(ctx, arm, _collecting(flow, names)) for arm in arms])
             break
         except _LostError as lost:
             names = [name for name in names if name != lost.args[0]]
-    if body.unit.kinds.empty(value.type):
+    if ctx.unit.kinds.empty(value.type):
         return value
     after = scope.without(name for name in changed if name in scope.names or name in used)
     if not names:
         if isinstance(value, Literal):
             return flow.rest(after)
-        return build.let(body.names.fresh("unused"), value, flow.rest(after))
-    return spread(body, names, value, after, flow.rest)
+        return build.let(ctx.names.fresh("unused"), value, flow.rest(after))
+    return spread(ctx, names, value, after, flow.rest)
 
 
 def _collecting(flow: Flow, names: list[str]) -> Flow:
@@ -103,14 +103,14 @@ def _collecting(flow: Flow, names: list[str]) -> Flow:
         return together(values)
 
     def never(scope: Scope, value: Expr) -> Expr:
-        raise InternalError("a way that does not return returns")
+        raise InternalError("unexpected return in a branch that was analysed as not returning")
 
     needed = flow.needed | frozenset(names)
     return Flow(collect, never, following=flow.following, needed=needed)
 
 
 def together(values: list[Expr]) -> Expr:
-    """Some values as one."""
+    """Pack values into one: a tuple, the single value itself, or a dummy if there are none."""
     if not values:
         return build.YES
     if len(values) == 1:
@@ -118,43 +118,43 @@ def together(values: list[Expr]) -> Expr:
     return MakeTuple(tuple(values), type=TupleType(tuple(value.type for value in values)))
 
 
-def spread(body: Body, names: list[str], value: Expr, scope: Scope, rest: Callable[[Scope], Expr]) -> Expr:
-    """What follows when names stand for the values that were put together."""
+def spread(ctx: Body, names: list[str], value: Expr, scope: Scope, rest: Callable[[Scope], Expr]) -> Expr:
+    """Bind `names` to the components of a packed value, then compile the continuation."""
     if len(names) == 1:
-        return body.bind(names[0], value, scope, rest)
+        return ctx.bind(names[0], value, scope, rest)
     assert isinstance(value.type, TupleType)
-    kinds = value.type.items
-    whole = body.names.fresh("_".join(names) if len(names) == 2 else "changed")
-    local = Local(whole, type=value.type)
+    types = value.type.items
+    packed = ctx.names.fresh("_".join(names) if len(names) == 2 else "changed")
+    local = Local(packed, type=value.type)
 
-    def each(place: int, scope: Scope) -> Expr:
-        if place == len(names):
+    def bind_from(index: int, scope: Scope) -> Expr:
+        if index == len(names):
             return rest(scope)
-        item = Item(local, place, type=kinds[place], at=value.at)
-        return body.bind(names[place], item, scope, lambda scope: each(place + 1, scope))
+        item = Item(local, index, type=types[index], at=value.at)
+        return ctx.bind(names[index], item, scope, lambda scope: bind_from(index + 1, scope))
 
-    return build.let(whole, value, each(0, scope))
+    return build.let(packed, value, bind_from(0, scope))
 
 
-# -- a function for what follows ------------------------------------------------------------------
+# -- lifted continuations -------------------------------------------------------------------------
 
 
 class _Lifted:
-    """What follows a statement, as a function of the names that it uses.
+    """A continuation lifted into a function whose parameters are the variables it uses.
 
-    There is one function for each choice of types that the ways come with.
+    One function is generated for each combination of types with which the branches reach the join point.
     """
 
-    def __init__(self, body: Body, before: Scope, flow: Flow, changed: frozenset[str]):
-        self.body = body
+    def __init__(self, ctx: Body, before: Scope, flow: Flow, changed: frozenset[str]):
+        self.ctx = ctx
         self.before = before
         self.flow = flow
         self.changed = changed
         self.used = read(flow.following) | flow.needed
-        self.made: list[tuple[tuple[str, ...], Function]] = []
+        self.functions: list[tuple[tuple[str, ...], Function]] = []
 
     def rest(self, scope: Scope) -> Expr:
-        """A call with the values that names have at the end of one way."""
+        """Build the call of the lifted continuation from the end of one branch."""
         scope = scope.settled()
         values = {
             name: scope.view(value)
@@ -162,44 +162,51 @@ class _Lifted:
             if name in self.used and isinstance(value, Expr) and not self._is_fixed(name, value)
         }
         names = tuple(values)
-        found = next((made for known, made in self.made if known == names and _fits(made, values)), None)
-        if found is None:
-            found = self._make(scope, values)
-            self.made.append((names, found))
+        function = next(
+            (
+                candidate
+                for parameter_names, candidate in self.functions
+                if parameter_names == names and _fits(candidate, values)
+            ),
+            None,
+        )
+        if function is None:
+            function = self._make(scope, values)
+            self.functions.append((names, function))
         arguments = tuple(
             build.sure(value, parameter.type)
-            for value, parameter in zip(values.values(), found.parameters, strict=True)
+            for value, parameter in zip(values.values(), function.parameters, strict=True)
         )
-        return Call(found.name, arguments, type=found.body.type, at=found.at)
+        return Call(function.name, arguments, type=function.body.type, at=function.at)
 
     def _is_fixed(self, name: str, value: Expr) -> bool:
-        """Whether a name stands for the same known value on every way."""
+        """True if a variable holds the same literal on every branch, and so needs no parameter."""
         return isinstance(value, Literal) and name not in self.changed
 
     def _make(self, scope: Scope, values: dict[str, Expr]) -> Function:
-        body = self.body
+        ctx = self.ctx
         parameters, inner, renamed = [], scope, {}
         for name, value in values.items():
-            kind: FiniteType = INT if isinstance(value.type, IntType) else value.type
-            variable = Variable(body.names.fresh(name), kind)
+            type_: FiniteType = INT if isinstance(value.type, IntType) else value.type
+            variable = Variable(ctx.names.fresh(name), type_)
             parameters.append(variable)
-            inner = inner.binding(name, Local(variable.name, type=kind))
+            inner = inner.binding(name, Local(variable.name, type=type_))
             before = self.before.names.get(name)
             if isinstance(before, Local) and before == value:
                 renamed[before.name] = variable.name
         facts = {
-            path: kinds
-            for where, kinds in self.before.facts.items()
-            if (path := renamed_path(where, renamed)) is not None
+            path: types
+            for original, types in self.before.facts.items()
+            if (path := renamed_path(original, renamed)) is not None
         }
         unused = {n for n, bound in inner.names.items() if isinstance(bound, Expr) and n not in self.used}
         inner = evolve(inner.without(unused), facts=facts)
         value = self.flow.rest(inner)
-        title = f"{body.source.title}, continued"
-        at = body.at(self.flow.following[0])
-        name = body.unit.fresh_name(f"{body.source.function.__name__}_rest")
+        title = f"{ctx.source.title}, continued"
+        at = ctx.at(self.flow.following[0])
+        name = ctx.unit.fresh_name(f"{ctx.source.function.__name__}_rest")
         function = Function(name, tuple(parameters), value, title, at=at)
-        body.unit.functions.append(function)
+        ctx.unit.functions.append(function)
         return function
 
 

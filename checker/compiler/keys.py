@@ -1,8 +1,7 @@
-"""Which keys a map has, where its annotation leaves that open: `Map[int, bool]`.
+"""Infers the key type of a map whose annotation leaves it unbounded, such as `Map[int, bool]`.
 
-A map has a value for every value of its keys' type, so that type needs bounds.  They come from an
-annotation, from the value that goes where the annotation stands, or from the `range` that keys are
-taken from, if its ends are known before the model runs.
+Maps are total, so the key type must be finite. Its bounds come from an annotation, from the value assigned to
+the annotated variable, or from the `range` that supplies the keys, if its limits are compile-time constants.
 """
 
 from __future__ import annotations
@@ -34,76 +33,76 @@ from checker.lang.types import NOTHING, FiniteType, IntType, MapType, TupleType
 
 
 def key_type(
-    body: Body, hint: MapType | None, key: Expr, qualifiers: tuple[Qualifier, ...], node: ast.expr
+    ctx: Body, hint: MapType | None, key: Expr, qualifiers: tuple[Qualifier, ...], node: ast.expr
 ) -> FiniteType:
-    """The type of the keys of a new map; all of its values are keys."""
-    kind = key.type
-    if hint is not None and build.overlap(kind, hint.key) and not unbounded(hint.key):
-        kind = hint.key
-    if unbounded(kind):
-        kind = _known(body, key, qualifiers)
-    if unbounded(kind) or kind == NOTHING:
+    """Infer the bounded key type of a new map, or raise if that is impossible."""
+    type_ = key.type
+    if hint is not None and build.overlap(type_, hint.key) and not unbounded(hint.key):
+        type_ = hint.key
+    if unbounded(type_):
+        type_ = _known(ctx, key, qualifiers)
+    if unbounded(type_) or type_ == NOTHING:
         raise outside(
             "subset/needs-type",
-            "it is not known which keys this map has",
-            "A map has a value for every value of its keys' type, so that type needs bounds.",
+            "cannot infer the keys of this map",
+            "A map has an entry for every value of its key type, so that type needs bounds.",
             "Annotate the variable: m: Map[Annotated[int, Between(0, 2)], bool] = Map(...).",
-            body.at(node),
+            ctx.at(node),
         )
-    return kind
+    return type_
 
 
-def _known(body: Body, value: Expr, qualifiers: tuple[Qualifier, ...]) -> FiniteType:
-    """The type of a value with what is known of its bounds beforehand."""
+def _known(ctx: Body, value: Expr, qualifiers: tuple[Qualifier, ...]) -> FiniteType:
+    """Return the type of a value, with the integer bounds that can be inferred at compile time."""
     match value:
         case Literal(value=int() as number) if isinstance(value.type, IntType):
             return IntType(number, number)
         case MakeTuple(items=items):
-            return TupleType(tuple(_known(body, item, qualifiers) for item in items))
-        case Item(tuple=whole, place=place):
-            found = _known(body, whole, qualifiers)
-            return found.items[place] if isinstance(found, TupleType) else value.type
+            return TupleType(tuple(_known(ctx, item, qualifiers) for item in items))
+        case Item(tuple=operand, place=index):
+            operand_type = _known(ctx, operand, qualifiers)
+            return operand_type.items[index] if isinstance(operand_type, TupleType) else value.type
         case Local(name=name) if unbounded(value.type):
             domain = next((q.domain for q in qualifiers if isinstance(q, For) and q.name == name), None)
-            return value.type if domain is None else _item(body, domain) or value.type
+            return value.type if domain is None else _item(ctx, domain) or value.type
     return value.type
 
 
-def _item(body: Body, domain: Expr) -> FiniteType | None:
-    """The type of what a collection holds, with what is known of its bounds beforehand."""
+def _item(ctx: Body, domain: Expr) -> FiniteType | None:
+    """Return a collection's item type with compile-time bounds, or None if they cannot be inferred."""
     match domain:
         case Range(low=low, high=high, step=step):
-            first, end = _number(body, low), _number(body, high)
-            places = range(first, end, step) if first is not None and end is not None else range(0)
-            return IntType(min(places), max(places)) if places else None
-        case Literal(value=tuple() | frozenset() as values) if all(type(one) is int for one in values):
+            first, end = _number(ctx, low), _number(ctx, high)
+            numbers = range(first, end, step) if first is not None and end is not None else range(0)
+            return IntType(min(numbers), max(numbers)) if numbers else None
+        case Literal(value=tuple() | frozenset() as values) if all(type(value) is int for value in values):
             return IntType(min(values), max(values)) if values else None
         case Comprehension(qualifiers=qualifiers, element=element):
-            return _known(body, element, qualifiers)
+            return _known(ctx, element, qualifiers)
         case MakeSeq(items=items) | MakeSet(items=items):
-            return _hull([_known(body, item, ()) for item in items])
+            return _hull([_known(ctx, item, ()) for item in items])
         case Call(arguments=(), function=name):
-            return _item(body, next(one.body for one in body.unit.functions if one.name == name))
+            return _item(ctx, next(f.body for f in ctx.unit.functions if f.name == name))
     return None
 
 
-def _hull(kinds: list[FiniteType]) -> FiniteType | None:
-    """The least type with the values of several."""
-    if not kinds or len({type(kind) for kind in kinds}) > 1:
+def _hull(types: list[FiniteType]) -> FiniteType | None:
+    """Return the smallest type that includes all the given types and their bounds, or None."""
+    if not types or len({type(type_) for type_ in types}) > 1:
         return None
-    if all(isinstance(kind, TupleType) for kind in kinds):
-        columns = zip(*(kind.items for kind in kinds if isinstance(kind, TupleType)), strict=True)
+    if all(isinstance(type_, TupleType) for type_ in types):
+        columns = zip(*(type_.items for type_ in types if isinstance(type_, TupleType)), strict=True)
         parts = [_hull(list(column)) for column in columns]
-        known = tuple(part for part in parts if part is not None)
-        return TupleType(known) if len(known) == len(parts) else None
-    bounds = [(kind.low, kind.high) for kind in kinds if isinstance(kind, IntType)]
+        hulls = tuple(part for part in parts if part is not None)
+        return TupleType(hulls) if len(hulls) == len(parts) else None
+    bounds = [(type_.low, type_.high) for type_ in types if isinstance(type_, IntType)]
     lows, highs = (
         [low for low, _ in bounds if low is not None],
         [high for _, high in bounds if high is not None],
     )
-    if len(lows) == len(highs) == len(kinds):
+    if len(lows) == len(highs) == len(types):
         return IntType(min(lows), max(highs))
-    return kinds[0] if all(kind == kinds[0] for kind in kinds) else None
+    return types[0] if all(type_ == types[0] for type_ in types) else None
 
 
 _OPERATIONS: dict[str, Callable[[int, int], int]] = {
@@ -113,15 +112,15 @@ _OPERATIONS: dict[str, Callable[[int, int], int]] = {
 }
 
 
-def _number(body: Body, value: Expr) -> int | None:
-    """A number that is known before the model runs."""
+def _number(ctx: Body, value: Expr) -> int | None:
+    """Evaluate an integer expression at compile time, or return None."""
     match value:
         case Literal(value=int() as number):
             return number
         case Constant(name=name):
-            constant = getattr(body.unit.model, name)
+            constant = getattr(ctx.unit.model, name)
             return constant if isinstance(constant, int) else None
         case Arithmetic(operator=operator, left=left, right=right) if operator in _OPERATIONS:
-            low, high = _number(body, left), _number(body, right)
+            low, high = _number(ctx, left), _number(ctx, right)
             return None if low is None or high is None else _OPERATIONS[operator](low, high)
     return None

@@ -1,8 +1,8 @@
-"""The types of annotations and of known values, for one model.
+"""Resolves annotations and compile-time values to IR types, for one model.
 
-An annotation that names type parameters has a type once they are given; one without a type in the
-language (a type parameter of a generic helper, say) has none, and the value that is passed decides.
-Types are interned, so that equal ones are mostly the same object.
+An annotation with type parameters resolves once their arguments are known. Otherwise, as in a generic helper,
+it resolves to None and the type is inferred from the value. Types are interned, so equal types are usually
+identical.
 """
 
 from __future__ import annotations
@@ -39,130 +39,139 @@ from checker.lang.types import (
 from checker.lang.values import Bag, Map, Sort
 
 Given = Mapping[Any, Any]
-"""What type parameters stand for."""
+"""A mapping from type parameters to their arguments."""
 
 OfValue = Callable[[Any], FiniteType]
-"""The type of a value."""
+"""A function that infers the type of a value."""
 
 
 class Kinds:
-    """Types under the constants of one model."""
+    """Resolves, interns and validates types under the constants of one model."""
 
     def __init__(self, resolver: Resolver):
         self._resolver = resolver
-        self._known: dict[Any, FiniteType] = {}
-        self._ours: set[int] = set()  # the ids of what is in `_known`, which keeps them from being used again
-        self._empty: dict[int, tuple[FiniteType, bool]] = {}  # the type keeps its id from being used again
+        self._interned: dict[Any, FiniteType] = {}
+        self._interned_ids: set[int] = set()  # ids of the interned types, which the table keeps alive
+        self._empty: dict[int, tuple[FiniteType, bool]] = {}  # holds the type so that its id is not reused
         self._mixed: dict[int, tuple[FiniteType, bool]] = {}
         self._checked: set[type[Any]] = set()
 
     # -- annotations --
 
-    def of_hint(self, hint: Any, given: Given, place: Place, *, bounded: bool = False) -> FiniteType | None:
-        """The type of an annotation; None where it names type parameters that are not given."""
-        if hint is Any or _is_open(hint := substitute(hint, given)) or _says_little(hint):
+    def of_hint(
+        self, hint: Any, type_arguments: Given, place: Place, *, bounded: bool = False
+    ) -> FiniteType | None:
+        """Resolve an annotation to a type. Return None if it is too general, or has unbound type parameters."""
+        if hint is Any or _is_open(hint := substitute(hint, type_arguments)) or _says_little(hint):
             return None
         if hint is range:
             return SeqType(INT, None, RANGE)
         if get_origin(hint) in (list, set):
-            item = self.of_hint(get_args(hint)[0], given, place)
-            made = SeqType if get_origin(hint) is list else SetType
-            return None if item is None else made(item, None, MUTABLE)
+            item = self.of_hint(get_args(hint)[0], type_arguments, place)
+            cls = SeqType if get_origin(hint) is list else SetType
+            return None if item is None else cls(item, None, MUTABLE)
         if get_origin(hint) is dict:
-            parts = [self.of_hint(part, given, place) for part in get_args(hint)]
-            known = tuple(part for part in parts if part is not None)
-            return SeqType(TupleType(known), None, DICT) if len(known) == len(parts) else None
+            parts = [self.of_hint(part, type_arguments, place) for part in get_args(hint)]
+            resolved = tuple(part for part in parts if part is not None)
+            return SeqType(TupleType(resolved), None, DICT) if len(resolved) == len(parts) else None
         try:
             return self.interned(self._resolver.resolve(hint, place, bounded=bounded))
         except SpecError as error:
-            told = error.problem
-            if not bounded and told.code == "type/unbounded-int":
+            problem = error.problem
+            if not bounded and problem.code == "type/unbounded-int":
                 return self._open_map(hint, place)
-            raise outside("subset/annotation", told.what, told.why, told.instead, told.at) from error
+            raise outside(
+                "subset/annotation", problem.what, problem.why, problem.instead, problem.at
+            ) from error
 
     def _open_map(self, hint: Any, place: Place) -> FiniteType | None:
-        """`Map[int, bool]`, whose keys are left open; None where such a map is part of something else."""
+        """Resolve a map annotation with unbounded keys, such as `Map[int, bool]`. Return None for a non-map."""
         if get_origin(hint) is not Map:
             return None
         key, value = get_args(hint)
-        found = self.of_hint(value, {}, place)
+        value_type = self.of_hint(value, {}, place)
         keys = self._resolver.resolve(key, place, bounded=False)
-        return None if found is None else self.interned(MapType(keys, found))
+        return None if value_type is None else self.interned(MapType(keys, value_type))
 
     def of_class(self, cls: Any, place: Place) -> FiniteType:
-        """The type of a class without type parameters."""
+        """Return the type of a non-generic class."""
         return self.interned(self._resolver.resolve(cls, place, bounded=False))
 
     # -- interning --
 
-    def interned(self, kind: FiniteType) -> FiniteType:
-        """The one object that stands for all types equal to this one."""
-        if id(kind) in self._ours:
-            return kind
-        match kind:
+    def interned(self, type_: FiniteType) -> FiniteType:
+        """Return the canonical object for a type."""
+        if id(type_) in self._interned_ids:
+            return type_
+        match type_:
             case RecordType(cls=cls, fields=fields):
                 self.check_record(cls)
-                fields = tuple((name, self.interned(of)) for name, of in fields)
-                made: FiniteType = RecordType(cls, fields)
-                return self._one((cls, *(id(of) for _, of in fields)), made)
+                fields = tuple((name, self.interned(component)) for name, component in fields)
+                canonical: FiniteType = RecordType(cls, fields)
+                return self._one((cls, *(id(component) for _, component in fields)), canonical)
             case UnionType(options=parts):
-                parts = tuple(self.interned(of) for of in parts)
+                parts = tuple(self.interned(component) for component in parts)
                 return self._one((UnionType, *map(id, parts)), UnionType(parts))
             case TupleType(items=parts):
-                parts = tuple(self.interned(of) for of in parts)
+                parts = tuple(self.interned(component) for component in parts)
                 return self._one((TupleType, *map(id, parts)), TupleType(parts))
             case SeqType() | SetType() | BagType():
-                item = self.interned(kind.item)
-                made = attrs.evolve(kind, item=item)
+                item = self.interned(type_.item)
+                canonical = attrs.evolve(type_, item=item)
                 bounds = tuple(
-                    getattr(kind, name, None) for name in ("limit", "capacity", "max_count", "text")
+                    getattr(type_, name, None) for name in ("limit", "capacity", "max_count", "text")
                 )
-                return self._one((type(kind), id(item), *bounds), made)
+                return self._one((type(type_), id(item), *bounds), canonical)
             case MapType():
-                key, value = self.interned(kind.key), self.interned(kind.value)
+                key, value = self.interned(type_.key), self.interned(type_.value)
                 return self._one((MapType, id(key), id(value)), MapType(key, value))
             case EnumType(cls=cls):
                 self.check_enum(cls)
-        return self._one((type(kind), kind, getattr(kind, "text", "")), kind)  # each bound keeps its own text
+        return self._one(
+            (type(type_), type_, getattr(type_, "text", "")), type_
+        )  # keep each bound's source text
 
-    def _one(self, key: tuple[Any, ...], made: FiniteType) -> FiniteType:
-        found = self._known.setdefault(key, made)
-        self._ours.add(id(found))
-        return found
+    def _one(self, key: tuple[Any, ...], candidate: FiniteType) -> FiniteType:
+        canonical = self._interned.setdefault(key, candidate)
+        self._interned_ids.add(id(canonical))
+        return canonical
 
-    # -- questions --
+    # -- queries --
 
-    def empty(self, kind: FiniteType) -> bool:
-        """Whether a type has no value, so that code for it is never run."""
-        match kind:
+    def empty(self, type_: FiniteType) -> bool:
+        """True if a type has no values, so that code which handles it is unreachable."""
+        match type_:
             case UnionType(options=parts):
                 return all(self.empty(part) for part in parts)
             case TupleType(items=parts):
                 return any(self.empty(part) for part in parts)
             case RecordType(fields=fields):
-                known = self._empty.get(id(kind))
-                if known is None:
-                    known = self._empty[id(kind)] = (kind, any(self.empty(of) for _, of in fields))
-                return known[1]
+                entry = self._empty.get(id(type_))
+                if entry is None:
+                    entry = self._empty[id(type_)] = (
+                        type_,
+                        any(self.empty(field_type) for _, field_type in fields),
+                    )
+                return entry[1]
             case _:
                 return False
 
-    def mixed(self, kind: FiniteType) -> bool:
-        """Whether a type holds a union of truth values and numbers."""
-        known = self._mixed.get(id(kind))
-        if known is None:
-            known = self._mixed[id(kind)] = (kind, self._is_mixed(kind))
-        return known[1]
+    def mixed(self, type_: FiniteType) -> bool:
+        """True if a type contains a union of bool and int."""
+        entry = self._mixed.get(id(type_))
+        if entry is None:
+            entry = self._mixed[id(type_)] = (type_, self._is_mixed(type_))
+        return entry[1]
 
-    def _is_mixed(self, kind: FiniteType) -> bool:
-        match kind:
+    def _is_mixed(self, type_: FiniteType) -> bool:
+        match type_:
             case UnionType(options=parts):
                 classes = {type(part) for part in parts}
                 return {BoolType, IntType} <= classes or any(map(self.mixed, parts))
             case TupleType(items=parts):
                 return any(map(self.mixed, parts))
             case RecordType(fields=fields):
-                return any(self.mixed(of) for _, of in fields)
+                return any(self.mixed(field_type) for _, field_type in fields)
             case SeqType(item=item) | SetType(item=item) | BagType(item=item):
                 return self.mixed(item)
             case MapType(key=key, value=value):
@@ -171,7 +180,7 @@ class Kinds:
                 return False
 
     def check_record(self, cls: type[Any]) -> None:
-        """Refuse a record class whose constructor or comparison does more than its fields say."""
+        """Reject a record class that customises construction, comparison or attribute access."""
         if cls in self._checked:
             return
         self._checked.add(cls)
@@ -180,8 +189,8 @@ class Kinds:
             raise outside(
                 "subset/record",
                 f"the record `{cls.__name__}` defines `{special}`",
-                "The compiler takes a record for its fields: two are equal when all fields are.",
-                "Leave it out, and write a method or a function that is called by its name.",
+                "The compiler treats a record as plain data: two records are equal if all their fields are.",
+                "Remove it, and write an ordinary method or function instead.",
                 source.at_class(cls),
             )
         for attribute in attrs.fields(cls):
@@ -189,20 +198,20 @@ class Kinds:
                 raise outside(
                     "subset/record",
                     f"field `{attribute.name}` of `{cls.__name__}` has a converter, a validator or a key",
-                    "The compiler takes a record for its fields, as they were given.",
-                    "Leave it out: bounds in the annotation are checked in every state.",
+                    "The compiler treats a record as plain data, and stores and compares its fields unchanged.",
+                    "Remove it: bounds in the annotation are checked in every state.",
                     source.at_field(cls, attribute.name),
                 )
 
     def check_enum(self, cls: type[Enum]) -> None:
-        """Refuse an Enum whose members are equal to something else."""
-        own = cls.__mro__[: cls.__mro__.index(Enum)]
-        mixed: Any = getattr(cls, "_member_type_", object)
-        if mixed is not object or any(name in vars(o) for o in own for name in ("__eq__", "__bool__")):
+        """Reject an Enum that has a mixin type, or that overrides equality or truthiness."""
+        bases = cls.__mro__[: cls.__mro__.index(Enum)]
+        mixin: Any = getattr(cls, "_member_type_", object)
+        if mixin is not object or any(name in vars(o) for o in bases for name in ("__eq__", "__bool__")):
             raise outside(
                 "subset/value",
-                f"the members of `{cls.__name__}` are more than names",
-                "The compiler takes a member of an Enum to be equal to itself alone, and to be true.",
+                f"`{cls.__name__}` is not a plain Enum",
+                "The compiler assumes that an Enum member is truthy and equal only to itself.",
                 "Derive from Enum alone, and write a function from members to numbers.",
                 source.at_class(cls),
             )
@@ -210,11 +219,11 @@ class Kinds:
     # -- values --
 
     def of_value(self, value: Any, at: Location | None, *, identities: bool = False) -> FiniteType:
-        """The type of a value that the source names: a number, a member of an Enum, a record, …
+        """Infer the type of a compile-time value, such as a number, an Enum member or a record.
 
-        With `identities` it may be, or hold, members of sorts.
+        The value may contain identities of sorts only if `identities` is set.
         """
-        inner = partial(self.of_value, at=at, identities=identities)
+        infer = partial(self.of_value, at=at, identities=identities)
         match value:
             case bool():
                 return BoolType()
@@ -225,25 +234,25 @@ class Kinds:
             case int():
                 return INT
             case tuple():
-                return TupleType(tuple(map(inner, value)))
+                return TupleType(tuple(map(infer, value)))
             case frozenset():
-                return SetType(joined(tuple(map(inner, value))))
+                return SetType(joined(tuple(map(infer, value))))
             case Bag():
-                return BagType(joined(tuple(map(inner, value))), None, None)
+                return BagType(joined(tuple(map(infer, value))), None, None)
             case Map():
-                return self._map(value, inner, at)
+                return self._map(value, infer, at)
             case Sort() if identities:
                 return self.of_class(type(value), Place(f"the sort `{type(value).__name__}`", lambda: at))
             case Sort():
                 raise outside(
                     "subset/identity",
                     f"this names one member of the sort `{type(value).__name__}`",
-                    "Identities are exchangeable: a model that singles one out is not symmetric.",
+                    "Identities are interchangeable: a model that singles one out is not symmetric.",
                     "Let a parameter of an action choose one, or keep it in the state.",
                     at,
                 )
         if attrs.has(type(value)):
-            return self._record(value, inner, at)
+            return self._record(value, infer, at)
         raise outside(
             "subset/value",
             f"`{_short(value)}` is of the Python type `{type(value).__name__}`, which is not in the language",
@@ -252,27 +261,27 @@ class Kinds:
             at,
         )
 
-    def _map(self, value: Map[Any, Any], inner: OfValue, at: Location | None) -> FiniteType:
-        keys = joined(tuple(map(inner, value)))
+    def _map(self, value: Map[Any, Any], infer: OfValue, at: Location | None) -> FiniteType:
+        keys = joined(tuple(map(infer, value)))
         if isinstance(keys, IntType):
             keys = IntType(min(value), max(value))
-        kind = MapType(keys, joined(tuple(map(inner, value.values()))))
-        if kind.key.count() != len(value):
+        type_ = MapType(keys, joined(tuple(map(infer, value.values()))))
+        if type_.key.count() != len(value):
             raise outside(
                 "subset/value",
-                "this map does not have every value of its keys' type as a key",
+                "this map lacks an entry for some values of its key type",
                 "Maps are total.",
                 "Add the keys that are missing.",
                 at,
             )
-        return kind
+        return type_
 
-    def _record(self, value: Any, inner: OfValue, at: Location | None) -> FiniteType:
+    def _record(self, value: Any, infer: OfValue, at: Location | None) -> FiniteType:
         cls = type(value)
         self.check_record(cls)
         if not getattr(cls, "__parameters__", ()):
             return self.of_class(cls, Place(f"the record `{cls.__name__}`", lambda: at))
-        fields = tuple((a.name, inner(getattr(value, a.name))) for a in attrs.fields(cls))
+        fields = tuple((a.name, infer(getattr(value, a.name))) for a in attrs.fields(cls))
         return RecordType(cls, fields)
 
 
@@ -281,24 +290,26 @@ _SPECIAL = ("__attrs_post_init__", "__eq__", "__hash__", "__getattribute__", "__
 
 
 def _defines(cls: type[Any], name: str) -> bool:
-    """Whether a class, or a base of it, defines a method itself, and attrs did not make it."""
+    """True if a class or one of its bases has a hand-written method of this name, not one generated by attrs."""
     for owner in cls.__mro__:
-        found = vars(owner).get(name)
-        if found is not None:
-            code = getattr(found, "__code__", None)
+        method = vars(owner).get(name)
+        if method is not None:
+            code = getattr(method, "__code__", None)
             return code is not None and not code.co_filename.startswith("<attrs generated")
     return False
 
 
 def _is_open(hint: Any) -> bool:
-    """Whether an annotation names a type parameter."""
+    """True if an annotation contains a type parameter."""
     return isinstance(hint, TypeVar) or any(_is_open(part) for part in get_args(hint))
 
 
 def _says_little(hint: Any) -> bool:
-    """Whether an annotation only says what can be done with a value: `Iterable[Node]`."""
+    """True if an annotation is an abstract interface, such as `Iterable[Node]`."""
     origin = get_origin(hint) or hint
-    if origin in (Annotated, Union) or not isinstance(origin, type):  # classes of `typing` in some versions
+    if origin in (Annotated, Union) or not isinstance(
+        origin, type
+    ):  # these are classes in some Python versions
         return False
     return origin.__module__ in ("collections.abc", "typing")
 

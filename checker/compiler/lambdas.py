@@ -1,4 +1,4 @@
-"""Lambdas as definitions, so that the compiler reads them like any function."""
+"""Converts lambdas to function definitions, so that they compile like any other function."""
 
 from __future__ import annotations
 
@@ -14,39 +14,41 @@ from checker.lang.errors import Location
 
 
 def lambda_definition(function: FunctionType, at: Location | None = None) -> tuple[str, ast.FunctionDef]:
-    """The file of a lambda, and a definition that returns what it computes; `at` is the place that uses it."""
+    """Return a lambda's file and an equivalent `def`. `at` is the location of its use, for errors."""
     linecache.checkcache(function.__code__.co_filename)
-    found = places.lambda_node(function)
-    if found is None or not _is_read(function.__code__):
+    located = places.lambda_node(function)
+    if located is None or not _is_read(function.__code__):
         raise outside(
             "subset/no-source",
-            "the source of a lambda cannot be read, or several on one line could be meant",
-            "The compiler reads lambdas from the file that they are written in, as it was when Python read it.",
-            "Write a method of the model, or `def`, in a file; and run again if the file has changed since.",
-            at if found is None or at is not None else places.at_node(found[0], found[1]),
+            "the source of a lambda cannot be read, or is ambiguous because its line has several lambdas",
+            "The compiler reads a lambda from its source file, which must not have changed since Python loaded it.",
+            "Use a model method or a `def` in a file. If the file has changed, run the command again.",
+            at if located is None or at is not None else places.at_node(located[0], located[1]),
         )
-    file, node = found
+    file, node = located
     result = ast.copy_location(ast.Return(node.body), node.body)
-    made = ast.parse("def lambda_(): pass").body[0]  # the fields of a FunctionDef differ between versions
-    assert isinstance(made, ast.FunctionDef)
-    made.args, made.body = node.args, [result]
-    return file, ast.copy_location(made, node)
+    definition = ast.parse("def lambda_(): pass").body[
+        0
+    ]  # the fields of a FunctionDef differ between versions
+    assert isinstance(definition, ast.FunctionDef)
+    definition.args, definition.body = node.args, [result]
+    return file, ast.copy_location(definition, node)
 
 
 def _is_read(code: CodeType) -> bool:
-    """Whether the file of a lambda is still the one that Python runs."""
+    """True if the source file still compiles to the lambda that Python is running."""
     tree = places.module_tree(code.co_filename)
     if tree is None:
         return False
-    here = [*code.co_positions()]
+    positions = [*code.co_positions()]
     return any(
-        other == code and [*other.co_positions()] == here for other in _lambdas(tree, code.co_filename)
+        other == code and [*other.co_positions()] == positions for other in _lambdas(tree, code.co_filename)
     )
 
 
 @lru_cache(maxsize=64)
 def _lambdas(tree: ast.Module, file: str) -> tuple[CodeType, ...]:
-    """What Python makes of every lambda of a file."""
+    """Compile a module and return the code objects of all its lambdas."""
     compiled = compile(tree, file, "exec", dont_inherit=True)
     return tuple(code for code in _inside(compiled) if code.co_name == "<lambda>")
 

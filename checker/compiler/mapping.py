@@ -1,7 +1,7 @@
-"""A refinement mapping as a function of the IR, compiled with what it calls.
+"""Compiles a refinement mapping, and the functions it calls, to the IR.
 
-Its result is a state of the abstract model, at the very type that it has there.  Bounds of its parts may
-name constants that the abstract model alone has, so those count here too.
+The mapping returns a state with exactly the abstract model's state type. The bounds in that type may refer to
+constants of the abstract model, so annotations are resolved against the constants of both models.
 """
 
 from __future__ import annotations
@@ -39,9 +39,9 @@ from checker.lang.types import (
 def compile_mapping(
     declaration: Declaration, function: Callable[..., Any], abstract: Declaration
 ) -> tuple[Function, tuple[Function, ...], tuple[str, ...]]:
-    """The mapping, the functions that it leads to, and the files they were read from.
+    """Compile a refinement mapping. Return it with the functions it calls and their source files.
 
-    Raises SpecError `subset/...` for what the compiler does not read.
+    Raises SpecError `subset/...` if the mapping uses Python that the compiler does not support.
     """
     try:
         return _compiled(declaration, function, abstract)
@@ -60,59 +60,61 @@ def _compiled(
     unit = compiler.unit
     unit.kinds = Kinds(_both(declaration, abstract))
     compiler.state = unit.kinds.interned(declaration.state)  # type: ignore[assignment]
-    body, names = compiler._begun(function, unit.kinds.interned(abstract.state))
-    bound: dict[str, Bound] = {names[0]: SELF, names[1]: Local(names[1], type=compiler.state)}
+    ctx, names = compiler._begun(function, unit.kinds.interned(abstract.state))
+    bindings: dict[str, Bound] = {names[0]: SELF, names[1]: Local(names[1], type=compiler.state)}
     at = places.at_function(function)
-    value = unit.finished(whole(body, Scope(bound), at), names[1:])
-    made = Function(
+    value = unit.finished(whole(ctx, Scope(bindings), at), names[1:])
+    mapping = Function(
         function.__name__, (Variable(names[1], declaration.state),), value, function.__name__, at=at
     )
-    found = reachable_functions([value], unit.functions)
-    for one in (made, *found):
-        _keys_are_kept(one, at)
-    return made, found, tuple(unit.files)
+    callees = reachable_functions([value], unit.functions)
+    for definition in (mapping, *callees):
+        _keys_are_kept(definition, at)
+    return mapping, callees, tuple(unit.files)
 
 
 def _both(declaration: Declaration, abstract: Declaration) -> Resolver:
-    """What resolves annotations under the constants of both models; those of the concrete one come first."""
-    here, there = constants_of(declaration.model), constants_of(abstract.model)
+    """Return a resolver for the constants of both models. The concrete model's take precedence."""
+    concrete_constants, abstract_constants = constants_of(declaration.model), constants_of(abstract.model)
     sizes = {
-        **sort_sizes(type(abstract.model), there),
-        **sort_sizes(type(declaration.model), here),
+        **sort_sizes(type(abstract.model), abstract_constants),
+        **sort_sizes(type(declaration.model), concrete_constants),
     }
-    return Resolver(declaration.name, {**there, **here}, sizes)
+    return Resolver(declaration.name, {**abstract_constants, **concrete_constants}, sizes)
 
 
 def _keys_are_kept(function: Function, at: Any) -> None:
-    """Refuse a map that would have other keys in the abstract model: it is total there too."""
+    """Reject a map whose key type differs in the abstract model, where it must also be total."""
     for node in everything(function.body):
         if isinstance(node, Coerce) and not _same_keys(node.value.type, node.type):
             raise outside(
                 "subset/refinement",
-                f"a map in `{function.title}` has other keys than it has in the abstract model",
-                "Under the constants of the two models its keys have different bounds.",
-                "Give the abstract model constants with which they are the same.",
+                f"a map in `{function.title}` has different keys in the abstract model",
+                "The constants of the two models give its key type different bounds.",
+                "Give the abstract model constants that make the bounds equal.",
                 node.at or at,
             )
 
 
-def _same_keys(here: FiniteType, there: FiniteType) -> bool:
-    """Whether maps have the same keys at both of two types, of which one fits the other."""
-    match here, there:
+def _same_keys(source: FiniteType, target: FiniteType) -> bool:
+    """True if corresponding maps in a type and its supertype have the same key types."""
+    match source, target:
         case MapType(), MapType():
-            return here.key == there.key and _same_keys(here.value, there.value)
+            return source.key == target.key and _same_keys(source.value, target.value)
         case RecordType(), RecordType():
-            pairs: Iterable[tuple[Any, Any]] = zip(here.fields, there.fields, strict=False)
+            pairs: Iterable[tuple[Any, Any]] = zip(source.fields, target.fields, strict=False)
             return all(_same_keys(a, b) for (_, a), (_, b) in pairs)
         case (SeqType(), SeqType()) | (SetType(), SetType()) | (BagType(), BagType()):
-            return _same_keys(here.item, there.item)  # type: ignore[union-attr]
+            return _same_keys(source.item, target.item)  # type: ignore[union-attr]
         case TupleType(), TupleType():
-            return all(_same_keys(a, b) for a, b in zip(here.items, there.items, strict=False))
+            return all(_same_keys(a, b) for a, b in zip(source.items, target.items, strict=False))
         case UnionType(), _:
-            return all(_same_keys(one, there) for one in here.options)
+            return all(_same_keys(option, target) for option in source.options)
         case _, UnionType():
-            classes = getattr(here, "cls", type(here))
-            alike = [one for one in there.options if getattr(one, "cls", type(one)) is classes]
-            return not alike or any(_same_keys(here, one) for one in alike)
+            classes = getattr(source, "cls", type(source))
+            matching = [
+                option for option in target.options if getattr(option, "cls", type(option)) is classes
+            ]
+            return not matching or any(_same_keys(source, option) for option in matching)
         case _:
             return True

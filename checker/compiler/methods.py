@@ -1,4 +1,4 @@
-"""Methods of maps, bags, sets and sequences."""
+"""Compiles method calls on maps, bags, sets and sequences."""
 
 from __future__ import annotations
 
@@ -56,105 +56,109 @@ Method = Callable[[Body, Expr, ast.Call, Scope, FiniteType | None], Expr]
 
 
 def method(
-    body: Body, owner: Expr, node: ast.Call, function: ast.Attribute, scope: Scope, wanted: FiniteType | None
+    ctx: Body, owner: Expr, node: ast.Call, function: ast.Attribute, scope: Scope, expected: FiniteType | None
 ) -> Expr:
-    """A method of a value that is no record."""
+    """Compile a method call on a built-in collection."""
     if owner.type == NOTHING:
         return owner
     handler = METHODS.get((type(owner.type), function.attr))
-    require(owner.type, body.at(node), MUTABLE, RANGE)
+    require(owner.type, ctx.at(node), MUTABLE, RANGE)
     if handler is None:
-        known = [name for kind, name in METHODS if any(type(k) is kind for k in options(owner.type))]
-        raise unknown_method(function.attr, owner.type, known, body.at(function))
-    return handler(body, owner, node, scope, wanted)
+        candidates = [name for type_, name in METHODS if any(type(k) is type_ for k in options(owner.type))]
+        raise unknown_method(function.attr, owner.type, candidates, ctx.at(function))
+    return handler(ctx, owner, node, scope, expected)
 
 
 # -- maps -----------------------------------------------------------------------------------------
 
 
-def _get(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`m.get(key, default)`."""
-    arguments(body, node, 2, 2)
+def _get(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `m.get(key, default)`."""
+    arguments(ctx, node, 2, 2)
     assert isinstance(owner.type, MapType)
-    kind = owner.type
-    key = scope.view(body.expr(node.args[0], scope, kind.key))
-    default = scope.view(body.expr(node.args[1], scope, kind.value))
-    at = body.at(node)
+    type_ = owner.type
+    key = scope.view(ctx.expr(node.args[0], scope, type_.key))
+    default = scope.view(ctx.expr(node.args[1], scope, type_.value))
+    at = ctx.at(node)
 
-    def choose(map_: Expr) -> Callable[[Expr], Expr]:
-        def chosen(one: Expr) -> Expr:
-            found = build.coerced(one, kind.key)
-            if found is None:
+    def lookup_in(map_: Expr) -> Callable[[Expr], Expr]:
+        def lookup(option: Expr) -> Expr:
+            coerced = build.coerced(option, type_.key)
+            if coerced is None:
                 return default
-            there = Member(found, map_, type=BOOL, at=at)
-            return build.condition(there, Get(map_, found, type=kind.value, at=at), default, at)
+            is_present = Member(coerced, map_, type=BOOL, at=at)
+            return build.condition(is_present, Get(map_, coerced, type=type_.value, at=at), default, at)
 
-        return chosen
+        return lookup
 
-    return body.named(
-        owner, "map", lambda map_: body.named(key, "key", lambda k: body.each_option(k, scope, choose(map_)))
+    return ctx.named(
+        owner,
+        "map",
+        lambda map_: ctx.named(key, "key", lambda k: ctx.each_option(k, scope, lookup_in(map_))),
     )
 
 
-def _set(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 2, 2)
+def _set(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 2, 2)
     assert isinstance(owner.type, MapType)
-    return put(body, owner, key_of(body, node.args[0], owner.type.key, scope), node.args[1], scope)
+    return put(ctx, owner, key_of(ctx, node.args[0], owner.type.key, scope), node.args[1], scope)
 
 
-def _update(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
-    return updated(body, owner, node.args[0], scope)
+def _update(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
+    return updated(ctx, owner, node.args[0], scope)
 
 
-def _map(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`m.map(lambda value: ...)`."""
-    arguments(body, node, 1, 1)
+def _map(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `m.map(lambda value: ...)`."""
+    arguments(ctx, node, 1, 1)
     change = node.args[0]
     if not isinstance(change, ast.Lambda) or len(change.args.args) != 1:
-        raise outside("subset/call", "map takes a lambda of one parameter", "The compiler reads what it computes.",
-                      "Write m.map(lambda value: ...).", body.at(change))  # fmt: skip
+        raise outside("subset/call", "map takes a lambda of one parameter", "The compiler inlines the body of the lambda.",
+                      "Write m.map(lambda value: ...).", ctx.at(change))  # fmt: skip
     assert isinstance(owner.type, MapType)
-    at = body.at(node)
+    at = ctx.at(node)
 
-    def changed(map_: Expr) -> Expr:
+    def map_values(map_: Expr) -> Expr:
         assert isinstance(owner.type, MapType)
-        key = Local(body.names.fresh("key"), type=owner.type.key, at=at)
+        key = Local(ctx.names.fresh("key"), type=owner.type.key, at=at)
         value = Get(map_, key, type=owner.type.value, at=at)
         name = change.args.args[0].arg
-        hint = next((k.value for k in options(wanted) if isinstance(k, MapType)), None) if wanted else None
+        hint = (
+            next((k.value for k in options(expected) if isinstance(k, MapType)), None) if expected else None
+        )
         inner = scope.inner()
 
-        def made(local: Expr) -> Expr:
-            found = inner.binding(name, local)
-            result = found.view(body.expr(change.body, found, hint))
+        def apply_lambda(local: Expr) -> Expr:
+            lambda_scope = inner.binding(name, local)
+            result = lambda_scope.view(ctx.expr(change.body, lambda_scope, hint))
             return result if hint is None else build.coerced(result, hint) or result
 
-        element = body.named(value, name, made)
-        kind = MapType(owner.type.key, element.type)
-        return MapComprehension((For(key.name, map_),), key, element, type=kind, at=at)
+        element = ctx.named(value, name, apply_lambda)
+        type_ = MapType(owner.type.key, element.type)
+        return MapComprehension((For(key.name, map_),), key, element, type=type_, at=at)
 
-    return body.named(owner, "map", changed)
+    return ctx.named(owner, "map", map_values)
 
 
-def _keys(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 0, 0)
+def _keys(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 0, 0)
     assert isinstance(owner.type, MapType)
-    return Keys(owner, type=SetType(owner.type.key), at=body.at(node))
+    return Keys(owner, type=SetType(owner.type.key), at=ctx.at(node))
 
 
-def _view(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`items()`, `values()`, `pairs()`, `elements()` where a value is needed: all of them, one by one."""
-    arguments(body, node, 0, 0)
+def _view(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `items()`, `values()`, `pairs()` or `elements()`, used as a value, to a sequence."""
+    arguments(ctx, node, 0, 0)
     assert isinstance(node.func, ast.Attribute)
     name = node.func.attr
-    found = collected(body, domain(body, node, scope), SeqType, node)
-    return evolve(found, type=flavoured(found.type, {"items": ITEMS, "values": VIEW}.get(name, ONCE)))
+    items = collected(ctx, domain(ctx, node, scope), SeqType, node)
+    return evolve(items, type=flavoured(items.type, {"items": ITEMS, "values": VIEW}.get(name, ONCE)))
 
 
-def _same_keys(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
-    other = body.expr(node.args[0], scope)
+def _same_keys(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
+    other = ctx.expr(node.args[0], scope)
     assert isinstance(owner.type, MapType)
     return build.YES if isinstance(other.type, MapType) and other.type.key == owner.type.key else build.NO
 
@@ -162,92 +166,92 @@ def _same_keys(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: Fi
 # -- bags -----------------------------------------------------------------------------------------
 
 
-def _copies(which: type[BagAdd] | type[BagRemove]) -> Method:
-    def compiled(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-        named = arguments(body, node, 1, 2, "copies")
+def _copies(node_class: type[BagAdd] | type[BagRemove]) -> Method:
+    def handler(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+        keywords = arguments(ctx, node, 1, 2, "copies")
         assert isinstance(owner.type, BagType)
-        written = node.args[1] if len(node.args) > 1 else named.get("copies")
-        copies = body.integer(written, scope) if written is not None else build.number(1)
-        item = body.expr(node.args[0], scope, owner.type.item)
+        copies_node = node.args[1] if len(node.args) > 1 else keywords.get("copies")
+        copies = ctx.integer(copies_node, scope) if copies_node is not None else build.number(1)
+        item = ctx.expr(node.args[0], scope, owner.type.item)
         bag = owner
         if owner.type.item == NOTHING:
             bag = build.sure(owner, BagType(item.type, None, None))
         assert isinstance(bag.type, BagType)
-        member = body.fitted(item, scope, bag.type.item, body.at(node.args[0]))
-        return which(bag, member, copies, type=bag.type, at=body.at(node))
+        member = ctx.fitted(item, scope, bag.type.item, ctx.at(node.args[0]))
+        return node_class(bag, member, copies, type=bag.type, at=ctx.at(node))
 
-    return compiled
-
-
-def _total(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 0, 0)
-    return Total(owner, type=INT, at=body.at(node))
+    return handler
 
 
-def _support(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 0, 0)
+def _total(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 0, 0)
+    return Total(owner, type=INT, at=ctx.at(node))
+
+
+def _support(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 0, 0)
     assert isinstance(owner.type, BagType)
-    return Support(owner, type=SetType(owner.type.item), at=body.at(node))
+    return Support(owner, type=SetType(owner.type.item), at=ctx.at(node))
 
 
 # -- sets -----------------------------------------------------------------------------------------
 
 
 def _combined(symbol: Any) -> Method:
-    def compiled(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
+    def handler(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
         assert isinstance(owner.type, SetType)
-        arguments(body, node, 0, 99)
-        found = owner
+        arguments(ctx, node, 0, 99)
+        result = owner
         for argument in node.args:
-            other = as_set(body, argument, scope, None, argument)
-            found = set_operation(body, symbol, found, other, node)
-        return found
+            other = as_set(ctx, argument, scope, None, argument)
+            result = set_operation(ctx, symbol, result, other, node)
+        return result
 
-    return compiled
+    return handler
 
 
 def _related(*, reverse: bool) -> Method:
-    def compiled(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-        arguments(body, node, 1, 1)
-        other = as_set(body, node.args[0], scope, None, node.args[0])
-        kind = body.join([owner.type, other.type], body.at(node))
-        left, right = build.sure(owner, kind), build.sure(other, kind)
+    def handler(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+        arguments(ctx, node, 1, 1)
+        other = as_set(ctx, node.args[0], scope, None, node.args[0])
+        type_ = ctx.join([owner.type, other.type], ctx.at(node))
+        left, right = build.sure(owner, type_), build.sure(other, type_)
         if reverse:
             left, right = right, left
-        return Subset(left, right, False, type=BOOL, at=body.at(node))
+        return Subset(left, right, False, type=BOOL, at=ctx.at(node))
 
-    return compiled
-
-
-def _disjoint(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 1, 1)
-    other = as_set(body, node.args[0], scope, None, node.args[0])
-    both = set_operation(body, "&", owner, other, node)
-    return Equal(Length(both, type=INT), build.number(0), type=BOOL, at=body.at(node))
+    return handler
 
 
-def _itself(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    arguments(body, node, 0, 0)
+def _disjoint(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 1, 1)
+    other = as_set(ctx, node.args[0], scope, None, node.args[0])
+    intersection = set_operation(ctx, "&", owner, other, node)
+    return Equal(Length(intersection, type=INT), build.number(0), type=BOOL, at=ctx.at(node))
+
+
+def _itself(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    arguments(ctx, node, 0, 0)
     return owner
 
 
 # -- sequences ------------------------------------------------------------------------------------
 
 
-def _count(body: Body, owner: Expr, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`s.count(x)`."""
-    arguments(body, node, 1, 1)
+def _count(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `s.count(x)`."""
+    arguments(ctx, node, 1, 1)
     sequence = as_sequence(owner)
     assert isinstance(sequence.type, SeqType)
-    kind = sequence.type.item
+    type_ = sequence.type.item
 
-    def counted(value: Expr) -> Expr:
-        item = Local(body.names.fresh("item"), type=kind, at=body.at(node))
-        test = equality(body, item, value, scope, node)
+    def count_matches(value: Expr) -> Expr:
+        item = Local(ctx.names.fresh("item"), type=type_, at=ctx.at(node))
+        test = equality(ctx, item, value, scope, node)
         qualifiers = (For(item.name, sequence), Where(test))
-        return Aggregate("count", qualifiers, None, type=INT, at=body.at(node))
+        return Aggregate("count", qualifiers, None, type=INT, at=ctx.at(node))
 
-    return body.named(body.expr(node.args[0], scope, kind), "value", counted)
+    return ctx.named(ctx.expr(node.args[0], scope, type_), "value", count_matches)
 
 
 METHODS: dict[tuple[type[Any], str], Method] = {
@@ -277,4 +281,4 @@ METHODS: dict[tuple[type[Any], str], Method] = {
     (SeqType, "count"): _count,
     (TupleType, "count"): _count,
 }
-"""What is known of each kind of value, by the name of the method."""
+"""The handler for each supported method, keyed by the receiver's type class and the method name."""

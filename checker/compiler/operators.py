@@ -1,4 +1,4 @@
-"""Operators between values: arithmetic, and those of sets, sequences and bags; and the signs before one."""
+"""Compiles unary and binary operators on integers, sets, sequences and bags."""
 
 from __future__ import annotations
 
@@ -48,33 +48,33 @@ _NUMBER = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "//", ast.Mo
 _SET: dict[type[ast.operator], str] = {ast.BitOr: "|", ast.BitAnd: "&", ast.Sub: "-", ast.BitXor: "^"}
 
 
-def binary(body: Body, node: ast.BinOp, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """An operator between two values."""
-    left = scope.view(body.expr(node.left, scope, wanted))
-    hint = left.type if not isinstance(left.type, TupleType | IntType) and not _bare(left) else wanted
-    right = scope.view(body.expr(node.right, scope, hint))
+def binary(ctx: Body, node: ast.BinOp, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile a binary operation, dispatching on the operand types."""
+    left = scope.view(ctx.expr(node.left, scope, expected))
+    hint = left.type if not isinstance(left.type, TupleType | IntType) and not _bare(left) else expected
+    right = scope.view(ctx.expr(node.right, scope, hint))
     if isinstance(node.op, ast.Mult):
-        for several, times in ((left, right), (right, left)):
-            if isinstance(several.type, SeqType | TupleType) and isinstance(times.type, IntType):
-                return _repeated(body, node, several, times)
-    for kinds, operation in _OPERATIONS:
-        if isinstance(left.type, kinds) and isinstance(right.type, kinds):
-            found = operation(body, node, left, right, scope)
-            if found is not None:
-                return found
+        for sequence, times in ((left, right), (right, left)):
+            if isinstance(sequence.type, SeqType | TupleType) and isinstance(times.type, IntType):
+                return _repeated(ctx, node, sequence, times)
+    for classes, operation in _OPERATIONS:
+        if isinstance(left.type, classes) and isinstance(right.type, classes):
+            result = operation(ctx, node, left, right, scope)
+            if result is not None:
+                return result
     if NOTHING in (left.type, right.type):
         return left if left.type == NOTHING else right
     raise outside(
         "subset/operator",
         f"`{_symbol(node.op)}` between `{left.type}` and `{right.type}` is outside the subset",
-        "There is `+ - * // % **` for integers, `| & - ^` for sets, `+ *` for sequences, `+ -` for bags.",
+        "The supported operators are `+ - * // % **` for integers, `| & - ^` for sets, `+ *` for sequences, `+ -` for bags.",
         _instead(node.op, left.type),
-        body.at(node),
+        ctx.at(node),
     )
 
 
 def _bare(value: Expr) -> bool:
-    """Whether a value is empty, so that its type says nothing of what it may hold."""
+    """True for an empty literal, whose type gives no hint about the item type."""
     return isinstance(value, Literal) and value.value in (frozenset(), ())
 
 
@@ -86,110 +86,112 @@ def _instead(op: ast.operator, left: FiniteType) -> str:
     if isinstance(op, ast.Div):
         return "Write `//`, which rounds down: the language has no fractions."
     if isinstance(left, BoolType):
-        return "Write `and`, `or`, or `!=` between truth values."
+        return "Write `and`, `or`, or `!=` between bools."
     if isinstance(left, UnionType):
-        return "Ask first which of its options the value is, with `is not None` or isinstance."
-    return "Look for what computes it in docs/python-subset.md."
+        return "Narrow the union first, with `is not None` or isinstance."
+    return "See docs/python-subset.md for the supported operations."
 
 
-def _arithmetic(body: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
+def _arithmetic(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
     symbol: Any = _NUMBER.get(type(node.op))
     logical = isinstance(left.type, BoolType) and isinstance(right.type, BoolType)
     if symbol is None or (logical and symbol not in ("+", "-", "*")):
         return None
-    first, second = body.as_integer(left, scope, node.left), body.as_integer(right, scope, node.right)
-    return Arithmetic(symbol, first, second, type=INT, at=body.at(node))
+    first, second = ctx.as_integer(left, scope, node.left), ctx.as_integer(right, scope, node.right)
+    return Arithmetic(symbol, first, second, type=INT, at=ctx.at(node))
 
 
-def _sets(body: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
+def _sets(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
     symbol: Any = _SET.get(type(node.op))
-    return None if symbol is None else set_operation(body, symbol, left, right, node)
+    return None if symbol is None else set_operation(ctx, symbol, left, right, node)
 
 
-def set_operation(body: Body, symbol: Any, left: Expr, right: Expr, node: Any) -> Expr:
-    """Two sets combined; of what is in the left one if only that is asked for."""
+def set_operation(ctx: Body, symbol: Any, left: Expr, right: Expr, node: Any) -> Expr:
+    """Build a set operation. An intersection or difference keeps the type of the left operand."""
     if symbol in ("-", "&"):
         if fits(right.type, left.type):
-            return SetOperation(symbol, left, build.sure(right, left.type), type=left.type, at=body.at(node))
-        return body.named(right, "others", lambda found: _filtered(body, symbol, left, found, node))
-    first, second = alike(body, left, right, node)
-    kind = flavoured(first.type, flavour(left.type))
-    return SetOperation(symbol, first, second, type=kind, at=body.at(node))
+            return SetOperation(symbol, left, build.sure(right, left.type), type=left.type, at=ctx.at(node))
+        return ctx.named(right, "others", lambda reference: _filtered(ctx, symbol, left, reference, node))
+    first, second = alike(ctx, left, right, node)
+    type_ = flavoured(first.type, flavour(left.type))
+    return SetOperation(symbol, first, second, type=type_, at=ctx.at(node))
 
 
-def _filtered(body: Body, symbol: str, left: Expr, right: Expr, node: Any) -> Expr:
-    """The members of a set that belong, or do not belong, to one of another type."""
+def _filtered(ctx: Body, symbol: str, left: Expr, right: Expr, node: Any) -> Expr:
+    """Build an intersection or difference of differently typed sets by filtering the left one."""
     assert isinstance(left.type, SetType)
-    one = Local(body.names.fresh("member"), type=left.type.item, at=body.at(node))
-    test = member(body, one, right, Scope({}), node)
-    test = test if symbol == "&" else build.negation(test, body.at(node))
-    return Comprehension((For(one.name, left), Where(test)), one, type=left.type, at=body.at(node))
+    element = Local(ctx.names.fresh("member"), type=left.type.item, at=ctx.at(node))
+    test = member(ctx, element, right, Scope({}), node)
+    test = test if symbol == "&" else build.negation(test, ctx.at(node))
+    return Comprehension((For(element.name, left), Where(test)), element, type=left.type, at=ctx.at(node))
 
 
-def _sequences(body: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
-    return concatenated(body, [left, right], node) if isinstance(node.op, ast.Add) else None
+def _sequences(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
+    return concatenated(ctx, [left, right], node) if isinstance(node.op, ast.Add) else None
 
 
-def concatenated(body: Body, parts: list[Expr], node: Any) -> Expr:
-    """Tuples one after the other: of fixed length if all of them are."""
-    at = body.at(node)
+def concatenated(ctx: Body, parts: list[Expr], node: Any) -> Expr:
+    """Concatenate tuples or sequences. The result is a fixed-length tuple if all the parts are."""
+    at = ctx.at(node)
     if all(isinstance(part, MakeTuple) or isinstance(part.type, TupleType) for part in parts):
 
-        def whole(found: list[Expr], left: list[Expr]) -> Expr:
-            if not left:
-                kind = TupleType(tuple(value.type for value in found))
-                return MakeTuple(tuple(found), type=kind, at=at)
-            part, *others = left
+        def build_tuple(done: list[Expr], remaining: list[Expr]) -> Expr:
+            if not remaining:
+                type_ = TupleType(tuple(value.type for value in done))
+                return MakeTuple(tuple(done), type=type_, at=at)
+            part, *others = remaining
 
-            def spread(value: Expr) -> Expr:
+            def append_items(value: Expr) -> Expr:
                 assert isinstance(value.type, TupleType)
-                values = [item(value, place) for place in range(len(value.type.items))]
-                return whole([*found, *values], others)
+                values = [item(value, index) for index in range(len(value.type.items))]
+                return build_tuple([*done, *values], others)
 
-            return spread(part) if isinstance(part, MakeTuple) else body.named(part, "part", spread)
+            return (
+                append_items(part) if isinstance(part, MakeTuple) else ctx.named(part, "part", append_items)
+            )
 
-        return whole([], parts)
+        return build_tuple([], parts)
     sequences = [as_sequence(part) for part in parts]
     if isinstance(node, ast.BinOp) and {flavour(part.type) for part in sequences} != {MUTABLE}:
         for part in sequences:
-            body.immutable(part, at)
+            ctx.immutable(part, at)
     items = [part.type.item for part in sequences if isinstance(part.type, SeqType)]
     limits = {part.type.limit for part in sequences if isinstance(part.type, SeqType)}
-    kind = SeqType(body.join(items, at), limits.pop() if len(limits) == 1 else None)
-    same = next((p.type for p in sequences if p.type == kind and flavour(p.type) == PLAIN), kind)
+    type_ = SeqType(ctx.join(items, at), limits.pop() if len(limits) == 1 else None)
+    result_type = next((p.type for p in sequences if p.type == type_ and flavour(p.type) == PLAIN), type_)
     if isinstance(node, ast.BinOp) and any(flavour(part.type) == MUTABLE for part in sequences):
-        same = evolve(kind, text=MUTABLE)
-    return Concat(tuple(build.sure(part, same) for part in sequences), type=same, at=at)
+        result_type = evolve(type_, text=MUTABLE)
+    return Concat(tuple(build.sure(part, result_type) for part in sequences), type=result_type, at=at)
 
 
 _WRITTEN_OUT = 16
-"""A tuple that is repeated more often than so is a sequence, and no tuple of fixed length."""
+"""The maximum repeat count for which `tuple * n` is unrolled to a fixed-length tuple."""
 
 
-def _repeated(body: Body, node: ast.BinOp, several: Expr, times: Expr) -> Expr:
-    """`(x,) * n`: a tuple so many times, of fixed length if the number is written out."""
-    at = body.at(node)
-    require(several.type, at, MUTABLE)
-    if isinstance(times, Literal) and isinstance(several.type, TupleType) and 0 < times.value <= _WRITTEN_OUT:
-        return body.named(several, "part", lambda part: concatenated(body, [part] * times.value, node))
-    turns = Range(build.number(0), times, type=SeqType(INT, None), at=at)
+def _repeated(ctx: Body, node: ast.BinOp, operand: Expr, times: Expr) -> Expr:
+    """Compile `(x,) * n`. The result is a fixed-length tuple if `n` is a small literal."""
+    at = ctx.at(node)
+    require(operand.type, at, MUTABLE)
+    if isinstance(times, Literal) and isinstance(operand.type, TupleType) and 0 < times.value <= _WRITTEN_OUT:
+        return ctx.named(operand, "part", lambda part: concatenated(ctx, [part] * times.value, node))
+    repetitions = Range(build.number(0), times, type=SeqType(INT, None), at=at)
 
-    def made(sequence: Expr) -> Expr:
+    def repeat(sequence: Expr) -> Expr:
         assert isinstance(sequence.type, SeqType)
-        one = Local(body.names.fresh("item"), type=sequence.type.item, at=at)
-        qualifiers = (For(body.names.fresh("turn"), turns), For(one.name, sequence))
-        kind = SeqType(one.type, None, flavour(sequence.type))
-        return Comprehension(qualifiers, one, type=kind, at=at)
+        element = Local(ctx.names.fresh("item"), type=sequence.type.item, at=at)
+        qualifiers = (For(ctx.names.fresh("turn"), repetitions), For(element.name, sequence))
+        type_ = SeqType(element.type, None, flavour(sequence.type))
+        return Comprehension(qualifiers, element, type=type_, at=at)
 
-    return body.named(as_sequence(several), "part", made)
+    return ctx.named(as_sequence(operand), "part", repeat)
 
 
-def _bags(body: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
+def _bags(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
     symbol: Any = {ast.Add: "+", ast.Sub: "-"}.get(type(node.op))
     if symbol is None:
         return None
-    first, second = alike(body, left, right, node)
-    return BagOperation(symbol, first, second, type=first.type, at=body.at(node))
+    first, second = alike(ctx, left, right, node)
+    return BagOperation(symbol, first, second, type=first.type, at=ctx.at(node))
 
 
 Operation = Callable[[Body, ast.BinOp, Expr, Expr, Scope], Expr | None]
@@ -202,16 +204,16 @@ _OPERATIONS: list[tuple[Any, Operation]] = [
 ]
 
 
-def unary(body: Body, node: ast.UnaryOp, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`not`, and the sign of a number."""
+def unary(ctx: Body, node: ast.UnaryOp, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `not`, unary `+` or unary `-`."""
     if isinstance(node.op, ast.Not):
-        return condition(body, node, scope).value
+        return condition(ctx, node, scope).value
     if isinstance(node.op, ast.Invert):
-        raise outside("subset/operator", "`~` is outside the subset", "Integers are numbers here, not bits.",
-                      "Write `not` for truth values, `-` for numbers.", body.at(node))  # fmt: skip
-    value = body.integer(node.operand, scope)
+        raise outside("subset/operator", "`~` is outside the subset", "The spec language has no bitwise operations on integers.",
+                      "Write `not` for bools, `-` for numbers.", ctx.at(node))  # fmt: skip
+    value = ctx.integer(node.operand, scope)
     if isinstance(node.op, ast.UAdd):
         return value
     if isinstance(value, Literal):
-        return build.number(-value.value, body.at(node))
-    return Arithmetic("-", build.number(0), value, type=INT, at=body.at(node))
+        return build.number(-value.value, ctx.at(node))
+    return Arithmetic("-", build.number(0), value, type=INT, at=ctx.at(node))

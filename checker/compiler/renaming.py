@@ -1,4 +1,4 @@
-"""Finishes a program: makes bound names unique, and keeps only the functions that are called."""
+"""Alpha-renaming, which establishes the IR invariant that no name is bound twice in a function."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from checker.compiler.ir.walk import binders, everything, rebuilt
 
 
 def unique(body: Expr, taken: Iterable[str]) -> Expr:
-    """The same expression, in which no two binders bind the same name."""
+    """Rename the binders of an expression so that they differ from each other and from the names in `taken`."""
     seen = list(taken)
     for node in everything(body):
         seen.extend(binders(node))
@@ -22,14 +22,14 @@ def unique(body: Expr, taken: Iterable[str]) -> Expr:
 
 
 class _Renamer:
-    """Gives a binder whose name was bound before another one, which nothing else has."""
+    """Gives a fresh name to each binder whose name is already bound."""
 
     def __init__(self, taken: Iterable[str], all_names: set[str]):
         self.bound = set(taken)
         self.all_names = all_names
 
     def renamed(self, node: Expr, names: Mapping[str, str]) -> Expr:
-        """An expression with other names for what is bound around it."""
+        """Rename the binders of an expression, and apply the substitution `names` to its free variables."""
         match node:
             case Local(name=name):
                 return attrs.evolve(node, name=names[name]) if name in names else node
@@ -44,23 +44,23 @@ class _Renamer:
         return rebuilt(node, lambda operand: self.renamed(operand, names))
 
     def bind(self, name: str, names: Mapping[str, str]) -> tuple[str, Mapping[str, str]]:
-        """A name for a binder, and the names inside it."""
-        found, number = name, 2
+        """Choose the name for a binder, and return it with the substitution that applies in its scope."""
+        new_name, number = name, 2
         if name in self.bound:
-            while found in self.all_names:
-                found = f"{name}_{number}"
+            while new_name in self.all_names:
+                new_name = f"{name}_{number}"
                 number += 1
-        self.bound.add(found)
-        self.all_names.add(found)
-        return found, {**names, name: found}
+        self.bound.add(new_name)
+        self.all_names.add(new_name)
+        return new_name, {**names, name: new_name}
 
     def fold(self, node: Fold, names: Mapping[str, str]) -> Expr:
         initial = tuple(self.renamed(value, names) for value in node.initial)
         domain = self.renamed(node.domain, names)
         accumulators = []
         for accumulator in node.accumulators:
-            found, names = self.bind(accumulator, names)
-            accumulators.append(found)
+            new_name, names = self.bind(accumulator, names)
+            accumulators.append(new_name)
         until = None if node.until is None else self.renamed(node.until, names)
         name, names = self.bind(node.name, names)
         return attrs.evolve(
@@ -69,7 +69,7 @@ class _Renamer:
         )  # fmt: skip
 
     def qualified(self, node: Any, names: Mapping[str, str]) -> Expr:
-        outside = names
+        outer_names = names
         qualifiers: list[Qualifier] = []
         for qualifier in node.qualifiers:
             if isinstance(qualifier, For):
@@ -87,6 +87,6 @@ class _Renamer:
             if getattr(node, slot, None) is not None:
                 changes[slot] = self.renamed(getattr(node, slot), names)
         if getattr(node, "default", None) is not None:
-            changes["default"] = self.renamed(node.default, outside)
-        found: Expr = attrs.evolve(node, **changes)
-        return found
+            changes["default"] = self.renamed(node.default, outer_names)
+        result: Expr = attrs.evolve(node, **changes)
+        return result

@@ -1,8 +1,8 @@
-"""The scope at a point in a function: the values of its names, and the facts that earlier tests established.
+"""The scope at a point in a function: the values of its variables, and narrowing facts from earlier tests.
 
-Names of the source are mutable, those of the IR are not: every assignment gives a name a new local of
-the IR.  So what is known of a local, or of a path that begins with one, stays true.  A `Scope` is
-never changed; the methods give another one.
+Source variables are mutable but IR variables are not: as in SSA form, each assignment creates a new IR
+variable. A fact about an IR variable, or about an access path that starts at one, therefore stays true.
+`Scope` is immutable, and its methods return modified copies.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ from checker.lang.types import NOTHING, FiniteType, UnionType
 
 Path = tuple[object, ...]
 Facts = Mapping[Path, tuple[FiniteType, ...]]
-"""For paths whose type is a union: the options that their value may still belong to."""
+"""Narrowing facts: for each access path with a union type, the options that its value may still belong to."""
 
 
 class Self:
-    """What the first parameter of a model's methods stands for: it is no value of the language."""
+    """The marker for the `self` of a model's methods, which is not a value in the spec language."""
 
 
 SELF = Self()
@@ -42,74 +42,74 @@ Bound = Expr | Self
 
 @frozen
 class Scope:
-    """`names` are the locals of the source; `gone` those that lost their value; `facts` see above."""
+    """The source variables in `names`, the narrowing `facts`, and the variables that may be `unassigned` here."""
 
     names: Mapping[str, Bound]
     facts: Facts = field(factory=dict)
     gone: frozenset[str] = frozenset()
     walrus: list[tuple[str, Local, Expr]] | None = None
-    """What `(name := value)` has bound in this statement."""
+    """The bindings made by `:=` in the current statement."""
     may_bind: bool = False
-    """Whether it may bind here: not where the expression is perhaps not evaluated."""
+    """True if `:=` is allowed here, which requires that the expression is evaluated unconditionally."""
 
     def binding(self, name: str, value: Bound) -> Scope:
-        """With another value for a name."""
+        """Return the scope with a variable bound to a new value."""
         return evolve(self, names={**self.names, name: value}, gone=self.gone - {name})
 
     def without(self, names: Iterable[str]) -> Scope:
-        """Without values for some names."""
+        """Return the scope with some variables marked as unassigned."""
         lost = frozenset(names)
         kept = {name: value for name, value in self.names.items() if name not in lost}
         return evolve(self, names=kept, gone=self.gone | lost)
 
     def knowing(self, facts: Facts) -> Scope:
-        """With more facts, which hold beside the known ones."""
+        """Return the scope with additional narrowing facts."""
         return evolve(self, facts=both(self.facts, facts)) if facts else self
 
     def opened(self, walrus: list[tuple[str, Local, Expr]]) -> Scope:
-        """A place where `(name := value)` may bind a name; its binding is added to the list."""
+        """Return a scope in which `:=` is allowed, and appends its bindings to `walrus`."""
         return evolve(self, walrus=walrus, may_bind=True)
 
     def inner(self) -> Scope:
-        """A place that is perhaps not evaluated, so that no name may be bound from inside it."""
+        """Return the scope for a conditionally evaluated subexpression, in which `:=` is not allowed."""
         return evolve(self, may_bind=False) if self.may_bind else self
 
     def with_walrus(self, walrus: list[tuple[str, Local, Expr]]) -> Scope:
-        """With the names that `(name := value)` has bound, as ordinary ones."""
-        found = evolve(self, walrus=None, may_bind=False)
+        """Return the scope with the given `:=` bindings as ordinary variables."""
+        scope = evolve(self, walrus=None, may_bind=False)
         for name, value, _ in walrus:
-            found = found.binding(name, value)
-        return found
+            scope = scope.binding(name, value)
+        return scope
 
     def settled(self) -> Scope:
-        """What is known after the expression of a statement."""
+        """Return the scope after a statement's expression, with its `:=` bindings as ordinary variables."""
         return self.with_walrus(self.walrus or [])
 
     def named(self, name: str) -> Bound | None:
-        """What a local stands for; None where it has no value."""
-        for known, value, _ in reversed(self.walrus or []):
-            if known == name:
+        """Return the value of a local variable, or None if it is unassigned."""
+        for bound_name, value, _ in reversed(self.walrus or []):
+            if bound_name == name:
                 return value
         return self.names.get(name)
 
     def possible(self, value: Expr) -> tuple[FiniteType, ...]:
-        """The options that a value may belong to, by its type and by what is known."""
-        found = options(value.type)
-        where = path(value) if isinstance(value.type, UnionType) else None
-        return found if where is None else self.facts.get(where, found)
+        """Return the union options that a value may belong to, given its type and the narrowing facts."""
+        all_options = options(value.type)
+        access_path = path(value) if isinstance(value.type, UnionType) else None
+        return all_options if access_path is None else self.facts.get(access_path, all_options)
 
     def view(self, value: Expr) -> Expr:
-        """The value as the one option that it is known to belong to, or as it is."""
+        """Downcast a union value if the facts leave a single option. If they leave none, return `Stuck`."""
         if not isinstance(value.type, UnionType):
             return value
-        found = self.possible(value)
-        if not found:
+        remaining = self.possible(value)
+        if not remaining:
             return Stuck("no value gets here", type=NOTHING, at=value.at)
-        return As(value, type=found[0], at=value.at) if len(found) == 1 else value
+        return As(value, type=remaining[0], at=value.at) if len(remaining) == 1 else value
 
 
 def path(value: Expr) -> Path | None:
-    """A name for what a simple expression reads; None for what is computed."""
+    """Return the access path of a variable, field, item or key access, or None for a computed value."""
     match value:
         case Local(name):
             return (name,)
@@ -119,55 +119,57 @@ def path(value: Expr) -> Path | None:
             return path(inner)
         case Field(record, name):
             return _under(record, f".{name}")
-        case Item(inner, place):
-            return _under(inner, place)
+        case Item(inner, index):
+            return _under(inner, index)
         case Get(inner, key) | Index(inner, key):
-            inside = (f"[{key.value!r}",) if isinstance(key, Literal) else path(key)
-            return None if inside is None else _under(inner, "[", *inside, "]")
+            key_path = (f"[{key.value!r}",) if isinstance(key, Literal) else path(key)
+            return None if key_path is None else _under(inner, "[", *key_path, "]")
         case _:
             return None
 
 
 def _under(value: Expr, *steps: object) -> Path | None:
-    found = path(value)
-    return None if found is None else (*found, *steps)
+    base = path(value)
+    return None if base is None else (*base, *steps)
 
 
-def renamed_path(where: Path, names: Mapping[str, str]) -> Path | None:
-    """The same path with other names for the locals in it; None where one has no other name."""
-    found: list[object] = []
-    for step in where:
+def renamed_path(access_path: Path, names: Mapping[str, str]) -> Path | None:
+    """Rename the variables in an access path. Return None if one is missing from `names`."""
+    steps: list[object] = []
+    for step in access_path:
         if isinstance(step, str) and not step.startswith((".", "[", "]", "self.")):
             if step not in names:
                 return None
             step = names[step]
-        found.append(step)
-    return tuple(found)
+        steps.append(step)
+    return tuple(steps)
 
 
 def both(left: Facts, right: Facts) -> Facts:
-    """What is known where both hold."""
-    found = dict(left)
-    for where, kinds in right.items():
-        known = found.get(where)
-        found[where] = kinds if known is None else tuple(kind for kind in known if _among(kind, kinds))
-    return found
+    """Return the facts that hold if both sets of facts hold."""
+    merged = dict(left)
+    for access_path, types in right.items():
+        existing = merged.get(access_path)
+        merged[access_path] = (
+            types if existing is None else tuple(type_ for type_ in existing if _among(type_, types))
+        )
+    return merged
 
 
 def either(left: Facts, right: Facts) -> Facts:
-    """What is known where one of them holds."""
-    found = {}
-    for where, kinds in left.items():
-        if where in right:
-            more = right[where]
-            found[where] = (*kinds, *(kind for kind in more if not _among(kind, kinds)))
-    return found
+    """Return the facts that hold if at least one of two sets of facts holds."""
+    merged = {}
+    for access_path, types in left.items():
+        if access_path in right:
+            more = right[access_path]
+            merged[access_path] = (*types, *(type_ for type_ in more if not _among(type_, types)))
+    return merged
 
 
 def impossible(facts: Facts) -> bool:
-    """Whether no value satisfies the facts."""
-    return any(not kinds for kinds in facts.values())
+    """True if the facts are contradictory, so that the code they apply to is unreachable."""
+    return any(not types for types in facts.values())
 
 
-def _among(kind: FiniteType, kinds: Iterable[FiniteType]) -> bool:
-    return any(same(kind, other) for other in kinds)
+def _among(type_: FiniteType, types: Iterable[FiniteType]) -> bool:
+    return any(same(type_, other) for other in types)

@@ -1,4 +1,4 @@
-"""The functions of Python that make sequences; and how all known functions take their arguments."""
+"""Compiles the built-ins that produce sequences, and validates the arguments of built-in calls."""
 
 from __future__ import annotations
 
@@ -35,128 +35,131 @@ from checker.lang.types import (
 )
 
 
-def arguments(body: Body, node: ast.Call, least: int, most: int, *names: str) -> dict[str, ast.expr]:
-    """The keyword arguments of a call, which must be among these, with so many others."""
+def arguments(ctx: Body, node: ast.Call, minimum: int, maximum: int, *names: str) -> dict[str, ast.expr]:
+    """Validate a built-in call and return its keyword arguments.
+
+    The call must have between `minimum` and `maximum` positional arguments, and only the keywords in `names`.
+    """
     starred = next((a for a in node.args if isinstance(a, ast.Starred)), None)
     unknown = next((k for k in node.keywords if k.arg not in names), None)
-    if starred is not None or unknown is not None or not least <= len(node.args) <= most:
+    if starred is not None or unknown is not None or not minimum <= len(node.args) <= maximum:
         what = f"`{unknown.arg}=`" if unknown is not None and unknown.arg else "these arguments"
         raise outside(
             "subset/arguments",
             f"`{ast.unparse(node.func)}` does not take {what} in the subset",
-            "The compiler knows each of Python's functions in its plainest form.",
+            "The compiler supports only the basic form of each built-in function.",
             "See docs/python-subset.md for the arguments that it takes.",
-            body.at(unknown.value if unknown is not None else node),
+            ctx.at(unknown.value if unknown is not None else node),
         )
     return {keyword.arg: keyword.value for keyword in node.keywords if keyword.arg is not None}
 
 
-def range_of(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`range(low, high, step)`."""
-    arguments(body, node, 1, 3)
-    bounds = [body.integer(argument, scope) for argument in node.args]
+def range_of(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `range(low, high, step)`."""
+    arguments(ctx, node, 1, 3)
+    bounds = [ctx.integer(argument, scope) for argument in node.args]
     low = bounds[0] if len(bounds) > 1 else build.number(0)
     high = bounds[1] if len(bounds) > 1 else bounds[0]
     step = 1
     if len(bounds) == 3:
         last = bounds[2]
         if not isinstance(last, Literal) or last.value == 0:
-            raise outside("subset/arguments", "the step of this range is not a number other than 0",
-                          "In which direction a range goes must be known beforehand.",
-                          "Write a number, as in range(10, 0, -1).", body.at(node.args[2]))  # fmt: skip
+            raise outside("subset/arguments", "the step of this range is not a non-zero literal",
+                          "The direction of a range must be known at compile time.",
+                          "Write a number, as in range(10, 0, -1).", ctx.at(node.args[2]))  # fmt: skip
         step = last.value
-    return Range(low, high, step, type=SeqType(INT, None, RANGE), at=body.at(node))
+    return Range(low, high, step, type=SeqType(INT, None, RANGE), at=ctx.at(node))
 
 
-def _sequence(body: Body, node: ast.expr, scope: Scope) -> Expr:
-    """A sequence whose order is known."""
-    if is_lazy(body, node, scope):
-        here = domain(body, node, scope)
-        if here.ordered:
-            return collected(body, here, SeqType, node)
+def _sequence(ctx: Body, node: ast.expr, scope: Scope) -> Expr:
+    """Compile an iterable to a sequence. Reject it if its order is undefined."""
+    if is_lazy(ctx, node, scope):
+        iteration = domain(ctx, node, scope)
+        if iteration.ordered:
+            return collected(ctx, iteration, SeqType, node)
     else:
-        value = as_sequence(scope.view(body.expr(node, scope)))
+        value = as_sequence(scope.view(ctx.expr(node, scope)))
         if isinstance(value.type, SeqType):
             return value
     raise outside(
         "subset/order",
-        "the items of this have no order",
-        "Members of sets and keys of maps come in any order, so a spec may not count them off.",
+        "the items of this collection have no order",
+        "Sets and map keys are unordered, so a spec must not depend on their positions.",
         "Use a sequence, or quantify over the members.",
-        body.at(node),
+        ctx.at(node),
     )
 
 
-def enumerated(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`enumerate(xs, start)`."""
-    named = arguments(body, node, 1, 2, "start")
-    sequence = _sequence(body, node.args[0], scope)
+def enumerated(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `enumerate(xs, start)`."""
+    keywords = arguments(ctx, node, 1, 2, "start")
+    sequence = _sequence(ctx, node.args[0], scope)
     assert isinstance(sequence.type, SeqType)
-    written = node.args[1] if len(node.args) > 1 else named.get("start")
-    start = body.integer(written, scope) if written is not None else build.number(0)
+    start_node = node.args[1] if len(node.args) > 1 else keywords.get("start")
+    start = ctx.integer(start_node, scope) if start_node is not None else build.number(0)
     if not isinstance(start, Literal):
-        raise outside("subset/arguments", "`start` is not a number", "It is known beforehand where counting starts.",
-                      "Write a number, or add to the place.", body.at(node))  # fmt: skip
+        raise outside("subset/arguments", "`start` is not an integer literal", "The start index must be known at compile time.",
+                      "Write a number, or add an offset to the index.", ctx.at(node))  # fmt: skip
     pair = TupleType((INT, sequence.type.item))
-    return Enumerate(sequence, start.value, type=SeqType(pair, None, ONCE), at=body.at(node))
+    return Enumerate(sequence, start.value, type=SeqType(pair, None, ONCE), at=ctx.at(node))
 
 
-def zipped(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`zip(xs, ys, strict=...)`."""
-    named = arguments(body, node, 1, 99, "strict")
-    sequences = [_sequence(body, argument, scope) for argument in node.args]
-    strict = body.expr(named["strict"], scope) if "strict" in named else build.NO
+def zipped(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `zip(xs, ys, strict=...)`."""
+    keywords = arguments(ctx, node, 1, 99, "strict")
+    sequences = [_sequence(ctx, argument, scope) for argument in node.args]
+    strict = ctx.expr(keywords["strict"], scope) if "strict" in keywords else build.NO
     if not isinstance(strict, Literal):
-        raise outside("subset/arguments", "`strict` is not a truth value", "It is known beforehand.",
-                      "Write strict=True or strict=False.", body.at(node))  # fmt: skip
-    items = tuple(one.type.item for one in sequences if isinstance(one.type, SeqType))
-    kind = SeqType(TupleType(items), None, ONCE)
-    return Zip(tuple(sequences), bool(strict.value), type=kind, at=body.at(node))
+        raise outside("subset/arguments", "`strict` is not a bool literal", "Its value must be known at compile time.",
+                      "Write strict=True or strict=False.", ctx.at(node))  # fmt: skip
+    items = tuple(sequence.type.item for sequence in sequences if isinstance(sequence.type, SeqType))
+    type_ = SeqType(TupleType(items), None, ONCE)
+    return Zip(tuple(sequences), bool(strict.value), type=type_, at=ctx.at(node))
 
 
-def backwards(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`reversed(xs)`."""
-    arguments(body, node, 1, 1)
-    at = body.at(node)
+def backwards(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `reversed(xs)`."""
+    arguments(ctx, node, 1, 1)
+    at = ctx.at(node)
 
-    def turned(sequence: Expr) -> Expr:
+    def reverse(sequence: Expr) -> Expr:
         assert isinstance(sequence.type, SeqType)
         last = Arithmetic("-", Length(sequence, type=INT, at=at), build.number(1), type=INT, at=at)
-        places = Range(last, build.number(-1), -1, type=SeqType(INT, None), at=at)
-        place = Local(body.names.fresh("place"), type=INT, at=at)
-        item = Index(sequence, place, type=sequence.type.item, at=at)
-        return Comprehension((For(place.name, places),), item, type=SeqType(item.type, None, ONCE), at=at)
+        indices = Range(last, build.number(-1), -1, type=SeqType(INT, None), at=at)
+        index = Local(ctx.names.fresh("place"), type=INT, at=at)
+        item = Index(sequence, index, type=sequence.type.item, at=at)
+        return Comprehension((For(index.name, indices),), item, type=SeqType(item.type, None, ONCE), at=at)
 
     if isinstance(node.args[0], ast.GeneratorExp):
         raise refused(SeqType(INT, None, ONCE), at)
-    sequence = _sequence(body, node.args[0], scope)
+    sequence = _sequence(ctx, node.args[0], scope)
     require(sequence.type, at, MUTABLE, RANGE, MIXED)
-    return body.named(sequence, "sequence", turned)
+    return ctx.named(sequence, "sequence", reverse)
 
 
-def tuple_of(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`tuple(xs)`."""
-    arguments(body, node, 0, 1)
+def tuple_of(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `tuple(xs)`."""
+    arguments(ctx, node, 0, 1)
     if not node.args:
-        return Literal((), type=TupleType(()), at=body.at(node))
+        return Literal((), type=TupleType(()), at=ctx.at(node))
     argument = node.args[0]
-    if not is_lazy(body, argument, scope):
-        value = scope.view(body.expr(argument, scope, wanted))
+    if not is_lazy(ctx, argument, scope):
+        value = scope.view(ctx.expr(argument, scope, expected))
         if isinstance(value.type, TupleType | SeqType):
             return settled(as_sequence(value) if isinstance(value.type, SeqType) else value)
-        return collected(body, over(body, value, scope, argument), SeqType, node)
-    hint = item_hint(wanted, SeqType)
-    here = domain(body, argument, scope, wanted=hint)
-    body.immutable(here.item, body.at(argument))
-    return collected(body, here, SeqType, node, hint)
+        return collected(ctx, over(ctx, value, scope, argument), SeqType, node)
+    hint = item_hint(expected, SeqType)
+    iteration = domain(ctx, argument, scope, expected=hint)
+    ctx.immutable(iteration.item, ctx.at(argument))
+    return collected(ctx, iteration, SeqType, node, hint)
 
 
 def settled(value: Expr) -> Expr:
-    """The same items in what cannot be changed in place."""
-    kind = value.type
-    return value if flavour(kind) == PLAIN else attrs.evolve(value, type=flavoured(kind, PLAIN))
+    """Mark a sequence or set as immutable, that is, as a Python tuple or frozenset."""
+    type_ = value.type
+    return value if flavour(type_) == PLAIN else attrs.evolve(value, type=flavoured(type_, PLAIN))
 
 
-def list_of(body: Body, node: ast.Call, scope: Scope, wanted: FiniteType | None) -> Expr:
-    """`list(xs)`."""
-    return listed(as_sequence(tuple_of(body, node, scope, wanted)))
+def list_of(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `list(xs)`."""
+    return listed(as_sequence(tuple_of(ctx, node, scope, expected)))

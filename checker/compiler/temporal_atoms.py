@@ -1,9 +1,9 @@
-"""The letters of a model's states and steps, from the functions that temporal properties are made of.
+"""Compiles the state and step labels that temporal properties refer to.
 
-An atom is a predicate over a state, a mark a choice of steps: actions with arguments, and conditions.
-These functions are methods of the model, plain functions, and lambdas, which may use values of the method
-around them, members of sorts among them.  What is asked comes as plain functions and values; formulas and
-automata are unknown here.
+An atom is a state predicate. A mark is a set of steps, selected by action, arguments and an optional
+condition. Predicates may be model methods, plain functions or lambdas, and may capture values from the
+enclosing method, including identities of sorts. This module sees only functions and values, not formulas or
+automata.
 """
 
 from __future__ import annotations
@@ -34,19 +34,19 @@ from checker.lang.types import RecordType
 
 
 class Letters(Protocol):
-    """All atoms and marks, numbered by their places."""
+    """The atoms and marks of a model, each numbered by its index."""
 
     @property
     def atoms(self) -> Sequence[Atom]:
-        """Those of states."""
+        """The predicates that label states."""
 
     @property
     def marks(self) -> Sequence[Mark]:
-        """Those of steps."""
+        """The sets of steps that label transitions."""
 
 
 class LetterCompiler:
-    """Compiles the letters of one program."""
+    """Compiles the atoms and marks of one program."""
 
     def __init__(self, unit: Unit, program: Program, state: RecordType) -> None:
         self.unit = unit
@@ -55,7 +55,7 @@ class LetterCompiler:
         self._lambdas: dict[CodeType, tuple[str, ast.FunctionDef]] = {}
 
     def with_letters(self, letters: Letters) -> Program:
-        """The program with its atoms and markings.  Raises SpecError for what the compiler does not read."""
+        """Return the program with its atoms and markings added. Raise SpecError for unsupported Python."""
         try:
             return self._with_letters(letters)
         except SpecError as error:
@@ -68,9 +68,9 @@ class LetterCompiler:
             self.program,
             atoms=tuple(self._atom(number, atom) for number, atom in enumerate(letters.atoms)),
             markings=tuple(
-                self._marking(number, chosen)
+                self._marking(number, selector)
                 for number, mark in enumerate(letters.marks)
-                for chosen in mark.chosen
+                for selector in mark.chosen
             ),
             marks=len(letters.marks) + 1,  # one for steps that leave the bounds
         )
@@ -82,57 +82,57 @@ class LetterCompiler:
             state = "s"
             return Predicate(f"atom_{number}", "atom", (state,), _left_open(atom.title), atom.title)
         function = _Function.of(self, atom.predicate)
-        body = Body(self.unit, function.source, BOOL)
-        name = body.names.fresh(function.names[0])
+        ctx = Body(self.unit, function.source, BOOL)
+        name = ctx.names.fresh(function.names[0])
         scope = function.scope({function.names[0]: Local(name, type=self.state)})
-        value = self.unit.finished(whole(body, scope, function.source.at(function.source.node)), [name])
+        value = self.unit.finished(whole(ctx, scope, function.source.at(function.source.node)), [name])
         at = function.source.at(function.source.node)
         return Predicate(f"atom_{number}", "atom", (name,), value, atom.title, at)
 
-    def _marking(self, number: int, chosen: Chosen) -> Marking:
-        action = self.program.actions[chosen.action]
+    def _marking(self, number: int, selector: Chosen) -> Marking:
+        action = self.program.actions[selector.action]
         assert action.state is not None
         tests = [
-            Equal(_local(action, place), Literal(value, type=action.choices[place].type), type=BOOL)
-            for place, value in chosen.arguments
+            Equal(_local(action, index), Literal(value, type=action.choices[index].type), type=BOOL)
+            for index, value in selector.arguments
         ]
         marking = Marking(
             action.name,
             number,
-            chosen.action,
+            selector.action,
             action.state,
             tuple(Variable(choice.name, choice.type) for choice in action.choices),
             build.conjunction(tests),
         )
-        return marking if chosen.where is None else self._where(marking, action, chosen)
+        return marking if selector.where is None else self._where(marking, action, selector)
 
-    def _where(self, marking: Marking, action: Transition, chosen: Chosen) -> Marking:
-        """With the condition that a choice of steps asks."""
-        assert chosen.where is not None
-        if stands_in(chosen.where):
-            return attrs.evolve(marking, where=_left_open(chosen.where.__name__), after="after")
-        function = _Function.of(self, chosen.where)
-        body = Body(self.unit, function.source, BOOL)
+    def _where(self, marking: Marking, action: Transition, selector: Chosen) -> Marking:
+        """Compile the `where` condition of a step selector, and add it to the marking."""
+        assert selector.where is not None
+        if stands_in(selector.where):
+            return attrs.evolve(marking, where=_left_open(selector.where.__name__), after="after")
+        function = _Function.of(self, selector.where)
+        ctx = Body(self.unit, function.source, BOOL)
         names = [marking.state, *(choice.name for choice in marking.choices)]
         for name in names:
-            body.names.reserve(name)
-        bound: dict[str, Bound] = {function.names[0]: Local(marking.state, type=self.state)}
+            ctx.names.reserve(name)
+        bindings: dict[str, Bound] = {function.names[0]: Local(marking.state, type=self.state)}
         after = None
-        for name, place in chosen.wanted:
-            if place < 0:
-                after = body.names.fresh("after")
-                bound[name] = Local(after, type=self.state)
+        for name, index in selector.wanted:
+            if index < 0:
+                after = ctx.names.fresh("after")
+                bindings[name] = Local(after, type=self.state)
             else:
-                bound[name] = _local(action, place)
+                bindings[name] = _local(action, index)
         at = function.source.at(function.source.node)
         taken = names if after is None else [*names, after]
-        where = self.unit.finished(whole(body, function.scope(bound), at), taken)
+        where = self.unit.finished(whole(ctx, function.scope(bindings), at), taken)
         return attrs.evolve(marking, where=where, after=after, at=at)
 
     # -- functions --
 
     def source(self, function: Callable[..., Any]) -> Source:
-        """The source of a predicate: of a lambda as of a function that returns what it computes."""
+        """Return the source of a predicate, converting a lambda to a function definition."""
         owner = _owner(function, type(self.unit.model))
         if getattr(function, "__name__", "") != "<lambda>" or not isinstance(function, FunctionType):
             return self.unit.source(function, owner, places.at_function(function))
@@ -141,23 +141,23 @@ class LetterCompiler:
             self._lambdas[code] = lambda_definition(function)
         file, node = self._lambdas[code]
         self.unit.files[file] = None
-        given = {} if owner is None else meaning(type(self.unit.model), owner)
-        return Source(function, file, node, owner, given)
+        type_arguments = {} if owner is None else meaning(type(self.unit.model), owner)
+        return Source(function, file, node, owner, type_arguments)
 
 
 def stands_in(predicate: Callable[..., Any]) -> bool:
-    """Whether a predicate is made of something that has no source: a refinement puts its expression in.
+    """True if a predicate is a placeholder without source, whose expression a refinement supplies later.
 
-    Where none does it stays open, and what it asks is left to CPython.
+    If no refinement replaces it, the placeholder stays stuck and CPython evaluates the predicate.
     """
     return bool(getattr(getattr(predicate, "__self__", None), "__quorate_stands_in__", False))
 
 
 def _no_value(error: SpecError) -> SpecError:
-    """A function inside a method may look at the model around it, which is no value there."""
+    """Return the error for a nested function that uses something, usually the model, that is not a value."""
     return outside(
         "subset/value",
-        f"a function that a formula asks looks at something which is no value: {error.problem.what}",
+        f"a predicate in a temporal formula uses something that is not a value: {error.problem.what}",
         "The compiler reads constants and methods through `self` in methods and lambdas, and not in functions that "
         "are defined inside a method.",
         "Make the function a method of the model.",
@@ -171,7 +171,7 @@ def _left_open(title: str) -> Stuck:
 
 @attrs.frozen
 class _Function:
-    """A predicate: its source, its parameters but for the model, and what it takes from around it."""
+    """A predicate's source, its parameter names (without `self`), and the values it captures."""
 
     source: Source
     names: list[str]
@@ -179,7 +179,7 @@ class _Function:
 
     @classmethod
     def of(cls, compiler: LetterCompiler, predicate: Callable[..., Any]) -> _Function:
-        """What a predicate is; an error for a method of something else than the model."""
+        """Analyse a predicate. Reject a wrapped function, or a method of any object but the model."""
         inner = getattr(predicate, "__func__", predicate)
         if plain(inner) is None:
             raise outside(
@@ -190,63 +190,63 @@ class _Function:
                 None,
             )
         source = compiler.source(inner)
-        around = _around(compiler.unit, source)
+        captured = _around(compiler.unit, source)
         names = [*signature(inner).parameters]
         if inner is not predicate:
             if getattr(predicate, "__self__", None) is not compiler.unit.model:
                 raise outside(
                     "subset/call",
-                    f"`{source.title}` is a method of something else than the model",
-                    "The compiler knows the constants of this model alone.",
+                    f"`{source.title}` is a method of an object other than the model",
+                    "The compiler only knows the constants of this model.",
                     "Write a method of the model, or a lambda that calls a function.",
                     places.at_function(inner),
                 )
-            around[names.pop(0)] = SELF
-        return cls(source, names, around)
+            captured[names.pop(0)] = SELF
+        return cls(source, names, captured)
 
-    def scope(self, bound: dict[str, Bound]) -> Scope:
-        """What is known at its beginning, given what its parameters stand for."""
-        return Scope({**self.around, **bound})
+    def scope(self, parameters: dict[str, Bound]) -> Scope:
+        """Return the predicate's initial scope, given the values of its parameters."""
+        return Scope({**self.around, **parameters})
 
 
-def _local(action: Transition, place: int) -> Local:
-    choice = action.choices[place]
+def _local(action: Transition, index: int) -> Local:
+    choice = action.choices[index]
     return Local(choice.name, type=choice.type)
 
 
 def _owner(function: Callable[..., Any], model: type[Any]) -> type[Any] | None:
-    """The class of the model in whose body a function, or the method around it, is defined."""
+    """Return the class in the model's MRO whose body defines a function or its enclosing method."""
     name = getattr(function, "__qualname__", "")
     return next((cls for cls in model.__mro__ if name.startswith(f"{cls.__qualname__}.")), None)
 
 
 def _around(unit: Unit, source: Source) -> dict[str, Bound]:
-    """The values that a function takes from the method around it, and the defaults of its parameters.
+    """Return a function's closure variables and parameter defaults as literals.
 
-    What is no value of the language is left to the place that uses it.
+    Objects that are not spec values are skipped here, and reported only if the function uses them.
     """
     code, cells = source.function.__code__, source.function.__closure__ or ()
-    found: dict[str, Bound] = {}
+    captured: dict[str, Bound] = {}
     for name, cell in zip(code.co_freevars, cells, strict=True):
         try:
             value = cell.cell_contents
         except ValueError:
             continue  # not assigned yet
-        _note(unit, source, found, name, value)
+        _note(unit, source, captured, name, value)
     for parameter in signature(source.function).parameters.values():
         if parameter.default is not parameter.empty:
-            _note(unit, source, found, parameter.name, parameter.default)
-    return found
+            _note(unit, source, captured, parameter.name, parameter.default)
+    return captured
 
 
-def _note(unit: Unit, source: Source, found: dict[str, Bound], name: str, value: Any) -> None:
+def _note(unit: Unit, source: Source, captured: dict[str, Bound], name: str, value: Any) -> None:
     if value is unit.model:
-        found[name] = SELF
+        captured[name] = SELF
         return
     at = source.at(source.node)
     try:
-        kind = unit.kinds.of_value(value, at, identities=True)
+        type_ = unit.kinds.of_value(value, at, identities=True)
     except SpecError:
         return
-    if kind.fault(value) is None:
-        found[name] = Literal(value, type=kind, at=at)
+    if type_.fault(value) is None:
+        captured[name] = Literal(value, type=type_, at=at)

@@ -1,4 +1,4 @@
-"""What temporal properties see of a state and of a step, as data: predicates, and choices of steps."""
+"""Data classes for the labels that temporal properties put on states (atoms) and on steps (marks)."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from attrs import frozen
 
 @frozen(eq=False)
 class Atom:
-    """A predicate over a state, how a reader knows it, and its first user, in words."""
+    """A state predicate, with a display title and a description of the first property that uses it."""
 
     predicate: Callable[..., bool]
     title: str
@@ -19,10 +19,10 @@ class Atom:
 
 @frozen(eq=False)
 class Chosen:
-    """Steps of one action: those with these arguments, by place, of which `where` is true.
+    """Selects the steps of one action that have the given arguments and satisfy `where`.
 
-    `wanted` are the places of the parameters that `where` takes, in its order; -1 stands for the state
-    after the step.
+    `arguments` pairs parameter indices with required values. `where_parameters` pairs each parameter of
+    `where`, in order, with the index of the action parameter it receives, or with -1 for the post-state.
     """
 
     action: int
@@ -32,13 +32,13 @@ class Chosen:
 
     @property
     def looks_ahead(self) -> bool:
-        """Whether it asks about the state after the step."""
-        return any(place < 0 for _, place in self.wanted)
+        """True if `where` depends on the post-state."""
+        return any(index < 0 for _, index in self.wanted)
 
 
 @frozen(eq=False)
 class Mark:
-    """A choice of steps, as the union of choices by action; `asker` as for atoms."""
+    """A set of steps, as a union of per-action selectors, with a title and first user as in `Atom`."""
 
     chosen: tuple[Chosen, ...]
     title: str

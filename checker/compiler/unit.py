@@ -1,6 +1,6 @@
-"""A model being compiled: its types, its functions, and the tables of handlers.
+"""The compilation unit: state shared by all functions of the model being compiled.
 
-Functions are compiled when something first calls them, so callees come before callers.
+Functions are compiled on their first call, so callees precede their callers in `Unit.functions`.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from checker.lang.types import FiniteType
 
 
 class Unit:
-    """One model, with everything that is known while it is compiled."""
+    """The model being compiled, with its types, syntax handlers, compiled functions and source caches."""
 
     def __init__(
         self,
@@ -52,69 +52,71 @@ class Unit:
     # -- the source --
 
     def source(self, function: Callable[..., Any], owner: type[Any] | None, at: Location | None) -> Source:
-        """The source of a function that belongs to a class, or to none."""
+        """Return the cached source of a function. `owner` is its class, or None for a plain function."""
         key = (function, owner)
         if key not in self._sources:
-            given = meaning(type(self.model), owner) if owner in type(self.model).__mro__ else {}
-            self._sources[key] = read(function, owner, given, at)
+            type_arguments = meaning(type(self.model), owner) if owner in type(self.model).__mro__ else {}
+            self._sources[key] = read(function, owner, type_arguments, at)
             self.files[self._sources[key].file] = None
         return self._sources[key]
 
     def hints(self, source: Source) -> dict[str, Any]:
-        """The annotations of a function."""
+        """Return the cached type annotations of a function."""
         if source.function not in self._hints:
             self._hints[source.function] = readable_hints(source.function)
         return self._hints[source.function]
 
     def locals_of(self, node: ast.FunctionDef) -> frozenset[str]:
-        """The names that a function gives values to, its parameters aside."""
+        """Return the names that a function assigns, other than comprehension variables."""
         if node not in self._locals:
-            comprehended = {
+            comprehension_variables = {
                 name.id
                 for inner in ast.walk(node)
                 if isinstance(inner, ast.comprehension)
                 for name in ast.walk(inner.target)
                 if isinstance(name, ast.Name)
             }
-            self._locals[node] = frozenset(assigned(node.body)) - comprehended
+            self._locals[node] = frozenset(assigned(node.body)) - comprehension_variables
         return self._locals[node]
 
     def attribute(self, name: str) -> Any:
-        """What the model's class has under a name that is no constant."""
+        """Look up a name on the model's class without invoking descriptors. Return MISSING if it is undefined."""
         for owner in type(self.model).__mro__:
             if name in vars(owner):
                 return vars(owner)[name]
         return MISSING
 
     def field_type(self, cls: type[Any], name: str) -> FiniteType | None:
-        """The type of a field of a generic record, where it names no type parameter."""
+        """Return the type of a field of a generic record, or None if it depends on a type parameter."""
         place = Place(f"field `{name}` of `{cls.__name__}`", lambda: places.at_field(cls, name))
         return self.kinds.of_hint(field_hints(cls)[name], {}, place)
 
     # -- functions --
 
     def fresh_name(self, base: str, owner: type[Any] | None = None) -> str:
-        """A name that no other function of the program has."""
-        found = base
-        if found in self._names and owner is not None:
-            found = f"{owner.__name__}_{base}"
+        """Reserve and return a function name, derived from `base`, that is unique in the program."""
+        name = base
+        if name in self._names and owner is not None:
+            name = f"{owner.__name__}_{base}"
         number = 2
-        while found in self._names:
-            found = f"{base}_{number}"
+        while name in self._names:
+            name = f"{base}_{number}"
             number += 1
-        self._names.add(found)
-        return found
+        self._names.add(name)
+        return name
 
     def finished(self, body: Expr, parameters: list[str]) -> Expr:
-        """A compiled body with names that are bound once; an error where a value is a truth value on
-        some ways and a number on others, which Python would take for equal."""
+        """Make the bound names of a compiled body unique, and reject unions of bool and int.
+
+        Python treats True and 1 as equal, so the options of such a union could not be distinguished.
+        """
         for node in everything(body):
             if self.kinds.mixed(node.type):
                 raise outside(
                     "subset/type",
-                    "this is a truth value on some ways and a number on others",
-                    "Python takes True for 1, so such values could not be told apart.",
-                    "Write int(...) around the truth values.",
+                    "this is a bool on some paths and an int on others",
+                    "Python treats True as equal to 1, so these values could not be distinguished.",
+                    "Wrap the bool values in int(...).",
                     node.at,
                 )
         return unique(body, parameters)
