@@ -34,9 +34,6 @@ from checker.lang.types import (
     UnionType,
 )
 
-Handler = Callable[["Body", Any, Scope, FiniteType | None], Expr]
-"""An expression handler. Takes the context, the AST node, the scope and the expected type."""
-
 
 class Names:
     """Generates unique IR variable names for one function, by numbering repeated source names."""
@@ -239,6 +236,10 @@ class Body:
         if isinstance(node, ast.Constant) and isinstance(node.value, str):
             node = ast.copy_location(ast.parse(node.value, mode="eval").body, node)
         return self.unit.kinds.of_hint(self.source.evaluated(node), self.source.given, place)
+
+
+Handler = Callable[[Body, Any, Scope, FiniteType | None], Expr]
+"""An expression handler. Takes the context, the AST node, the scope and the expected type."""
 
 
 def _noun(node: ast.expr) -> str:

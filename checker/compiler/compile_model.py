@@ -42,7 +42,7 @@ from checker.compiler.sources import Source
 from checker.compiler.statements import SIMPLE
 from checker.compiler.temporal_atoms import LetterCompiler, Letters
 from checker.compiler.unit import Unit
-from checker.lang import source as places
+from checker.lang import source as locations
 from checker.lang.declarations import Action, Declaration, Property
 from checker.lang.parameters import Parameter
 from checker.lang.types import FiniteType, NoneType, RecordType, SetType, UnionType
@@ -95,6 +95,7 @@ class _Compiler:
             self.unit.fresh_name(method.name)
 
     def program(self, letters: Letters | None) -> Program:
+        """Compile the whole model, with the state and step labels in `letters`, if given."""
         declared = self.declaration
         program = Program(
             name=declared.name,
@@ -117,7 +118,7 @@ class _Compiler:
     def _source(self, function: Callable[..., Any]) -> Source:
         mro = type(self.declaration.model).__mro__
         owner = next(owner for owner in mro if function in vars(owner).values())
-        return self.unit.source(function, owner, places.at_function(function))
+        return self.unit.source(function, owner, locations.at_function(function))
 
     def _begun(self, function: Callable[..., Any], result: FiniteType) -> tuple[Body, list[str]]:
         """Create the compilation context for a decorated method, and return it with the parameter names."""
@@ -142,7 +143,7 @@ class _Compiler:
         for parameter in action.parameters:
             choices.append(self._choice(ctx, parameter, bindings, state))
             bindings[parameter.name] = Local(parameter.name, type=choices[-1].type)
-        at = places.at_function(action.function)
+        at = locations.at_function(action.function)
         value = self.unit.finished(whole(ctx, Scope(bindings), at), names[1:])
         return Transition(action.name, state, tuple(choices), value, action.doc, at, fault=action.fault)
 
@@ -161,14 +162,14 @@ class _Compiler:
         item_type = None if domain is None else item_of(domain.type)
         expected = type_.item if parameter.subsets and isinstance(type_, SetType) else type_
         if item_type is not None and not fits(item_type, expected):
-            raise mismatch(item_type, expected, places.at_parameter(ctx.source.function, parameter.name))
+            raise mismatch(item_type, expected, locations.at_parameter(ctx.source.function, parameter.name))
         return Choice(parameter.name, type_, domain, parameter.subsets)
 
     def _domain(self, ctx: Body, function: Callable[..., Any], values: list[Bound]) -> Expr:
         """Compile the call of a method that computes a parameter's domain from the state and earlier choices."""
         mro = type(self.declaration.model).__mro__
         owner = next((owner for owner in mro if function in vars(owner).values()), None)
-        source = self.unit.source(function, owner, places.at_function(function))
+        source = self.unit.source(function, owner, locations.at_function(function))
         return call_values(ctx, Target(source), [SELF, *values])
 
     def _predicate(self, declared: Property, kind: Any) -> Predicate:
@@ -176,6 +177,6 @@ class _Compiler:
         bindings: dict[str, Bound] = {names[0]: SELF}
         for name in names[1:]:
             bindings[name] = Local(name, type=self.state)
-        at = places.at_function(declared.function)
+        at = locations.at_function(declared.function)
         value = self.unit.finished(whole(ctx, Scope(bindings), at), names[1:])
         return Predicate(declared.name, kind, tuple(names[1:]), value, declared.doc, at)

@@ -9,21 +9,21 @@ from functools import lru_cache
 from types import CodeType, FunctionType
 
 from checker.compiler.faults import outside
-from checker.lang import source as places
+from checker.lang import source as locations
 from checker.lang.errors import Location
 
 
 def lambda_definition(function: FunctionType, at: Location | None = None) -> tuple[str, ast.FunctionDef]:
     """Return a lambda's file and an equivalent `def`. `at` is the location of its use, for errors."""
     linecache.checkcache(function.__code__.co_filename)
-    located = places.lambda_node(function)
+    located = locations.lambda_node(function)
     if located is None or not _is_read(function.__code__):
         raise outside(
             "subset/no-source",
             "the source of a lambda cannot be read, or is ambiguous because its line has several lambdas",
             "The compiler reads a lambda from its source file, which must not have changed since Python loaded it.",
             "Use a model method or a `def` in a file. If the file has changed, run the command again.",
-            at if located is None or at is not None else places.at_node(located[0], located[1]),
+            at if located is None or at is not None else locations.at_node(located[0], located[1]),
         )
     file, node = located
     result = ast.copy_location(ast.Return(node.body), node.body)
@@ -37,7 +37,7 @@ def lambda_definition(function: FunctionType, at: Location | None = None) -> tup
 
 def _is_read(code: CodeType) -> bool:
     """True if the source file still compiles to the lambda that Python is running."""
-    tree = places.module_tree(code.co_filename)
+    tree = locations.module_tree(code.co_filename)
     if tree is None:
         return False
     positions = [*code.co_positions()]

@@ -18,7 +18,7 @@ from checker.compiler.ir.program import Function, Variable
 from checker.compiler.ir.walk import everything
 from checker.compiler.kinds import Kinds
 from checker.compiler.scope import SELF, Bound, Scope
-from checker.lang import source as places
+from checker.lang import source as locations
 from checker.lang.declarations import Declaration
 from checker.lang.errors import SpecError
 from checker.lang.hints import sort_sizes
@@ -49,7 +49,7 @@ def compile_mapping(
         problem = error.problem
         if problem.code.startswith("subset/"):
             raise
-        at = problem.at or places.at_function(function)
+        at = problem.at or locations.at_function(function)
         raise outside("subset/refinement", problem.what, problem.why, problem.instead, at) from error
 
 
@@ -62,7 +62,7 @@ def _compiled(
     compiler.state = unit.kinds.interned(declaration.state)  # type: ignore[assignment]
     ctx, names = compiler._begun(function, unit.kinds.interned(abstract.state))
     bindings: dict[str, Bound] = {names[0]: SELF, names[1]: Local(names[1], type=compiler.state)}
-    at = places.at_function(function)
+    at = locations.at_function(function)
     value = unit.finished(whole(ctx, Scope(bindings), at), names[1:])
     mapping = Function(
         function.__name__, (Variable(names[1], declaration.state),), value, function.__name__, at=at

@@ -47,7 +47,7 @@ from checker.compiler.operators import concatenated
 from checker.compiler.records import Given
 from checker.compiler.scope import Scope
 from checker.compiler.sequences import settled
-from checker.compiler.targets import item as item_at
+from checker.compiler.targets import item as tuple_item
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -161,7 +161,11 @@ def pairs(
     if not isinstance(iteration.item.type, TupleType) or len(iteration.item.type.items) != 2:
         raise outside("subset/type", "these items are not (key, value) pairs", "A map is made of such pairs.",
                       "Write Map({key: value for key in keys}).", ctx.at(node))  # fmt: skip
-    return iteration.qualifiers, item_at(iteration.item, 0), _hinted(item_at(iteration.item, 1), value_hint)
+    return (
+        iteration.qualifiers,
+        tuple_item(iteration.item, 0),
+        _hinted(tuple_item(iteration.item, 1), value_hint),
+    )
 
 
 def _given(ctx: Body, node: ast.expr, scope: Scope) -> Domain | None:
@@ -196,7 +200,7 @@ def _spread(
         pair = MakeTuple((pair_key, pair_value), type=TupleType((pair_key.type, pair_value.type)))
         parts.append(collected(ctx, Domain(qualifiers, pair, ordered=True), SeqType, value))
     iteration = over(ctx, concatenated(ctx, parts, node), scope, node, "pair")
-    return iteration.qualifiers, item_at(iteration.item, 0), item_at(iteration.item, 1)
+    return iteration.qualifiers, tuple_item(iteration.item, 0), tuple_item(iteration.item, 1)
 
 
 def _hinted(value: Expr, hint: FiniteType | None) -> Expr:

@@ -26,7 +26,7 @@ from checker.compiler.scope import SELF, Bound, Scope
 from checker.compiler.sources import Source, plain
 from checker.compiler.temporal_labels import Atom, Chosen, Mark
 from checker.compiler.unit import Unit
-from checker.lang import source as places
+from checker.lang import source as locations
 from checker.lang.errors import SpecError
 from checker.lang.extensions import meaning
 from checker.lang.introspection import signature
@@ -135,7 +135,7 @@ class LetterCompiler:
         """Return the source of a predicate, converting a lambda to a function definition."""
         owner = _owner(function, type(self.unit.model))
         if getattr(function, "__name__", "") != "<lambda>" or not isinstance(function, FunctionType):
-            return self.unit.source(function, owner, places.at_function(function))
+            return self.unit.source(function, owner, locations.at_function(function))
         code = function.__code__
         if code not in self._lambdas:
             self._lambdas[code] = lambda_definition(function)
@@ -199,7 +199,7 @@ class _Function:
                     f"`{source.title}` is a method of an object other than the model",
                     "The compiler only knows the constants of this model.",
                     "Write a method of the model, or a lambda that calls a function.",
-                    places.at_function(inner),
+                    locations.at_function(inner),
                 )
             captured[names.pop(0)] = SELF
         return cls(source, names, captured)

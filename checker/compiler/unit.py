@@ -17,7 +17,7 @@ from checker.compiler.ir.walk import everything
 from checker.compiler.kinds import Kinds
 from checker.compiler.renaming import unique
 from checker.compiler.sources import MISSING, Source, read
-from checker.lang import source as places
+from checker.lang import source as locations
 from checker.lang.declarations import Declaration
 from checker.lang.errors import Location
 from checker.lang.extensions import meaning
@@ -88,7 +88,7 @@ class Unit:
 
     def field_type(self, cls: type[Any], name: str) -> FiniteType | None:
         """Return the type of a field of a generic record, or None if it depends on a type parameter."""
-        place = Place(f"field `{name}` of `{cls.__name__}`", lambda: places.at_field(cls, name))
+        place = Place(f"field `{name}` of `{cls.__name__}`", lambda: locations.at_field(cls, name))
         return self.kinds.of_hint(field_hints(cls)[name], {}, place)
 
     # -- functions --
