@@ -23,12 +23,13 @@ ABOUT = {
     "node.key": ("It belongs to the certificate that the node shows to others.", NEW_KEY),
 }
 """The purpose of each file, and what to do if it is missing."""
+
 PID = "pid"
-"""Written when the process has the data of the node."""
+"""File with the node's process id, written once the process has locked its data."""
 LISTENS = "listens"
-"""Written when the node serves clients."""
+"""File with the node's process id, written once the node serves clients."""
 REFUSED = "refused"
-"""Why the node takes no part, if the others have refused it before it served clients."""
+"""File with the reason why the other nodes refused this node at startup."""
 
 
 def content(file: Path) -> str:

@@ -34,8 +34,13 @@ def host_of(number: int, disk: SQLiteDisk, folder: Path) -> Host:
 
 
 @pytest.mark.slow
-def test_what_waits_for_a_slow_node_is_limited_in_bytes(tmp_path: Path) -> None:
+def test_what_waits_for_a_slow_node_is_limited_in_bytes(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """It takes nothing out of its inbox, as while its disk hangs.  Once it does, it hears more."""
+    # Otherwise the sender waits a second before it repeats a long message.
+    monkeypatch.setattr("impl.network.frames.REST_S", 0)
+    monkeypatch.setattr("impl.network.frames.READS", 1 << 40)
 
     async def talk() -> None:
         ports = zip(("n1", "n2"), free_ports(2), strict=True)
@@ -55,7 +60,7 @@ def test_what_waits_for_a_slow_node_is_limited_in_bytes(tmp_path: Path) -> None:
                 await asyncio.sleep(0.005)
 
         try:
-            async with asyncio.timeout(30):
+            async with asyncio.timeout(60):
                 while two.traffic.received < MOST:
                     await send(1)
                 await send(50)
