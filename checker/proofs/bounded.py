@@ -120,7 +120,7 @@ class BoundedChecker:
             answer = self.session.ask(solver, [invalid])
         if answer.status == "sat":
             self.system.begin()
-            raise InternalError("Z3 finds an initial state that cannot be made, and CPython does not")
+            raise InternalError("Z3 finds an invalid initial state, and CPython does not")
         return answer.reason
 
     def _level(self, solver: Z3Solver, targets: list[Target], bounded: Bounded) -> None:
@@ -211,7 +211,7 @@ class BoundedChecker:
         properties = ", ".join(name for name in conditions if name != WELL_DEFINED)
         label = f"{AT_DEPTH}{bounded.depth + 1}"
         bounded.questions.append(
-            Question(properties, label, (*self._known, lit), (*names, "something fails"))
+            Question(properties, label, (*self._known, lit), (*names, "some property fails"))
         )
 
     # -- targets --
@@ -277,7 +277,9 @@ class BoundedChecker:
             holds = predicate.holds(*states[-2:] if target.kind == "step" else states[-1:])
             confirmed = holds is (target.kind == "sometimes")
         if not confirmed:
-            raise InternalError(f"Z3 finds `{target.name}` shown in {states[-1]!r}, and CPython does not")
+            raise InternalError(
+                f"Z3 finds a witness for `{target.name}` in {states[-1]!r}, and CPython does not"
+            )
 
     def _goes_on(self, state: Any) -> bool:
         return next(ways_out(self.system, state), None) is not None

@@ -14,7 +14,7 @@ from checker.lang.declarations import Declaration
 from checker.lang.errors import SpecError
 from checker.proofs.session import Session
 
-NO_BEGINNING = "the boundary leaves out every initial state"
+NO_BEGINNING = "the boundary excludes every initial state"
 
 MOST_BEGINNINGS = 100
 """Maximum number of initial states that are checked for a successor."""
@@ -55,7 +55,7 @@ def beginning(declaration: Declaration, session: Session) -> Beginning:
             warning="no step leads from an initial state to another state within the bounds, so what is proved "
             "is about initial states only."
         )
-    return Beginning(NO_BEGINNING, f"{NO_BEGINNING}, so there is nothing that a proof could be about.")
+    return Beginning(NO_BEGINNING, f"{NO_BEGINNING}, so any proof would be vacuous.")
 
 
 def _goes_on(system: ReferenceSystem, state: State) -> bool:

@@ -61,7 +61,7 @@ def text(group: Conditions, query: Question, about: str) -> str:
     comments = [
         about,
         f"claim: {query.conjunct}, {where}",
-        "The assertions cannot hold together: each line below is one of them, in order.",
+        "The assertions are unsatisfiable. In order, they state that:",
         *(f"  {index}. {name}" for index, name in enumerate(query.names, 1)),
     ]
     return smtlib(group.circuit, query.lits, comments=comments, expected="unsat", names=group.names)

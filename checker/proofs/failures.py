@@ -66,7 +66,7 @@ class Failures:
 
     def _poll(self) -> None:
         if self.session.seconds > self._until:
-            raise OutOfBudget("CPython has too many choices to try")
+            raise OutOfBudget("too many choices to replay in CPython")
 
     def shown(self, failure: Failure) -> InductionFailure:
         """Minimise, replay and explain a counterexample to induction.
@@ -203,7 +203,7 @@ class Failures:
 
     def _raises(self, claim: Claim, before: Any) -> list[str]:
         if claim.action == INITIAL:
-            return ["an initial state leaves its types, or making it or asking the boundary of it raises"]
+            return ["an initial state is outside its types, or evaluating it or its boundary raises"]
         try:
             list(self.system.transitions(self.theory.actions.index(claim.action), before))
         except SpecError as error:
@@ -219,11 +219,11 @@ class Failures:
         claim, model = failure.claim, self.theory.model
         if claim.step is None:
             subject = (
-                f"`{claim.action}` may leave bounds"
+                f"`{claim.action}` may exceed the bounds"
                 if claim.action
-                else "initial states may be beyond bounds"
+                else "initial states may exceed the bounds"
             )
-            return f"{subject}; whether it is so was not decided in time"
+            return f"{subject}; the solver could not decide this in time"
         if claim.action == INITIAL:
             return "an initial state can lie beyond the boundary: no step is taken from it"
         after = model.state(failure.assignment, claim.step.outcome)

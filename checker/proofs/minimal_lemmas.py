@@ -72,13 +72,13 @@ def fewer(
     everything, support = frozenset(kept), Support(consecution)
     results = [everything, everything]
     time_left = session.left()
-    with session.within(None if time_left is None else time_left * SHARE, "making lemmas fewer"):
+    with session.within(None if time_left is None else time_left * SHARE, "minimising the lemmas"):
         try:
             for index, start in enumerate((_needed, _cheapest)):
                 for subset in _dropped(support, goals, everything, by_name, start):
                     results[index] = subset
                     needed = sum(name in subset for name in by_name)
-                    session.begin(f"looking for lemmas: {needed} of {len(by_name)} prove it")
+                    session.begin(f"looking for lemmas: {needed} of {len(by_name)} suffice")
         except Unanswered:
             pass
     alternatives = [[candidate for name, candidate in by_name.items() if name in names] for names in results]

@@ -208,13 +208,13 @@ class Theory:
         """Return a description of each literal in the claim's context."""
         taken = [
             "a step leads to a state",
-            "that state keeps the bounds of its types",
-            "the step changes something",
+            "that state is within the bounds of its types",
+            "the step changes the state",
         ]
         if claim.action == INITIAL:
             return taken[: len(claim.context)]
         frames = len(self.path.frames)
-        before = [f"state {index} is one of its type" for index in range(frames)]
+        before = [f"state {index} is well typed" for index in range(frames)]
         before += ["no two of these states are the same"] * (frames * (frames - 1) // 2)
         before += [f"state {frames - 1} lies within the boundary"]
         return [*before, *taken[: len(claim.context) - len(before)]]

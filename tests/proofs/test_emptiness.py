@@ -134,9 +134,7 @@ def test_no_behaviour_proves_nothing(model: Heats, method: Method) -> None:
     result = prove(model, method=method)
     assert {str(prop.verdict) for prop in result.properties} == {"unknown"}
     assert result.exit_code == 3
-    assert result.warnings == (
-        "the boundary leaves out every initial state, so there is nothing that a proof could be about.",
-    )
+    assert result.warnings == ("the boundary excludes every initial state, so any proof would be vacuous.",)
     assert str(check(model).verdict) == "unknown"
 
 

@@ -209,7 +209,7 @@ def test_bounds_that_could_not_be_asked_about_are_not_taken_for_kept(
     with Inductor(theory, session) as inductor:
         said = [failures.bound(each) for each in inductor.bounds_left(["never_6"])]
     action = theory.actions[0]
-    assert f"`{action}` may leave bounds; whether it is so was not decided in time" in said
+    assert f"`{action}` may exceed the bounds; the solver could not decide this in time" in said
 
 
 def test_nothing_is_proved_while_some_state_of_the_invariant_raises() -> None:

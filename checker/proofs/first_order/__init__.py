@@ -25,7 +25,6 @@ From formulas to a proof:
     efforts              the schedule of attempts at each query
     query_scheduler      runs several queries in parallel
     induction            finds the largest subset of the conjuncts that is provably inductive
-    alternation          the quantifier alternation graph, which explains why a solver may diverge
     evidence             exports the verification conditions, and rechecks them with cvc5
 
 The tests ground these formulas at a fixed size and compare them with `checker.proofs.theory`, which exposes

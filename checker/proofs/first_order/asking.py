@@ -124,8 +124,8 @@ class _Search:
             self._reason = reason
             self._schedule.clear()
             return []
-        effort, place = self._schedule.popleft()
-        key, condition = (place, effort.encoding), self._conditions[place]
+        effort, index = self._schedule.popleft()
+        key, condition = (index, effort.encoding), self._conditions[index]
         if key not in self._texts:
             self._texts[key] = condition.text(self._signature, effort.encoding)
         if key in self._satisfiable or not self._texts[key]:
@@ -153,8 +153,8 @@ class _Search:
         if answer.status == "sat":
             self._satisfiable.add(attempt.key)
         elif answer.status == "unsat":
-            place, encoding = attempt.key
+            index, encoding = attempt.key
             core = frozenset(name.removeprefix(ASSUMED) for name in answer.core)
             self._proved = Proved(
-                self._conditions[place].resting_on(core), encoding, self._finished, self._seconds
+                self._conditions[index].restrict_to(core), encoding, self._finished, self._seconds
             )

@@ -67,7 +67,7 @@ def _has(m: Machine, collection: Value, item: Value) -> Formula:
             return collection.has(item)
         case Table(key=key):
             return within(m, key, item)
-    raise Outside("asking whether this collection has a member")
+    raise Outside("a membership test on this collection")
 
 
 def listed(m: Machine, items: Sequence[Value]) -> Many:
@@ -103,11 +103,11 @@ def members_of(sort: Sort) -> Many:
     return Many(has, ways, all_of=sort)
 
 
-def every_value(m: Machine, kind: FiniteType) -> Many:
+def every_value(m: Machine, type_: FiniteType) -> Many:
     """Return the set of all values of a type."""
-    if isinstance(kind, SortType):
-        return members_of(sort_of(kind))
-    return Many(lambda value: within(m, kind, value), lambda: every(m, kind))
+    if isinstance(type_, SortType):
+        return members_of(sort_of(type_))
+    return Many(lambda value: within(m, type_, value), lambda: every(m, type_))
 
 
 def _length(m: Machine, node: nodes.Length, env: Environment) -> Value:
@@ -132,13 +132,13 @@ def _member(m: Machine, node: nodes.Member, env: Environment) -> Value:
 def _items(value: Value) -> tuple[Value, ...]:
     if isinstance(value, Items):
         return value.items
-    raise Outside("the order of the items of a sequence whose length is not known")
+    raise Outside("using the order of a sequence of unknown length")
 
 
 def _place(value: Value) -> int:
     index = known(value)
     if index is None:
-        raise Outside("a place in a sequence that is not known")
+        raise Outside("a sequence index that is not a constant")
     return index
 
 
@@ -151,10 +151,10 @@ def _concat(m: Machine, node: nodes.Concat, env: Environment) -> Value:
 
 
 def _index(m: Machine, node: nodes.Index, env: Environment) -> Value:
-    items, place = _items(m.value(node.sequence, env)), _place(m.value(node.index, env))
-    if not -len(items) <= place < len(items):
+    items, index = _items(m.value(node.sequence, env)), _place(m.value(node.index, env))
+    if not -len(items) <= index < len(items):
         raise Nowhere
-    return items[place]
+    return items[index]
 
 
 def _slice(m: Machine, node: nodes.Slice, env: Environment) -> Value:
@@ -167,22 +167,22 @@ def _range(m: Machine, node: nodes.Range, env: Environment) -> Value:
     low, high = as_number(m.value(node.low, env)), as_number(m.value(node.high, env))
     begin, end = known(low), known(high)
     if begin is not None and end is not None:
-        return Items(tuple(number(None, one) for one in range(begin, end, node.step)))
+        return Items(tuple(number(None, n) for n in range(begin, end, node.step)))
     if node.step not in (1, -1):
-        raise Outside("a range with steps other than 1")
+        raise Outside("a range with a step other than 1 or -1")
     if node.step == -1:  # the same numbers, in another order
         low, high = numbers.plus(high, 1), numbers.plus(low, 1)
 
-    def between(one: Number) -> Formula:
-        too_high = numbers.less_equal(m.signature, high, one)
-        return conj((numbers.less_equal(m.signature, low, one), neg(too_high)))
+    def between(n: Number) -> Formula:
+        too_high = numbers.less_equal(m.signature, high, n)
+        return conj((numbers.less_equal(m.signature, low, n), neg(too_high)))
 
     def has(value: Value) -> Formula:
-        return disj(conj((condition, between(as_number(held)))) for condition, held in tagged(value, int))
+        return disj(conj((condition, between(as_number(inner)))) for condition, inner in tagged(value, int))
 
     def ways() -> list[Way]:
-        one = fresh(INTEGER)
-        return [Way((one,), between(number(one)), number(one))]
+        n = fresh(INTEGER)
+        return [Way((n,), between(number(n)), number(n))]
 
     return Many(has, ways, counted=Many(has, ways))
 
@@ -196,7 +196,7 @@ def _zip(m: Machine, node: nodes.Zip, env: Environment) -> Value:
 
 def _enumerate(m: Machine, node: nodes.Enumerate, env: Environment) -> Value:
     items = _items(m.value(node.sequence, env))
-    return Items(tuple(Items((number(None, place), item)) for place, item in enumerate(items, node.start)))
+    return Items(tuple(Items((number(None, index), item)) for index, item in enumerate(items, node.start)))
 
 
 # -- sets -----------------------------------------------------------------------------------------------
@@ -247,7 +247,7 @@ def _subsets(m: Machine, node: nodes.Subsets, env: Environment) -> Value:
         case Size(sets=(), halves=((1, sort),), constant=1, quorums=()) if sort == base.all_of:
             return _quorums(m, sort)
     raise Outside(
-        "the subsets of a set, other than majorities of a sort", "Write majorities(self.every(Node))."
+        "enumerating subsets other than the majorities of a sort", "Write majorities(self.every(Node))."
     )
 
 
@@ -262,8 +262,8 @@ def _quorums(m: Machine, sort: Sort) -> Many:
         def has(value: Value) -> Formula:
             return disj(
                 conj((is_member, condition, holds(membership, term, quorum)))
-                for is_member, held in tagged(value, sort.of)
-                for condition, term in expect(Member, held).cases
+                for is_member, inner in tagged(value, sort.of)
+                for condition, term in expect(Member, inner).cases
             )
 
         return Many(has, ways)
@@ -311,7 +311,7 @@ def _keys(m: Machine, node: nodes.Keys, env: Environment) -> Value:
 
 
 def _bag(_: Machine, __: Expr, ___: Environment) -> Value:
-    raise Outside("a bag", "Keep a set of messages that have been sent, where it does not matter how often.")
+    raise Outside("a bag", "Use a set of sent messages, if the number of copies does not matter.")
 
 
 COLLECTIONS: dict[type[Expr], Row] = {

@@ -82,8 +82,8 @@ def equal(m: Machine, left: Value, right: Value) -> Formula:
                 for way in every(m, key)
             )
         case (Size(), _) | (_, Size()):
-            raise Outside("a count inside a value that is compared")
-    raise Outside("comparing sequences whose length is not known")
+            raise Outside("comparing a value that contains a set's size")
+    raise Outside("comparing sequences of unknown length")
 
 
 def included(left: Many, right: Many) -> Formula:
@@ -97,16 +97,16 @@ def chosen(m: Machine, choices: Sequence[Choice]) -> Value:
     """Return the value whose condition holds. Exactly one of the conditions must hold."""
     choices = [(condition, value) for condition, value in choices if condition != FALSE]
     if not choices:
-        raise Outside("a value that no case gives, such as that of a key that a map does not have")
+        raise Outside("an undefined value, such as a lookup of a missing map key,")
     first = choices[0][1]
     if all(value is first for _, value in choices):
         return first
     if not all(_merges(value) and tag(value) == tag(first) for _, value in choices):
         return Options(
             tuple(
-                (both, held)
+                (both, nested)
                 for condition, value in choices
-                for inner, held in options(value)
+                for inner, nested in options(value)
                 if (both := conj((condition, inner))) != FALSE
             )
         )
@@ -148,7 +148,7 @@ def _number(_: Machine, choices: Sequence[Choice]) -> Value:
     conditions_by_case: dict[tuple[Term | None, int], list[Formula]] = {}
     for condition, value in choices:
         if not isinstance(value, Number):
-            raise Outside("a choice between a count and another number")
+            raise Outside("a conditional choice between a set's size and another number")
         for inner, term, added in value.cases:
             conditions_by_case.setdefault((term, added), []).append(conj((condition, inner)))
     merged = [(disj(conditions), *key) for key, conditions in conditions_by_case.items()]
@@ -183,7 +183,7 @@ def _items(m: Machine, choices: Sequence[Choice]) -> Value:
         return Options(tuple(choices))
     indices = range(len(tuples[0][1]))
     return Items(
-        tuple(chosen(m, [(condition, items[place]) for condition, items in tuples]) for place in indices)
+        tuple(chosen(m, [(condition, items[index]) for condition, items in tuples]) for index in indices)
     )
 
 

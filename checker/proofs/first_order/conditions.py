@@ -71,7 +71,7 @@ class Condition:
             formulas = as_relations(formulas)
         return formulas[:count], [part for formula in formulas[count:] for part in parts(formula)]
 
-    def resting_on(self, names: frozenset[str]) -> Condition:
+    def restrict_to(self, names: frozenset[str]) -> Condition:
         """Return the same condition with only the named assumptions."""
         kept = {name: formula for name, formula in self.assumed.items() if name in names}
         unused = [formula for name, formula in self.assumed.items() if name not in names]

@@ -35,7 +35,7 @@ from checker.proofs.first_order.values import Many, Member, Size, Value, Way, kn
 MOST = 8
 """The largest constant that a cardinality can be compared with."""
 
-INSTEAD = "Say it member by member, or compare with the size of the sort: 2 * len(s.votes) > self.nodes."
+INSTEAD = "Quantify over the members, or compare with the size of the sort: 2 * len(s.votes) > self.nodes."
 
 
 def as_size(value: Value) -> Size:
@@ -44,7 +44,7 @@ def as_size(value: Value) -> Size:
         return value
     number = known(value)
     if number is None:
-        raise Outside("comparing how many members a set has with a number of the state", INSTEAD)
+        raise Outside("comparing a set's size with an integer in the state", INSTEAD)
     return Size((), (), number)
 
 
@@ -78,7 +78,7 @@ def halved(size: Size) -> Size:
     match size:
         case Size(sets=((1, Many(all_of=Sort() as sort)),), halves=(), constant=0, quorums=()):
             return Size((), ((1, sort),), 0)
-    raise Outside("half of a number other than the size of a sort", INSTEAD)
+    raise Outside("halving a number other than the size of a sort", INSTEAD)
 
 
 def less_equal(m: Machine, left: Size, right: Size) -> Formula:
@@ -97,7 +97,7 @@ def _at_least(m: Machine, size: Size, least: int) -> Formula:
                 return _as_many_as(m, members, name)
             case [], [(1, members)], (), ((1, name),) if least == 1:
                 return neg(_as_many_as(m, members, name))
-        raise Outside("this comparison with how many make a quorum", INSTEAD)
+        raise Outside("this comparison with a quorum size", INSTEAD)
     if not size.halves:
         if not negative and all(factor == 1 for factor, _ in positive):
             return at_least(m, [part for _, part in positive], least)
@@ -116,7 +116,7 @@ def _at_least(m: Machine, size: Size, least: int) -> Formula:
             return neg(at_least(m, [_others(members, sort)], 1 - least))
         case [(1, Many(all_of=Sort() as sort))], [(1, members)], ():
             return at_least(m, [_others(members, sort)], least)
-    raise Outside("this comparison of how many members sets have", INSTEAD)
+    raise Outside("this comparison of set sizes", INSTEAD)
 
 
 def at_least(m: Machine, sets: Sequence[Many], least: int) -> Formula:
@@ -124,7 +124,7 @@ def at_least(m: Machine, sets: Sequence[Many], least: int) -> Formula:
     if least <= 0:
         return TRUE
     if least > MOST:
-        raise Outside(f"whether a set has {least} members", INSTEAD)
+        raise Outside(f"testing whether a set has {least} members", INSTEAD)
     if not sets:
         return FALSE
     first, rest = sets[0], sets[1:]
@@ -147,7 +147,7 @@ def _different(m: Machine, members: Many, count: int) -> Formula:
 
 def _chosen(m: Machine, members: Many, indices: Sequence[int]) -> Formula:
     """Return the formula that the generators at the given indices produce distinct members."""
-    ways: list[Way] = [members.ways()[place] for place in indices]
+    ways: list[Way] = [members.ways()[index] for index in indices]
     distinct = [neg(equal(m, one.value, other.value)) for one, other in combinations(ways, 2)]
     variables = [variable for way in ways for variable in way.variables]
     return exists(variables, conj([*(way.condition for way in ways), *distinct]))
@@ -159,8 +159,8 @@ def _as_many_as(m: Machine, members: Many, name: str) -> Formula:
     # SMT sorts are never empty, so the sort of quorums is sound only if a quorum always exists.
     if not m.signature.quorum_sizes.exist(quorums):
         raise Outside(
-            f"a quorum of `{name}` members, of which there may be fewer,",
-            f'Say so in the condition of the constant: Provided("{name} <= {quorums.members} and ...").',
+            f"a quorum of `{name}` members, which may exceed the size of the sort,",
+            f'Bound the constant in its condition: Provided("{name} <= {quorums.members} and ...").',
         )
     cls = m.free.sizes[quorums.members]
     return _majority(m, members, Sort(cls.__name__, cls), name)
@@ -191,9 +191,7 @@ def _others(members: Many, sort: Sort) -> Many:
 def _require_members(members: Many, sort: Sort) -> None:
     for way in members.ways():
         if not isinstance(way.value, Member) or any(term.sort != sort for _, term in way.value.cases):
-            raise Outside(
-                f"comparing how many there are of something else with the size of `{sort.name}`", INSTEAD
-            )
+            raise Outside(f"comparing a count of other values with the size of `{sort.name}`", INSTEAD)
 
 
 def number_equal(m: Machine, left: Value, right: Value) -> Formula:

@@ -59,5 +59,5 @@ def attempts(conditions: int, efforts: Sequence[Effort]) -> list[tuple[Effort, i
     """
     several = conditions > 1 and len(efforts) > len(QUICK)
     first = [(effort, 0) for effort in efforts[: len(QUICK)]] if several else []
-    rest = [(effort, place) for effort in efforts for place in range(conditions)]
+    rest = [(effort, index) for effort in efforts for index in range(conditions)]
     return list(dict.fromkeys((*first, *rest)))

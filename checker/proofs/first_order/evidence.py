@@ -25,8 +25,8 @@ def write(proofs: Sequence[Proved], signature: Signature, folder: Path, about: s
         comments = [
             about,
             f"claim: {claim.conjunct}, {where}",
-            f"The first {len(proof.condition.assumed)} assertions are what is assumed: {', '.join(proof.condition.assumed)}",
-            "The assertions cannot hold together, however many members the sorts have.",
+            f"The first {len(proof.condition.assumed)} assertions are the hypotheses: {', '.join(proof.condition.assumed)}",
+            "The assertions are unsatisfiable for sorts of any size.",
         ]
         stem = re.sub(r"[^A-Za-z0-9_]+", "-", f"{claim.conjunct}-{claim.action or 'initial'}")[:80]
         path = folder / f"{number:0{len(str(len(proofs)))}}-{stem}.smt2"

@@ -62,17 +62,17 @@ class FreeConstants:
         """The names of all free constants, with the sort sizes first."""
         return (*self.sizes, *self.quorums, *self.highest)
 
-    def bounds(self, kind: IntType) -> tuple[BoundOf | None, BoundOf | None]:
+    def bounds(self, type_: IntType) -> tuple[BoundOf | None, BoundOf | None]:
         """Return the bounds of an integer type, None where it is unbounded. Raises `Unsupported` for complex bounds."""
-        if not any(name in self for name in named_in(kind.text)):
+        if not any(name in self for name in named_in(type_.text)):
             return (
-                None if kind.low is None else ("", kind.low),
-                None if kind.high is None else ("", kind.high),
+                None if type_.low is None else ("", type_.low),
+                None if type_.high is None else ("", type_.high),
             )
-        parsed = _written(kind.text)
-        if parsed is None or [self._value(bound) for bound in parsed] != [kind.low, kind.high]:
+        parsed = _written(type_.text)
+        if parsed is None or [self._value(bound) for bound in parsed] != [type_.low, type_.high]:
             raise Outside(
-                f"the bound `{kind}`", 'Write one bound that names one constant: Between(0, "max_ballot").'
+                f"the bound `{type_}`", 'Use a single constant as the bound: Between(0, "max_ballot").'
             )
         low, high = (bound if bound[0] in self else ("", self._value(bound)) for bound in parsed)
         return low, high
@@ -94,24 +94,24 @@ def free_constants(declaration: Declaration) -> FreeConstants:
         for mark in getattr(hint, "__metadata__", ())
         if isinstance(mark, SizeOf)
     }
-    kinds = {one.name: one.type for one in declaration.constants}
-    used = [kind for kind in _types(declaration) if isinstance(kind, IntType) and kind.text]
+    types = {constant.name: constant.type for constant in declaration.constants}
+    used = [type_ for type_ in _types(declaration) if isinstance(type_, IntType) and type_.text]
     in_conditions = {name for _, role in marked_methods(cls).values() for name in named_in(role.when or "")}
     conditions = _conditions(declaration.model)
     quorums = {name: _quorums(name, text, sizes) for name, text in conditions.items() if name not in sizes}
     excluded = {*sizes, *quorums, *in_conditions, *relaxed_constants(cls)}
     highest: dict[str, int | None] = {}
-    for name, kind in kinds.items():
-        if name not in excluded and isinstance(kind, IntType) and _only_highest(name, used):
-            highest[name] = _least(kind, kinds)
+    for name, type_ in types.items():
+        if name not in excluded and isinstance(type_, IntType) and _only_highest(name, used):
+            highest[name] = _least(type_, types)
     texts = tuple(dict.fromkeys(conditions.values()))
     free = (*sizes, *quorums, *highest)
     lowest = {
-        name: _least(kind, kinds)
-        for name, kind in kinds.items()
-        if name in free and isinstance(kind, IntType)
+        name: _least(type_, types)
+        for name, type_ in types.items()
+        if name in free and isinstance(type_, IntType)
     }
-    values = {one.name: one.value for one in declaration.constants}
+    values = {constant.name: constant.value for constant in declaration.constants}
     fixed = {name: value for name, value in values.items() if name not in free}
     constants = FreeConstants(sizes, highest, quorums, texts, QuorumSizes(texts, lowest, fixed), values)
     _require_same_actions(declaration, constants)
@@ -124,23 +124,25 @@ def with_unread(free: FreeConstants, declaration: Declaration, program: Program)
         return free
     transitions = (*program.initial, *program.actions)
     choices = [choice for transition in transitions for choice in transition.choices]
-    bodies = [one.body for one in transitions] + [one.body for one in program.functions]
+    bodies = [entry.body for entry in transitions] + [entry.body for entry in program.functions]
     bodies += [*program.conditions(), *(choice.domain for choice in choices if choice.domain is not None)]
     expressions = [node for body in bodies for node in everything(body)]
     # A type is read where its values are enumerated or tested: parameters, `every`, keys of maps, other constants.
-    visible = [one.type for one in choices] + [one.type for one in declaration.constants]
+    visible = [entry.type for entry in choices] + [entry.type for entry in declaration.constants]
     visible += [node.type for node in expressions if isinstance(node, nodes.Every)]
-    kinds = _inside([program.state, *(node.type for node in expressions)])
-    visible += [kind.key for kind in kinds if isinstance(kind, MapType)]
-    texts = [*free.conditions, *(getattr(kind, "text", "") for kind in _inside(visible))]
-    texts += [getattr(kind, "text", "") for kind in _inside([program.state]) if not isinstance(kind, IntType)]
+    types = _inside([program.state, *(node.type for node in expressions)])
+    visible += [type_.key for type_ in types if isinstance(type_, MapType)]
+    texts = [*free.conditions, *(getattr(type_, "text", "") for type_ in _inside(visible))]
+    texts += [
+        getattr(type_, "text", "") for type_ in _inside([program.state]) if not isinstance(type_, IntType)
+    ]
     read = {node.name for node in expressions if isinstance(node, nodes.Constant)}
     return evolve(free, unread=frozenset(free.highest).difference(read, *map(named_in, texts)))
 
 
-def _least(kind: IntType, constants: Container[str]) -> int | None:
+def _least(type_: IntType, constants: Container[str]) -> int | None:
     """Return the minimum of a type, or None if it depends on constants and so is known only for this instance."""
-    return None if any(name in constants for name in named_in(kind.text)) else kind.low
+    return None if any(name in constants for name in named_in(type_.text)) else type_.low
 
 
 def _conditions(model: Model[Any]) -> dict[str, str]:
@@ -150,11 +152,11 @@ def _conditions(model: Model[Any]) -> dict[str, str]:
     """
     cls = type(model)
     conditions = {name: mark.condition for _, name, mark in marks_of_constants(cls, Provided)}
-    place = Place(f"a condition over the constants of `{cls.__name__}`", lambda: source.at_class(cls))
+    index = Place(f"a condition over the constants of `{cls.__name__}`", lambda: source.at_class(cls))
     values = constants_of(model)
     return (
         conditions
-        if all(evaluate_condition(condition, values, place) for condition in conditions.values())
+        if all(evaluate_condition(condition, values, index) for condition in conditions.values())
         else {}
     )
 
@@ -165,8 +167,8 @@ def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> Quor
     if len(named) != 1:
         raise SpecError(
             CODE,
-            f"the condition of `{name}`, {condition!r}, does not say of which sort it counts the members",
-            why="A constant that has any value is compared with the size of a sort.",
+            f"the condition of `{name}`, {condition!r}, must mention the size of exactly one sort",
+            why="A `Provided` constant is treated as the size of a quorum of that sort.",
             instead=f'Name one size: Provided("{name} <= {next(iter(sizes), "nodes")}").',
         )
     return Quorums(named[0], name)
@@ -174,7 +176,7 @@ def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> Quor
 
 def _only_highest(name: str, used: Iterable[IntType]) -> bool:
     """True if a constant is the upper bound of some type, and no bound uses it in any other way."""
-    texts = [kind.text for kind in used if name in named_in(kind.text)]
+    texts = [type_.text for type_ in used if name in named_in(type_.text)]
     ranges = [_written(text) for text in texts]
     return bool(texts) and all(
         parsed is not None and parsed[0][0] == "" and parsed[1][0] == name for parsed in ranges
@@ -219,34 +221,36 @@ def _simple(text: str) -> BoundOf | None:
 def _types(declaration: Declaration) -> Iterator[FiniteType]:
     """Yield all types that occur in the state and in action parameters."""
     actions = (*declaration.initial, *declaration.actions)
-    return _inside([declaration.state, *(one.type for action in actions for one in action.parameters)])
+    return _inside(
+        [declaration.state, *(parameter.type for action in actions for parameter in action.parameters)]
+    )
 
 
-def contains(kind: FiniteType, *classes: type[Any]) -> bool:
+def contains(type_: FiniteType, *classes: type[Any]) -> bool:
     """True if the type, or any type nested in it, is an instance of one of the classes."""
-    return any(isinstance(nested, classes) for nested in _inside([kind]))
+    return any(isinstance(nested, classes) for nested in _inside([type_]))
 
 
-def _inside(kinds: Iterable[FiniteType]) -> Iterator[FiniteType]:
+def _inside(types: Iterable[FiniteType]) -> Iterator[FiniteType]:
     """Yield the given types and all types nested in them."""
-    stack = list(kinds)
+    stack = list(types)
     seen: set[int] = set()
     while stack:
-        kind = stack.pop()
-        if id(kind) in seen:
+        type_ = stack.pop()
+        if id(type_) in seen:
             continue
-        seen.add(id(kind))
-        yield kind
-        stack += parts_of(kind)
+        seen.add(id(type_))
+        yield type_
+        stack += parts_of(type_)
 
 
-def parts_of(kind: FiniteType) -> list[FiniteType]:
+def parts_of(type_: FiniteType) -> list[FiniteType]:
     """Return the types directly nested in a type."""
     parts: list[FiniteType] = []
     for name in ("options", "items", "fields"):
-        for part in getattr(kind, name, ()):
+        for part in getattr(type_, name, ()):
             parts.append(part[1] if name == "fields" else part)
-    return parts + [getattr(kind, name) for name in ("item", "key", "value") if hasattr(kind, name)]
+    return parts + [getattr(type_, name) for name in ("item", "key", "value") if hasattr(type_, name)]
 
 
 def _require_same_actions(declaration: Declaration, free: FreeConstants) -> None:
@@ -256,7 +260,7 @@ def _require_same_actions(declaration: Declaration, free: FreeConstants) -> None
         if named:
             raise SpecError(
                 "prove/any-size",
-                f"whether there is an action `{name}` depends on `{named[0]}`, which has any value here",
-                why="A proof for any size is about one set of actions.",
-                instead=f"Ask for the condition {when!r} inside the action.",
+                f"the action `{name}` is conditional on `{named[0]}`, which is a free constant in this proof",
+                why="A proof for any size needs the same set of actions at every size.",
+                instead=f"Test the condition {when!r} inside the action.",
             )

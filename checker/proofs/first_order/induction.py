@@ -24,11 +24,11 @@ from itertools import islice
 from attrs import define, field
 
 from checker.explore.search import DEADLOCK
-from checker.proofs.first_order.alternation import cycle, edges, turns
 from checker.proofs.first_order.asking import prove_each
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, Effort, Proved
+from checker.proofs.first_order.logic import Formula, Junction, Quantified
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.session import Session
 from checker.proofs.theory import EVERY_STATE, INITIAL
@@ -107,18 +107,6 @@ class Inductor:
         result.invariant = [name for name in result.invariant if name in reached]
         result.obligations = tuple(self.session.obligations)
         return result
-
-    def blame(self, name: str) -> str:
-        """Describe the quantifier alternation cycle that may make solvers diverge on a conjunct; empty if
-        there is none.
-        """
-        if name not in self.claims.here:
-            return ""
-        assumed = [self.claims.hypothesis(name)]
-        sorts = [sort.name for sort in cycle(edges([*assumed, *self.claims.model.signature.axioms(assumed)]))]
-        if not sorts:
-            return ""
-        return f"it leads from {' to '.join([*sorts, sorts[0]])}, on which solvers may not end"
 
     # -- the fixpoint --
 
@@ -244,7 +232,7 @@ class Inductor:
         try:
             return [self._conditions(result, claim) for claim in self._claims(name, action)], ""
         except Outside as error:
-            return [], f"{error} has no formula for any size"
+            return [], f"{error} is not supported in a proof for any size"
 
     def _answers(
         self, claims: Iterable[Sequence[Condition]], efforts: Sequence[Effort]
@@ -282,8 +270,10 @@ class Inductor:
         if uses_derived:  # derived properties are the most concise hypotheses
             hypotheses = {name: formula for name, formula in assumed.items() if name in result.follows}
             conditions = [Condition(claim, hypotheses, boundary)]
-        for max_depth in sorted({0, *(turns(formula) for formula in assumed.values())}):
-            hypotheses = {name: formula for name, formula in assumed.items() if turns(formula) <= max_depth}
+        for max_depth in sorted({0, *(_alternation_depth(formula) for formula in assumed.values())}):
+            hypotheses = {
+                name: formula for name, formula in assumed.items() if _alternation_depth(formula) <= max_depth
+            }
             if not conditions or hypotheses != conditions[-1].assumed:
                 conditions.append(Condition(claim, hypotheses, boundary))
         return conditions
@@ -309,3 +299,12 @@ class Inductor:
             if isinstance(answer, str):
                 exceeded[text] = None
         return tuple(exceeded)
+
+
+def _alternation_depth(formula: Formula, universal: bool = True) -> int:
+    """Return the number of quantifier alternations in a formula. Each one makes it harder for a solver to use."""
+    if isinstance(formula, Junction):
+        return max((_alternation_depth(part, universal) for part in formula.parts), default=0)
+    if isinstance(formula, Quantified):
+        return (formula.every != universal) + _alternation_depth(formula.body, formula.every)
+    return 0

@@ -259,10 +259,10 @@ def exists(variables: Iterable[Variable], body: Formula) -> Formula:
     if isinstance(body, Junction) and not body.every:
         return disj(exists(used, part) for part in body.parts)
     parts = body.parts if isinstance(body, Junction) else (body,)
-    for place, part in enumerate(parts):
+    for index, part in enumerate(parts):
         point = _point(part, used)
         if point is not None:
-            rest = conj(substitute(entry, dict([point])) for entry in (*parts[:place], *parts[place + 1 :]))
+            rest = conj(substitute(entry, dict([point])) for entry in (*parts[:index], *parts[index + 1 :]))
             return exists([entry for entry in used if entry != point[0]], rest)
     return conj(_bound(group, conj(conjuncts)) for group, conjuncts in _groups(used, parts))
 
@@ -306,7 +306,7 @@ def _bound(variables: Sequence[Variable], body: Formula) -> Formula:
         return exists((*variables, *more), inner)
     height = body.height + 1
     renaming = {
-        variable: Variable(f"{height}.{place}", variable.sort) for place, variable in enumerate(variables)
+        variable: Variable(f"{height}.{index}", variable.sort) for index, variable in enumerate(variables)
     }
     quantified = Quantified(False, tuple(renaming.values()), substitute(body, renaming))
     if quantified.height != height:  # an enclosing quantifier could then reuse the same names

@@ -32,7 +32,7 @@ T = TypeVar("T")
 def expect(cls: type[T], value: Value) -> T:
     """Return the value if it has the representation that a handler needs; otherwise raise `Unsupported`."""
     if not isinstance(value, cls):
-        raise Outside("this use of a value that may be of several types or lengths")
+        raise Outside("this use of a value whose type or length varies")
     return value
 
 
@@ -44,7 +44,7 @@ class Machine:
     ) -> None:
         self.free = free
         self.signature = signature
-        self.constants = {name: (kind, value) for name, kind, value in program.constants}
+        self.constants = {name: (type_, value) for name, type_, value in program.constants}
         self.functions = {function.name: function for function in program.functions}
         self.stuck: Formula = FALSE
         self._handlers = handlers

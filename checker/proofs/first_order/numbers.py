@@ -39,7 +39,7 @@ def total(left: Number, right: Number, sign: int = 1) -> Number:
     """
     if any(term is not None for _, term, _ in right.cases):
         if sign == -1 or any(term is not None for _, term, _ in left.cases):
-            raise Outside("the sum of two numbers of the state")
+            raise Outside("adding or subtracting two integers in the state")
         left, right = right, left
     return Number(
         tuple(
@@ -56,7 +56,7 @@ def term_of(signature: Signature, term: Term | None, offset: int) -> Term:
     if term is None:
         return signature.numeral(offset)
     if abs(offset) > FAR:
-        raise Outside(f"a number that is {abs(offset)} away from another")
+        raise Outside(f"an offset of {abs(offset)} from an integer in the state")
     for _ in range(abs(offset)):
         term = Apply(NEXT if offset > 0 else PRIOR, (term,))
     return term

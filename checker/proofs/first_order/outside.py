@@ -6,7 +6,7 @@ from checker.lang.errors import Location, SpecError
 
 CODE = "prove/any-size"
 
-INSTEAD = "Leave out --any-size, which proves it for the sizes that the constants give."
+INSTEAD = "Omit --any-size to prove the model at the sizes that its constants give."
 
 
 class Outside(Exception):
@@ -22,8 +22,8 @@ class Outside(Exception):
         """Convert to a user-facing error. `about` names the action or property that contains the expression."""
         return SpecError(
             CODE,
-            f"{self.what} has no formula for any size",
-            why=f"`{about}` needs it, and solvers know sets, maps and the order of numbers of any size, but cannot add up.",
+            f"{self.what} is not supported in a proof for any size",
+            why=f"`{about}` uses it. The first-order encoding covers sets, maps and integer comparisons, but not arithmetic.",
             instead=self.instead,
             at=self.at,
         )

@@ -125,7 +125,7 @@ def _said(node: ast.expr, fixed: Mapping[str, Any]) -> str:
             return f"({_OPERATORS[type(op)]} {_said(left, fixed)} {_said(right, fixed)})"
     raise SpecError(
         CODE,
-        f"`{ast.unparse(node)}` is more than a proof for any size understands of a condition over constants",
-        why="Conditions say how large quorums are, by sums and comparisons.",
+        f"`{ast.unparse(node)}` is not supported in a `Provided` condition in a proof for any size",
+        why="Conditions constrain quorum sizes using only sums and comparisons.",
         instead='Write Provided("read_quorum + write_quorum > replicas"), with `and` between several.',
     )

@@ -81,21 +81,21 @@ def _further(m: Machine, qualifier: Qualifier, binding: Chosen) -> list[Chosen]:
             (*binding.variables, *item.variables),
             conj((binding.condition, item.condition)),
             {**binding.env, qualifier.name: item.value},
-            _apart(binding.told_apart, value, place, item.value),
+            _apart(binding.told_apart, value, index, item.value),
             (*binding.ordered, isinstance(value, Items)),
         )
-        for place, item in enumerate(ways_of(m, value))
+        for index, item in enumerate(ways_of(m, value))
     ]
 
 
 def _apart(
-    before: tuple[Value, ...] | None, domain: Value, place: int, item: Value
+    before: tuple[Value, ...] | None, domain: Value, index: int, item: Value
 ) -> tuple[Value, ...] | None:
     if before is None or (
         isinstance(domain, Many) and domain.counted is not None and domain.counted.ways is not domain.ways
     ):
         return None
-    return (*before, number(None, place) if isinstance(domain, Items) else item)
+    return (*before, number(None, index) if isinstance(domain, Items) else item)
 
 
 def _quantifier(m: Machine, node: nodes.Quantifier, env: Environment) -> Value:
@@ -147,13 +147,13 @@ def _one_choice(binding: Chosen) -> Way:
     """Return a generator of iterations instead of elements, so that equal elements are counted separately."""
     identity = binding.told_apart
     if identity is None:
-        raise Outside("counting the items of a sequence that may hold one twice")
+        raise Outside("counting the items of a sequence that may contain duplicates")
     return Way(binding.variables, binding.condition, identity[0] if len(identity) == 1 else Items(identity))
 
 
 def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environment) -> Value:
     """Encode a map comprehension whose loop ranges over all keys of the map's type, in any order."""
-    kind = cast(MapType, node.type)
+    type_ = cast(MapType, node.type)
     match node.qualifiers, node.key:
         case [For(name=name, domain=domain)], nodes.Local(name=key) if key == name:
             keys = m.value(domain, env)
@@ -162,8 +162,8 @@ def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environmen
                 "a map whose keys are computed", "Write Map({key: ... for key in self.every(Node)})."
             )
     for way in ways_of(m, keys):
-        m.fail(exists(way.variables, conj((way.condition, neg(within(m, kind.key, way.value))))))
-    for way in every(m, kind.key):
+        m.fail(exists(way.variables, conj((way.condition, neg(within(m, type_.key, way.value))))))
+    for way in every(m, type_.key):
         missing = neg(
             disj(
                 exists(w.variables, conj((w.condition, equal(m, w.value, way.value))))
@@ -180,7 +180,7 @@ def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environmen
         except Nowhere:  # the caller may be outside any expression, where this cannot be recorded
             raise Outside("a map with a value that always raises", at=node.at) from None
 
-    return Table(kind.key, at)
+    return Table(type_.key, at)
 
 
 # -- aggregates -----------------------------------------------------------------------------------------
@@ -228,7 +228,7 @@ def _extreme_of(m: Machine, which: str, is_value: Formula) -> Apply:
     """Return a term for the least or greatest value of `PROBE` that satisfies a formula, if any value does."""
     parameters = sorted(is_value.free - {PROBE}, key=lambda variable: (len(variable.name), variable.name))
     renaming = {
-        variable: Variable(f"given.{place}", variable.sort) for place, variable in enumerate(parameters)
+        variable: Variable(f"given.{index}", variable.sort) for index, variable in enumerate(parameters)
     }
     definition = substitute(is_value, renaming)
     symbol = Symbol(which, tuple(variable.sort for variable in parameters), INTEGER, (definition,))
@@ -250,7 +250,7 @@ def _fold(m: Machine, node: nodes.Fold, env: Environment) -> Value:
     domain = m.value(node.domain, env)
     if not isinstance(domain, Items):
         raise Outside(
-            "a loop that assigns, over a collection of any size",
+            "a loop with assignments over a collection of unknown size",
             "Write it with all(...), any(...) or a comprehension.",
         )
     running: Formula = TRUE

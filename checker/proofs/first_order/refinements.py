@@ -18,11 +18,10 @@ from checker.lang.declarations import Declaration, Refinement
 from checker.lang.errors import SpecError
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants
 from checker.proofs.first_order.logic import TRUE, Formula, Variable, conj, disj, exists, fresh, in_order, neg
-from checker.proofs.first_order.machine import expect
+from checker.proofs.first_order.machine import Machine, expect
 from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.rows import machine
 from checker.proofs.first_order.signature import INTEGER
-from checker.proofs.first_order.transition_formulas import FormulaModel, Question, Steps
+from checker.proofs.first_order.transition_formulas import ROWS, FormulaModel, Question, Steps
 from checker.proofs.first_order.uniform import require_uniform
 from checker.proofs.first_order.values import Record, Value
 from checker.temporal.refinement.abstract import abstract_of
@@ -42,7 +41,7 @@ class Refined:
         mapping, called, _ = compile_mapping(declaration, refinement.function, self._abstract)
         program: Program = evolve(model.program, functions=called)
         self._mapping = mapping
-        self._machine = machine(program, model.machine.free, model.signature)
+        self._machine = Machine(program, model.machine.free, model.signature, ROWS)
 
     def _shared(self, abstract: FreeConstants, concrete: FreeConstants) -> FreeConstants:
         """Return the free constants of the abstract model. Its other constants take their values from the
@@ -54,7 +53,7 @@ class Refined:
             if sort is not None and concrete.sizes.get(str(value)) is sort:
                 continue
             if sort in concrete.sizes.values() or any(free in str(value) for free in concrete.names):
-                raise Outside(f"`{name}` of the abstract model, which depends on a free constant")
+                raise Outside(f"`{name}` of the abstract model, which depends on a free constant,")
         highest = {
             name: concrete.highest[name]
             for name in abstract.highest
@@ -65,11 +64,11 @@ class Refined:
             is_same_size = sort is not None and concrete.sizes.get(constant.name) is sort
             if constant.name in concrete and constant.name not in highest and not is_same_size:
                 raise Outside(
-                    f"`{constant.name}` of the abstract model, which has any value in the concrete one"
+                    f"`{constant.name}` of the abstract model, which is free in the concrete model,"
                 )
             if sort in concrete.sizes.values() and not is_same_size and constant.name not in given:
                 raise Outside(
-                    f"`{constant.name}` of the abstract model, which keeps its value while the sort grows"
+                    f"`{constant.name}` of the abstract model, which stays fixed while its sort grows,"
                 )
         return FreeConstants(abstract.sizes, highest, values=abstract.values)
 

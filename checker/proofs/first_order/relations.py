@@ -116,18 +116,18 @@ class _Relations:
                 self.values[term] = None  # type: ignore[index]
         if atom.symbol is None or atom.symbol == LESS_EQUAL:
             return self._compared(atom, bound)
-        place = next(place for place, term in enumerate(atom.arguments) if is_function(term))
-        value = fresh(atom.arguments[place].sort)
-        rest = Atom(atom.symbol, _with(atom.arguments, place, value), atom.positive)
-        equals = self._atom(Atom(None, (atom.arguments[place], value)), bound)
+        index = next(index for index, term in enumerate(atom.arguments) if is_function(term))
+        value = fresh(atom.arguments[index].sort)
+        rest = Atom(atom.symbol, _with(atom.arguments, index, value), atom.positive)
+        equals = self._atom(Atom(None, (atom.arguments[index], value)), bound)
         return forall((value,), implies(equals, self._atom(rest, bound.union((value,)))))
 
     def _compared(self, atom: Atom, bound: frozenset[Term]) -> Formula:
         """Rewrite an equality or inequality that has a function application on at least one side."""
         left, right = atom.arguments
-        for place, term in enumerate((left, right)):
+        for index, term in enumerate((left, right)):
             if is_function(term) and any(map(is_function, term.arguments)):  # type: ignore[union-attr]
-                return self._flattened(atom, place, bound)
+                return self._flattened(atom, index, bound)
         if is_function(left) and is_function(right):
             return self._both(atom, left, right)
         if is_function(left):
@@ -136,14 +136,14 @@ class _Relations:
             formula = self._at_most(left, right) if atom.symbol else self._equals(right, left)
         return formula if atom.positive else neg(formula)
 
-    def _flattened(self, atom: Atom, place: int, bound: frozenset[Term]) -> Formula:
+    def _flattened(self, atom: Atom, index: int, bound: frozenset[Term]) -> Formula:
         """Flatten a nested function application by introducing a variable for the inner one."""
-        outer = atom.arguments[place]
+        outer = atom.arguments[index]
         assert isinstance(outer, Apply)
         inner = next(inner for inner, term in enumerate(outer.arguments) if is_function(term))
         value = fresh(outer.arguments[inner].sort)
         term = Apply(outer.symbol, _with(outer.arguments, inner, value))
-        rest = Atom(atom.symbol, _with(atom.arguments, place, term), atom.positive)
+        rest = Atom(atom.symbol, _with(atom.arguments, index, term), atom.positive)
         equals = self._atom(Atom(None, (outer.arguments[inner], value)), bound)
         if bound.isdisjoint(outer.arguments[inner].free):
             self.values[outer.arguments[inner]] = None  # type: ignore[index]
@@ -188,8 +188,8 @@ def is_function(term: Term) -> bool:
     return isinstance(term, Apply) and bool(term.arguments)
 
 
-def _with(terms: Sequence[Term], place: int, term: Term) -> tuple[Term, ...]:
-    return (*terms[:place], term, *terms[place + 1 :])
+def _with(terms: Sequence[Term], index: int, term: Term) -> tuple[Term, ...]:
+    return (*terms[:index], term, *terms[index + 1 :])
 
 
 def _relation(function: Symbol, name: str) -> Symbol:

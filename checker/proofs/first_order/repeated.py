@@ -49,8 +49,8 @@ def with_relations(formulas: Sequence[Formula], others: Sequence[Formula] = ()) 
         _shape(subformula)[0] for formula in (*formulas, *others) for subformula in _nested(formula)
     )
     names = {
-        formula: f"said.{place}"
-        for place, formula in enumerate(
+        formula: f"said.{index}"
+        for index, formula in enumerate(
             subformula for subformula in occurrences if occurrences[subformula] > 1
         )
     }
@@ -75,7 +75,7 @@ def _shape(formula: Quantified) -> Shape:
     )
     positive = neg(formula) if formula.every else formula
     renaming = {
-        variable: Variable(f"about.{place}", variable.sort) for place, variable in enumerate(parameters)
+        variable: Variable(f"about.{index}", variable.sort) for index, variable in enumerate(parameters)
     }
     return substitute(positive, renaming), parameters, not formula.every
 

@@ -46,9 +46,9 @@ from checker.proofs.first_order.values import (
 # -- literals, names and control flow -------------------------------------------------------------
 
 
-def lifted(m: Machine, kind: FiniteType, value: Any) -> Value:
+def lifted(m: Machine, type_: FiniteType, value: Any) -> Value:
     """Return the symbolic constant for a Python value."""
-    match kind:
+    match type_:
         case BoolType():
             return TRUE if value else FALSE
         case IntType():
@@ -58,7 +58,7 @@ def lifted(m: Machine, kind: FiniteType, value: Any) -> Value:
         case EnumType(cls=cls):
             return Named(cls, ((value, TRUE),))
         case UnionType():
-            return lifted(m, kind.option_of(value), value)
+            return lifted(m, type_.option_of(value), value)
         case RecordType(cls=cls, fields=fields):
             return Record(cls, tuple((name, lifted(m, part, getattr(value, name))) for name, part in fields))
         case TupleType(items=parts):
@@ -67,10 +67,10 @@ def lifted(m: Machine, kind: FiniteType, value: Any) -> Value:
             return Items(tuple(lifted(m, item, element) for element in value))
         case SetType(item=item):
             return listed(m, [lifted(m, item, element) for element in value])
-        case MapType(key=key, value=held):
-            pairs = [(lifted(m, key, element), lifted(m, held, value[element])) for element in value]
+        case MapType(key=key, value=inner):
+            pairs = [(lifted(m, key, element), lifted(m, inner, value[element])) for element in value]
             return Table(key, lambda at: chosen(m, [(equal(m, element, at), to) for element, to in pairs]))
-    raise Outside(f"a known value of the type `{kind}`")
+    raise Outside(f"a constant of type `{type_}`")
 
 
 def _literal(m: Machine, node: nodes.Literal, _: Environment) -> Value:
@@ -161,7 +161,7 @@ def _plain(m: Machine, value: Value) -> Value:
             name = next(name for name, of in m.free.sizes.items() if of is sort.of)
             return number(constant(m, name), offset)
         case Size():
-            raise Outside("comparing how many members a set has with a number of the state", counting.INSTEAD)
+            raise Outside("comparing a set's size with an integer in the state", counting.INSTEAD)
     return value
 
 
@@ -240,10 +240,10 @@ def _extreme(m: Machine, node: nodes.Extreme, env: Environment) -> Value:
 
 
 def _make_record(m: Machine, node: nodes.MakeRecord, env: Environment) -> Value:
-    kind = cast(RecordType, node.type)
+    type_ = cast(RecordType, node.type)
     values = [m.value(value, env) for value in node.values]
     return Record(
-        kind.cls, tuple((name, value) for (name, _), value in zip(kind.fields, values, strict=True))
+        type_.cls, tuple((name, value) for (name, _), value in zip(type_.fields, values, strict=True))
     )
 
 
@@ -261,7 +261,7 @@ def _cases_of(m: Machine, union: Expr, option: FiniteType, env: Environment) -> 
     """Return the cases in which a union value has the given option."""
     wanted = tag_of(option)
     if sum(tag_of(each) == wanted for each in options(union.type)) > 1:
-        raise Outside(f"which option of `{union.type}` a value is")
+        raise Outside(f"distinguishing the options of `{union.type}`")
     return tagged(m.value(union, env), wanted)
 
 

@@ -68,23 +68,23 @@ from checker.proofs.first_order.values import (
 )
 
 
-def sort_of(kind: SortType) -> Sort:
+def sort_of(type_: SortType) -> Sort:
     """Return the first-order sort for a sort type."""
-    return Sort(kind.cls.__name__, kind.cls)
+    return Sort(type_.cls.__name__, type_.cls)
 
 
 # -- every value of a type ------------------------------------------------------------------------
 
 
-def every(m: Machine, kind: FiniteType) -> list[Way]:
+def every(m: Machine, type_: FiniteType) -> list[Way]:
     """Return generators for all values of a type, one per shape."""
-    match kind:
+    match type_:
         case SortType():
-            element = fresh(sort_of(kind))
+            element = fresh(sort_of(type_))
             return [Way((element,), TRUE, member(element))]
         case IntType():
             integer = fresh(INTEGER)
-            return [Way((integer,), within(m, kind, number(integer)), number(integer))]
+            return [Way((integer,), within(m, type_, number(integer)), number(integer))]
         case BoolType():
             return [Way((), TRUE, FALSE), Way((), TRUE, TRUE)]
         case NoneType():
@@ -106,7 +106,7 @@ def every(m: Machine, kind: FiniteType) -> list[Way]:
                 _together(generators, Items(tuple(way.value for way in generators)))
                 for generators in product(*(every(m, part) for part in parts))
             ]
-    raise Outside(f"any value of the type `{kind}`")
+    raise Outside(f"enumerating the values of type `{type_}`")
 
 
 def _together(ways: tuple[Way, ...], value: Value) -> Way:
@@ -133,35 +133,35 @@ def _bound(m: Machine, bound: BoundOf) -> Number:
     return number(constant(m, name) if name else None, offset)
 
 
-def within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
+def within(m: Machine, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
     """Return the formula that a value has a type and is within its bounds, except bounds that use an
     `ignored` constant.
 
     The formula is exact, so it may be negated. Raises `Unsupported` if there is no exact formula.
     """
     return disj(
-        conj((condition, _within(m, option, held, ignored)))
-        for option in (kind.options if isinstance(kind, UnionType) else (kind,))
-        for condition, held in tagged(value, tag_of(option))
+        conj((condition, _within(m, option, inner, ignored)))
+        for option in (type_.options if isinstance(type_, UnionType) else (type_,))
+        for condition, inner in tagged(value, tag_of(option))
     )
 
 
-def _within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str]) -> Formula:
+def _within(m: Machine, type_: FiniteType, value: Value, ignored: Container[str]) -> Formula:
     """Implement `within` for a non-union type and a value with the matching tag."""
     inside = partial(within, m, ignored=ignored)
-    match kind, value:
+    match type_, value:
         case ((BoolType() | EnumType() | SortType() | NoneType() | IntType(low=None, high=None)), _):
             return TRUE
         case IntType(), Number():
             low, high = (
-                None if bound is None or bound[0] in ignored else bound for bound in m.free.bounds(kind)
+                None if bound is None or bound[0] in ignored else bound for bound in m.free.bounds(type_)
             )
             return conj((
                 TRUE if low is None else numbers.less_equal(m.signature, _bound(m, low), value),
                 TRUE if high is None else numbers.less_equal(m.signature, value, _bound(m, high)),
             ))  # fmt: skip
         case IntType(), Size():
-            raise Outside("whether a count is a key, or within the bounds of a type")
+            raise Outside("using a set's size as a key or as a bounded integer")
         case RecordType(fields=fields), Record():
             return conj(inside(part, value[name]) for name, part in fields)
         case TupleType(items=parts), Items(items=items):
@@ -171,21 +171,21 @@ def _within(m: Machine, kind: FiniteType, value: Value, ignored: Container[str])
                 forall(way.variables, implies(way.condition, inside(item, way.value))) for way in value.ways()
             )
         case MapType(), Table():
-            require_same_keys(m, kind.key, value.key)
+            require_same_keys(m, type_.key, value.key)
             return conj(
-                forall(way.variables, implies(way.condition, inside(kind.value, value.at(way.value))))
-                for way in every(m, kind.key)
+                forall(way.variables, implies(way.condition, inside(type_.value, value.at(way.value))))
+                for way in every(m, type_.key)
             )
-    raise Outside(f"whether a value is within the bounds of `{kind}`")
+    raise Outside(f"checking a value against the bounds of `{type_}`")
 
 
-def may_exceed(m: Machine, kind: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
+def may_exceed(m: Machine, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
     """Return a condition under which a value may exceed the bounds of its type; TRUE if there is no exact formula.
 
     This is an over-approximation. It may be refuted, but never negated or assumed.
     """
     try:
-        return neg(within(m, kind, value, ignored))
+        return neg(within(m, type_, value, ignored))
     except Outside:
         return TRUE
 
@@ -202,28 +202,28 @@ def require_same_keys(m: Machine, left: FiniteType, right: FiniteType) -> None:
         )
 
 
-def domain_of(m: Machine, kind: FiniteType) -> Any:
+def domain_of(m: Machine, type_: FiniteType) -> Any:
     """Return a key that two types share only if they have the same values for all values of the free constants."""
-    if isinstance(kind, IntType):
-        return m.free.bounds(kind)
-    parts = [domain_of(m, part) for part in parts_of(kind)]
-    return frozenset(parts) if isinstance(kind, UnionType) else (tag_of(kind), *parts)
+    if isinstance(type_, IntType):
+        return m.free.bounds(type_)
+    parts = [domain_of(m, part) for part in parts_of(type_)]
+    return frozenset(parts) if isinstance(type_, UnionType) else (tag_of(type_), *parts)
 
 
-def require_keys(m: Machine, kind: FiniteType, value: Value) -> None:
+def require_keys(m: Machine, type_: FiniteType, value: Value) -> None:
     """Raise `Unsupported` unless each map in a value has the keys of its type: a missing key is an error, not
     a bound.
     """
-    for option in kind.options if isinstance(kind, UnionType) else (kind,):
-        for _, held in tagged(value, tag_of(option)) if contains(option, MapType) else ():
-            match option, held:
+    for option in type_.options if isinstance(type_, UnionType) else (type_,):
+        for _, inner in tagged(value, tag_of(option)) if contains(option, MapType) else ():
+            match option, inner:
                 case MapType(), Table():
-                    require_same_keys(m, option.key, held.key)
+                    require_same_keys(m, option.key, inner.key)
                     for way in every(m, option.key) if contains(option.value, MapType) else ():
-                        require_keys(m, option.value, held.at(way.value))
+                        require_keys(m, option.value, inner.at(way.value))
                 case RecordType(fields=fields), Record():
                     for name, part in fields:
-                        require_keys(m, part, held[name])
+                        require_keys(m, part, inner[name])
                 case TupleType(items=parts), Items(items=items):
                     for part, item in zip(parts, items, strict=True):
                         require_keys(m, part, item)
@@ -278,10 +278,10 @@ def _apart(m: Machine, value: Value) -> Iterator[Taken]:
         case Nothing():
             yield Taken(TRUE, (None,), ())
         case Options(cases=options):
-            for condition, held in options:
-                yield from (_also(condition, part) for part in _apart(m, held))
+            for condition, inner in options:
+                yield from (_also(condition, part) for part in _apart(m, inner))
         case Record(cls=cls, fields=fields):
-            yield from _parts(m, (cls,), tuple(held for _, held in fields))
+            yield from _parts(m, (cls,), tuple(inner for _, inner in fields))
         case Items(items=items):
             yield from _parts(m, (len(items),), items)
         case _:
@@ -290,7 +290,7 @@ def _apart(m: Machine, value: Value) -> Iterator[Taken]:
 
 
 def _parts(m: Machine, label: Label, values: tuple[Value, ...]) -> Iterator[Taken]:
-    for combination in product(*(taken_apart(m, held) for held in values)):
+    for combination in product(*(taken_apart(m, inner) for inner in values)):
         condition = conj(case.condition for case in combination)
         if condition != FALSE:
             labels = tuple(part for case in combination for part in case.label)
@@ -306,5 +306,5 @@ def _also(condition: Formula, case: Taken) -> Taken:
 def as_number(value: Value) -> Number:
     """Return the value as a `Number`. Raises `Unsupported` for a cardinality or any other value."""
     if isinstance(value, Size):
-        raise Outside("a count where a number of the state belongs")
+        raise Outside("using a set's size as an ordinary integer")
     return expect(Number, value)

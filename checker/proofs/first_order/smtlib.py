@@ -56,7 +56,7 @@ def smtlib(named: Mapping[str, Formula], others: Sequence[Formula], comments: It
     sorts: dict[Sort, None] = {}
     for symbol in used:
         sorts.update(dict.fromkeys((*symbol.arguments, *([symbol.result] if symbol.result else []))))
-    sorts.update(dict.fromkeys(one.sort for one in constants))
+    sorts.update(dict.fromkeys(entry.sort for entry in constants))
     for formula in formulas:
         sorts.update(dict.fromkeys(_bound_sorts(formula)))
     lines += [f"(declare-sort {names.of(sort)} 0)" for sort in sorts]
@@ -64,9 +64,9 @@ def smtlib(named: Mapping[str, Formula], others: Sequence[Formula], comments: It
         arguments = " ".join(map(names.of, symbol.arguments))
         result = "Bool" if symbol.result is None else names.of(symbol.result)
         lines.append(f"(declare-fun {names.of(symbol)} ({arguments}) {result})")
-    lines += [f"(declare-fun {names.of(one)} () {names.of(one.sort)})" for one in constants]
+    lines += [f"(declare-fun {names.of(entry)} () {names.of(entry.sort)})" for entry in constants]
     lines += [f"(declare-fun |{ASSUMED}{name}| () Bool)" for name in named]
-    lines += [f"(assert (=> |{ASSUMED}{name}| {_formula(names, one)}))" for name, one in named.items()]
+    lines += [f"(assert (=> |{ASSUMED}{name}| {_formula(names, entry)}))" for name, entry in named.items()]
     lines += [f"(assert {_formula(names, formula)})" for formula in others]
     return "\n".join([*lines, "(check-sat)", ""])
 

@@ -44,8 +44,8 @@ def tidied(formulas: Iterable[Formula], kept: frozenset[Variable] = frozenset())
 
 def _simpler(conjuncts: Sequence[Formula], kept: frozenset[Variable]) -> tuple[Formula, ...] | None:
     """Skolemise one existential or eliminate one constant. Return None if neither is possible."""
-    for place, formula in enumerate(conjuncts):
-        others = (*conjuncts[:place], *conjuncts[place + 1 :])
+    for index, formula in enumerate(conjuncts):
+        others = (*conjuncts[:index], *conjuncts[index + 1 :])
         if isinstance(formula, Quantified) and not formula.every:
             if _is_known(formula, frozenset(other for other in others if isinstance(other, Atom))):
                 return others

@@ -11,20 +11,25 @@ from typing import cast
 
 from attrs import frozen
 
+from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Choice, Predicate, Program, Transition
 from checker.lang.errors import InternalError
 from checker.lang.types import MapType, SetType
-from checker.proofs.first_order.collections import gathered, ways_of
+from checker.proofs.first_order.collections import COLLECTIONS, gathered, ways_of
 from checker.proofs.first_order.comparing import equal, included
 from checker.proofs.first_order.free_constants import FreeConstants, contains
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, exists, in_order, neg
-from checker.proofs.first_order.machine import Environment, expect
+from checker.proofs.first_order.machine import Environment, Machine, Row, expect
 from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.rows import machine
+from checker.proofs.first_order.ranging import RANGING
+from checker.proofs.first_order.scalars import SCALARS
 from checker.proofs.first_order.shapes import every, may_exceed, require_keys, within
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.unknown import unknown
 from checker.proofs.first_order.values import Many, Nothing, Record, Value, Way, options
+
+ROWS: dict[type[Expr], Row] = {**SCALARS, **COLLECTIONS, **RANGING}
+"""The evaluator's handler for each class of IR expression."""
 
 
 @frozen
@@ -80,7 +85,7 @@ class FormulaModel:
         self.signature = signature or Signature(
             quorum_sizes=free.quorum_sizes, counted={sort: name for name, sort in free.sizes.items()}
         )
-        self.machine = machine(program, free, self.signature)
+        self.machine = Machine(program, free, self.signature, ROWS)
 
     @cached_property
     def state(self) -> Record:
@@ -156,7 +161,7 @@ class FormulaModel:
             for choice in transition.choices
         ):
             raise Outside(
-                "whether there is any set or map with which an action can be taken", at=transition.at
+                "deciding whether an action with a set or map parameter is enabled", at=transition.at
             )
         encoded = self.steps(transition, state)
         possible = [conj((step.taken, neg(encoded.stuck))) for step in encoded.steps]
@@ -177,9 +182,9 @@ class FormulaModel:
         """For each field that a step changes, return the condition that it may exceed a bound that prunes
         behaviours.
         """
-        m, kinds, before = self.machine, dict(self.program.state.fields), dict(self.state.fields)
+        m, types, before = self.machine, dict(self.program.state.fields), dict(self.state.fields)
         return {
-            name: may_exceed(m, kinds[name], value, m.free.unread)
+            name: may_exceed(m, types[name], value, m.free.unread)
             for name, value in successor.fields
             if value is not before[name]
         }

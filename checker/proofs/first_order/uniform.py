@@ -50,8 +50,8 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
             changed = _first_difference(original, variant, free)
             raise SpecError(
                 CODE,
-                f"what {changed or part} does is not the same for every value of {', '.join(free.names)}",
-                why="A proof for any size is about one text for all of them.",
+                f"the definition of {changed or part} depends on the value of {', '.join(free.names)}",
+                why="A proof for any size needs the same program for all values of these constants.",
                 instead=INSTEAD,
             )
 
@@ -151,7 +151,7 @@ def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaratio
     raise SpecError(
         CODE,
         f"`{type(model).__name__}` does not allow every value of {', '.join(free.names)}: {failed}",
-        why="A proof for any size is about all of them.",
+        why="A proof for any size covers all of these values.",
         instead=INSTEAD,
     )
 

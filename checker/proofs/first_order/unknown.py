@@ -86,15 +86,15 @@ class Unknown:
         self.label = label
         self.keys = tuple(keys)
 
-    def of(self, kind: FiniteType) -> Value:
+    def of(self, type_: FiniteType) -> Value:
         """Return an arbitrary value of a type."""
-        match kind:
+        match type_:
             case BoolType():
                 return self._truth("")
             case SortType():
-                return member(self._term("", sort_of(kind)))
+                return member(self._term("", sort_of(type_)))
             case IntType():
-                return self._number(kind)
+                return self._number(type_)
             case NoneType():
                 return NOTHING
             case EnumType(cls=cls):
@@ -102,7 +102,7 @@ class Unknown:
             case UnionType(options=parts):
                 texts = [str(part) for part in parts]  # classes from different modules may share a name
                 names = [
-                    text if texts.count(text) == 1 else f"{text} {place}" for place, text in enumerate(texts)
+                    text if texts.count(text) == 1 else f"{text} {index}" for index, text in enumerate(texts)
                 ]
                 tags = self._one_of(names)
                 return Options(
@@ -114,12 +114,12 @@ class Unknown:
             case RecordType(cls=cls, fields=fields):
                 return Record(cls, tuple((name, self._part(name).of(part)) for name, part in fields))
             case TupleType(items=parts):
-                return Items(tuple(self._part(str(place)).of(part) for place, part in enumerate(parts)))
+                return Items(tuple(self._part(str(index)).of(part) for index, part in enumerate(parts)))
             case SetType(item=item):
                 return self._set(item)
             case MapType(key=key, value=value):
                 return Table(key, lambda at: self._at(at, value))
-        raise Outside(f"a part of the state of the type `{kind}`")
+        raise Outside(f"a state component of type `{type_}`")
 
     def _part(self, name: str) -> Unknown:
         return Unknown(self.m, f"{self.name}.{name}", self.label, self.keys)
@@ -138,8 +138,8 @@ class Unknown:
     def _term(self, suffix: str, sort: Sort) -> Term:
         return Apply(self._symbol(suffix, sort), self.keys)
 
-    def _number(self, kind: IntType) -> Value:
-        low, high = self.m.free.bounds(kind)
+    def _number(self, type_: IntType) -> Value:
+        low, high = self.m.free.bounds(type_)
         if low is not None and high is not None and not low[0] and not high[0] and high[1] - low[1] < FEW:
             values = range(low[1], high[1] + 1)
             return Number(
@@ -149,7 +149,7 @@ class Unknown:
                 )
             )
         symbol = self._symbol("", INTEGER)
-        self._learn(symbol, lambda keys: within(self.m, kind, number(Apply(symbol, keys))))
+        self._learn(symbol, lambda keys: within(self.m, type_, number(Apply(symbol, keys))))
         return number(Apply(symbol, self.keys))
 
     def _learn(self, symbol: Symbol, axiom: Callable[[tuple[Term, ...]], Formula]) -> None:
@@ -242,10 +242,10 @@ def _shape(case: Taken) -> Shape:
     return case.label, tuple(term.sort for term in case.terms)
 
 
-def unknown(m: Machine, kind: FiniteType, name: str) -> Any:
+def unknown(m: Machine, type_: FiniteType, name: str) -> Any:
     """Return an arbitrary value of a type, built from symbols named after `name`.
 
     Values with the same name share symbols only if they have the same type, because a symbol's axioms come
     from the type.
     """
-    return Unknown(m, name, (domain_of(m, kind),)).of(kind)
+    return Unknown(m, name, (domain_of(m, type_),)).of(type_)

@@ -187,14 +187,14 @@ _TAGS: dict[type[Any], Any] = {
 }
 
 
-def tag_of(kind: FiniteType) -> Any:
+def tag_of(type_: FiniteType) -> Any:
     """Return the tag of the values of a non-union type."""
-    return kind.cls if isinstance(kind, EnumType | SortType | RecordType) else _TAGS[type(kind)]
+    return type_.cls if isinstance(type_, EnumType | SortType | RecordType) else _TAGS[type(type_)]
 
 
 def tagged(value: Value, wanted: Any) -> list[tuple[Formula, Value]]:
     """Return the cases of a value that have the given tag."""
-    return [(condition, held) for condition, held in options(value) if tag(held) == wanted]
+    return [(condition, inner) for condition, inner in options(value) if tag(inner) == wanted]
 
 
 def options(value: Value) -> tuple[tuple[Formula, Value], ...]:

@@ -48,7 +48,7 @@ def require_solver(name: SolverName) -> None:
     raise CallError(
         "prove/no-solver",
         f"the solver {name} is not installed",
-        why="A second solver checks every query afresh, so it has to be there.",
+        why="Rechecking a proof runs every query through this second solver.",
         instead=install_advice("cvc5" if name == "cvc5" else "core"),
     )
 

@@ -1,13 +1,12 @@
-"""The interface of an incremental SAT solver over circuits.
+"""The answer to a satisfiability check, and the traversal that finds the gates a solver must load.
 
-Every check answers "sat", "unsat", or "unknown" with a reason. The circuit may grow between checks; a solver
-loads gates when a literal first needs them.
+Every check answers "sat", "unsat", or "unknown" with a reason.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
-from typing import Literal, Protocol
+from collections.abc import Iterable, Mapping
+from typing import Literal
 
 from attrs import field, frozen
 
@@ -31,19 +30,6 @@ class Answer:
     reason: str = ""
     assignment: Mapping[int, bool] = field(factory=dict, repr=False)
     core: tuple[Lit, ...] = ()
-
-
-class Solver(Protocol):
-    """An incremental solver. Only one thread may use it at a time."""
-
-    def require(self, lit: Lit) -> None:
-        """Assert a literal for all later checks."""
-
-    def check(self, assumptions: Sequence[Lit] = (), timeout_s: float | None = None) -> Answer:
-        """Check whether the required literals are satisfiable under the given assumptions."""
-
-    def close(self) -> None:
-        """Release the solver's memory. The solver cannot be used afterwards."""
 
 
 def gates_below(circuit: Circuit, roots: Iterable[Lit], known: Mapping[int, object]) -> list[int]:

@@ -58,7 +58,7 @@ class Library:
             setattr(self, name, prototype(_address(getattr(z3core, f"Z3_{name}"))))
 
     def __getattr__(self, name: str) -> Callable[..., Any]:
-        raise InternalError(f"Z3 has no function {name} here")
+        raise InternalError(f"there is no binding for the Z3 function {name}")
 
     def raise_error(self, context: Address) -> None:
         """Raise `Z3Error` if the last call on the context failed."""
@@ -72,7 +72,7 @@ def _address(function: Any) -> int:
     for default in function.__defaults__ or ():
         if hasattr(default, "f"):
             return ctypes.cast(default.f, ctypes.c_void_p).value or 0
-    raise InternalError(f"this version of z3-solver keeps {function.__name__} elsewhere")
+    raise InternalError(f"cannot find the C function behind {function.__name__} in this version of z3-solver")
 
 
 KEPT_BYTES = 31 << 20

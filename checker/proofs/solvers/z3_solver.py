@@ -29,10 +29,11 @@ class OutOfMemory(Exception):
 
 
 class Z3Solver:
-    """A `Solver` backed by Z3. `memory_mb` limits the total memory of all Z3 solvers in this process.
+    """An incremental solver for a circuit, which may grow between checks. Only one thread may use it at a time.
 
-    `stopped` is polled about twenty times a second during a check, which ends as "unknown" once it returns
-    True. Answers are deterministic for a given seed.
+    `memory_mb` limits the total memory of all Z3 solvers in this process. `stopped` is polled about twenty
+    times a second during a check, which ends as "unknown" once it returns True. Answers are deterministic for
+    a given seed.
     """
 
     def __init__(

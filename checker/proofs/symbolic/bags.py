@@ -10,11 +10,11 @@ from checker.proofs.symbolic.choosing import loose_counts
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 from checker.proofs.symbolic.comparing import copies_of, different, equal
 from checker.proofs.symbolic.expanding import expand
-from checker.proofs.symbolic.fresh import UNIVERSE, counts_of
+from checker.proofs.symbolic.fresh import MAX_UNIVERSE, counts_of
 from checker.proofs.symbolic.lifting import countable, lift
 from checker.proofs.symbolic.values import BagOf, Number, SetOf, Value
 
-EXPANDED = 64
+MAX_EXPANSION = 64
 """A symbolic member with at most this many possible values is expanded into concrete members."""
 
 ZERO = integers.constant(0)
@@ -40,10 +40,10 @@ def number_of_different(c: Circuit, item: FiniteType, bag: BagOf) -> Number:
     return integers.count(c, different(c, item, support(c, bag)))
 
 
-def added(c: Circuit, kind: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
+def added(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
     """Return the bag with `copies` more copies of an item."""
-    limit = 1 if bag.loose or countable(kind) > UNIVERSE // 4 else EXPANDED
-    expanded = expand(c, kind, item, limit)
+    limit = 1 if bag.loose or countable(type_) > MAX_UNIVERSE // 4 else MAX_EXPANSION
+    expanded = expand(c, type_, item, limit)
     if expanded is None:
         return _combined(c, bag, BagOf({}, ((item, copies),)))
     table = {value: integers.total(c, [(lit, copies)]) for value, lit in expanded.items()}
@@ -70,15 +70,15 @@ def _some(known: dict[Any, Number], loose: dict[Value, Number]) -> BagOf:
     )
 
 
-def without(c: Circuit, kind: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
+def without(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
     """Return the bag with `copies` fewer copies of an item, taking them from each matching entry in turn."""
     wanted = copies
     known: dict[Any, Number] = {}
     loose: list[tuple[Value, Number]] = []
     for value, count in bag.known.items():
-        known[value], wanted = _taken(c, equal(c, kind, item, lift(kind, value)), count, wanted)
+        known[value], wanted = _taken(c, equal(c, type_, item, lift(type_, value)), count, wanted)
     for value, count in bag.loose:
-        remaining, wanted = _taken(c, equal(c, kind, item, value), count, wanted)
+        remaining, wanted = _taken(c, equal(c, type_, item, value), count, wanted)
         loose.append((value, remaining))
     return BagOf(
         {value: count for value, count in known.items() if count != ZERO},
@@ -101,10 +101,10 @@ def _taken(c: Circuit, matches: Lit, available: Number, wanted: Number) -> tuple
     )
 
 
-def difference(c: Circuit, kind: FiniteType, left: BagOf, right: BagOf) -> BagOf:
+def difference(c: Circuit, type_: FiniteType, left: BagOf, right: BagOf) -> BagOf:
     """Return the multiset difference of two bags."""
     result = left
-    for item, copies in [*((lift(kind, known), n) for known, n in right.known.items()), *right.loose]:
-        removed = integers.extreme(c, "min", [copies_of(c, kind, item, result), copies])
-        result = without(c, kind, result, item, removed)
+    for item, copies in [*((lift(type_, known), n) for known, n in right.known.items()), *right.loose]:
+        removed = integers.extreme(c, "min", [copies_of(c, type_, item, result), copies])
+        result = without(c, type_, result, item, removed)
     return result

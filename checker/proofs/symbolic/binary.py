@@ -33,15 +33,15 @@ def width(low: int, high: int) -> int:
 def bounds(word: Word) -> tuple[int, int]:
     """Return the minimum and maximum value of a word, taking its constant bits into account."""
     *magnitude, sign = word
-    low = sum(1 << place for place, bit in enumerate(magnitude) if bit == TRUE)
-    high = sum(1 << place for place, bit in enumerate(magnitude) if bit != FALSE)
+    low = sum(1 << index for index, bit in enumerate(magnitude) if bit == TRUE)
+    high = sum(1 << index for index, bit in enumerate(magnitude) if bit != FALSE)
     top = 1 << len(magnitude)
     return low - (top if sign != FALSE else 0), high - (top if sign == TRUE else 0)
 
 
 def spelled(value: int, size: int) -> Word:
     """Encode a constant as a word of `size` bits."""
-    return tuple(TRUE if value >> place & 1 else FALSE for place in range(size))
+    return tuple(TRUE if value >> index & 1 else FALSE for index in range(size))
 
 
 def resized(word: Word, size: int) -> Word:
@@ -66,7 +66,7 @@ def weighed(word: Word, factor: int = 1) -> list[Term]:
     """Return a word as weighted bits, scaled by `factor` (plus or minus a power of two). The sign bit weighs
     negative.
     """
-    terms = [(factor << place, bit) for place, bit in enumerate(word)]
+    terms = [(factor << index, bit) for index, bit in enumerate(word)]
     terms[-1] = (-terms[-1][0], word[-1])
     return terms
 
@@ -77,13 +77,13 @@ def summed(c: Circuit, terms: Iterable[Term], size: int, constant: int = 0) -> W
     for weight, lit in terms:
         if weight < 0:  # -w·x = w·(1 - x) - w
             constant, weight, lit = constant + weight, -weight, -lit
-        place = weight.bit_length() - 1
+        index = weight.bit_length() - 1
         if lit == TRUE:
             constant += weight
-        elif lit != FALSE and place < size:
-            columns[place].append(lit)
-    for place, column in enumerate(columns):
-        if constant >> place & 1:
+        elif lit != FALSE and index < size:
+            columns[index].append(lit)
+    for index, column in enumerate(columns):
+        if constant >> index & 1:
             column.append(TRUE)
     return _compressed(c, columns)
 
@@ -91,8 +91,8 @@ def summed(c: Circuit, terms: Iterable[Term], size: int, constant: int = 0) -> W
 def _compressed(c: Circuit, columns: list[list[Lit]]) -> Word:
     """Reduce each column to one bit with adders, carrying into the next column. The final carry is dropped."""
     bits = []
-    for place, column in enumerate(columns):
-        carries = columns[place + 1] if place + 1 < len(columns) else []
+    for index, column in enumerate(columns):
+        carries = columns[index + 1] if index + 1 < len(columns) else []
         pending = deque(sorted((bit for bit in column if bit != FALSE), key=abs))
         while len(pending) > 1:
             first, second = pending.popleft(), pending.popleft()
@@ -189,8 +189,8 @@ def spread(c: Circuit, word: Word, low: int, high: int) -> dict[int, Lit]:
     """Convert a word to one condition for each value from `low` to `high`, omitting impossible values."""
     top = len(word) - 1
     level = [(0, -word[-1]), (-(1 << top), word[-1])]
-    for place in reversed(range(top)):
-        bit, half = word[place], 1 << place
+    for index in reversed(range(top)):
+        bit, half = word[index], 1 << index
         level = [
             (start, c.both(condition, lit))
             for first, reached in level

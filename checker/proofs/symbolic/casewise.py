@@ -16,7 +16,7 @@ from typing import TypeVar
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 from checker.proofs.symbolic.values import Cases
 
-MOST_CASES = 64
+MAX_CASES = 64
 """Maximum number of cases in the result of an operation."""
 
 MOST_PAIRS = 4_096
@@ -51,7 +51,7 @@ def some(c: Circuit, number: Cases, wanted: Collection[int]) -> Lit:
 
 
 def combined(
-    c: Circuit, left: Cases, right: Cases, operation: Callable[[int, int], R], most: int = MOST_CASES
+    c: Circuit, left: Cases, right: Cases, operation: Callable[[int, int], R], most: int = MAX_CASES
 ) -> dict[R, Lit] | None:
     """Apply an operation to every pair of cases. Return each result with its condition, or None if there are
     too many.
@@ -75,10 +75,10 @@ def _rectangles(
         return None
     groups: dict[R, Rectangles] = {}
     for left_value in left.cases:
-        row: dict[R, list[int]] = {}
+        handler: dict[R, list[int]] = {}
         for right_value in (left_value,) if identical else right.cases:
-            row.setdefault(operation(left_value, right_value), []).append(right_value)
-        for result, right_values in row.items():
+            handler.setdefault(operation(left_value, right_value), []).append(right_value)
+        for result, right_values in handler.items():
             groups.setdefault(result, {}).setdefault(frozenset(right_values), []).append(left_value)
         if len(groups) > most:
             return None
@@ -127,7 +127,7 @@ def extreme(c: Circuit, numbers: Sequence[Cases], *, greatest: bool) -> Cases | 
     sign = -1 if greatest else 1
     last = min(max(sign * value for value in number.cases) for number in numbers)
     values = {value for number in numbers for value in number.cases if sign * value <= last}
-    if len(values) > MOST_CASES:
+    if len(values) > MAX_CASES:
         return None
     order = sorted(values, reverse=greatest)
     later = [_from_here_on(c, number, order, sign) for number in numbers]
@@ -165,7 +165,7 @@ def sums(numbers: Iterable[Cases]) -> set[int] | None:
     totals = {0}
     for number in numbers:
         totals = {total + value for total in totals for value in number.cases}
-        if len(totals) > MOST_CASES:
+        if len(totals) > MAX_CASES:
             return None
     return totals
 

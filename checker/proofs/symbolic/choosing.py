@@ -81,23 +81,25 @@ def _tables(c: Circuit, options: Sequence[tuple[Lit, dict[Any, Lit]]]) -> dict[A
 def _products(c: Circuit, options: Options) -> Value:
     indices = range(len(options[0][1].parts))
     return Product(
-        tuple(select(c, [(lit, value.parts[place]) for lit, value in options]) for place in indices)
+        tuple(select(c, [(lit, value.parts[index]) for lit, value in options]) for index in indices)
     )
 
 
 def _maps(c: Circuit, options: Options) -> Value:
     indices = range(len(options[0][1].values))
     return Table(
-        tuple(select(c, [(lit, value.values[place]) for lit, value in options]) for place in indices)
+        tuple(select(c, [(lit, value.values[index]) for lit, value in options]) for index in indices)
     )
 
 
 def _unions(c: Circuit, options: Options) -> Value:
     selected = []
-    for place in range(len(options[0][1].options)):
-        alternatives = [(lit, value.options[place]) for lit, value in options]
+    for index in range(len(options[0][1].options)):
+        alternatives = [(lit, value.options[index]) for lit, value in options]
         tag = pick(c, [(lit, tag) for lit, (tag, _) in alternatives])
-        selected.append((tag, select(c, [(lit, held) for lit, (tag, held) in alternatives if tag != FALSE])))
+        selected.append(
+            (tag, select(c, [(lit, inner) for lit, (tag, inner) in alternatives if tag != FALSE]))
+        )
     return Union(tuple(selected))
 
 
@@ -105,9 +107,9 @@ def _sequences(c: Circuit, options: Options) -> Value:
     """Select entry by entry. The sequences need not be dense, because absent entries stay absent."""
     longest = max(len(value.entries) for _, value in options)
     entries: list[tuple[Lit, Value]] = []
-    for place in range(longest):
-        alternatives = [(lit, value.entries[place]) for lit, value in options if place < len(value.entries)]
-        missing = [(lit, FALSE) for lit, value in options if place >= len(value.entries)]
+    for index in range(longest):
+        alternatives = [(lit, value.entries[index]) for lit, value in options if index < len(value.entries)]
+        missing = [(lit, FALSE) for lit, value in options if index >= len(value.entries)]
         is_present = pick(c, [(lit, present) for lit, (present, _) in alternatives] + missing)
         entries.append(
             (
@@ -146,11 +148,11 @@ def _bags(c: Circuit, options: Options) -> Value:
 def _tidy_bags(c: Circuit, options: Options) -> Value:
     """Select between normalised bags slot by slot."""
     zero, slots = integers.constant(0), []
-    for place in range(max(len(value.loose) for _, value in options)):
-        alternatives = [(lit, value.loose[place]) for lit, value in options if place < len(value.loose)]
-        missing = [(lit, zero) for lit, value in options if place >= len(value.loose)]
+    for index in range(max(len(value.loose) for _, value in options)):
+        alternatives = [(lit, value.loose[index]) for lit, value in options if index < len(value.loose)]
+        missing = [(lit, zero) for lit, value in options if index >= len(value.loose)]
         copies = integers.select(c, [*((lit, copies) for lit, (_, copies) in alternatives), *missing])
-        slots.append((select(c, [(lit, held) for lit, (held, _) in alternatives]), copies))
+        slots.append((select(c, [(lit, inner) for lit, (inner, _) in alternatives]), copies))
     return BagOf({}, tuple(slots), tidy=True)
 
 

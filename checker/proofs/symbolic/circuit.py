@@ -142,10 +142,6 @@ class Circuit:
 
     # -- counting --
 
-    def at_most_one(self, lits: Iterable[Lit]) -> Lit:
-        """Whether no two hold."""
-        return self._one(list(lits))[1]
-
     def exactly_one(self, lits: Iterable[Lit]) -> Lit:
         """Return the condition that exactly one of the literals holds."""
         at_least_one, at_most_one = self._one(list(lits))
@@ -175,8 +171,8 @@ class Circuit:
         for lit in inputs:
             padded = [*counter, FALSE]
             counter = [
-                self.either(has, self.both(lit, padded[place - 1] if place else TRUE))
-                for place, has in enumerate(padded)
+                self.either(has, self.both(lit, padded[index - 1] if index else TRUE))
+                for index, has in enumerate(padded)
             ][:most]
         return counter + [FALSE] * (most - len(counter))
 

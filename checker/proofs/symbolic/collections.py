@@ -46,9 +46,9 @@ NUMBERS = 100_000
 """Maximum number of integers in a range."""
 
 
-def item_of(kind: FiniteType) -> FiniteType:
+def item_of(type_: FiniteType) -> FiniteType:
     """Return the item type of a collection type, or the key type of a map."""
-    return kind.key if isinstance(kind, MapType) else cast(SetType, kind).item
+    return type_.key if isinstance(type_, MapType) else cast(SetType, type_).item
 
 
 # -- sequences ------------------------------------------------------------------------------------
@@ -79,7 +79,7 @@ def _range(m: Machine, node: nodes.Range, low: Number, high: Number) -> Value:
     separately.
     """
     if not isinstance(low, Cases) or not isinstance(high, Cases):
-        raise TooLarge("a range has ends of more than 64 possible values")
+        raise TooLarge("a bound of a range has more than 64 possible values")
     c, step = m.circuit, node.step
     starts, ends = low.cases, high.cases
     if not starts or not ends:
@@ -135,29 +135,29 @@ def _enumerate(m: Machine, node: nodes.Enumerate, sequence: Seq) -> Value:
 
 
 def _length(m: Machine, node: nodes.Length, collection: Value) -> Value:
-    c, kind = m.circuit, node.collection.type
+    c, type_ = m.circuit, node.collection.type
     match collection:
         case Seq():
             return sequences.length(c, collection)
         case SetOf():
-            return integers.count(c, different(c, item_of(kind), collection))
+            return integers.count(c, different(c, item_of(type_), collection))
         case BagOf():
-            return number_of_different(c, item_of(kind), collection)
+            return number_of_different(c, item_of(type_), collection)
         case _:
-            return integers.constant(len(members(item_of(kind))))
+            return integers.constant(len(members(item_of(type_))))
 
 
 def _member(m: Machine, node: nodes.Member, item: Value, collection: Value) -> Value:
-    c, kind = m.circuit, item_of(node.collection.type)
+    c, type_ = m.circuit, item_of(node.collection.type)
     match collection:
         case Seq():
             return Truth(
-                c.any(c.both(lit, equal(c, kind, item, element)) for lit, element in collection.entries)
+                c.any(c.both(lit, equal(c, type_, item, element)) for lit, element in collection.entries)
             )
         case SetOf():
-            return Truth(member(c, kind, item, collection))
+            return Truth(member(c, type_, item, collection))
         case BagOf():
-            return Truth(member(c, kind, item, support(c, collection)))
+            return Truth(member(c, type_, item, support(c, collection)))
         case _:
             return Truth(c.any(lit for _, lit in keyed(c, cast(MapType, node.collection.type), item)))
 
@@ -193,9 +193,9 @@ def kept(m: Machine, item: FiniteType, left: SetOf, right: SetOf, *, inside: boo
         in_right = member(c, item, lift(item, value), right)
         known[value] = c.both(lit, in_right if inside else -in_right)
     loose = []
-    for lit, held in left.loose:
-        in_right = member(c, item, held, right)
-        loose.append((c.both(lit, in_right if inside else -in_right), held))
+    for lit, inner in left.loose:
+        in_right = member(c, item, inner, right)
+        loose.append((c.both(lit, in_right if inside else -in_right), inner))
     return SetOf(
         {value: lit for value, lit in known.items() if lit != FALSE},
         tuple(entry for entry in loose if entry[0] != FALSE),
@@ -238,7 +238,7 @@ def _loose_subsets(m: Machine, inner: FiniteType, base: SetOf, size: Number | No
     loose = []
     for count in range(len(entries) + 1):
         for chosen in combinations(entries, count):
-            subset = gather(c, item, [(TRUE, held) for _, held in chosen])
+            subset = gather(c, item, [(TRUE, nested) for _, nested in chosen])
             lit = c.all(lit for lit, _ in chosen)
             if size is not None:
                 lit = c.both(lit, integers.equal(c, size, integers.count(c, different(c, item, subset))))
@@ -257,7 +257,7 @@ def _fill(_: Machine, node: nodes.Fill, value: Value) -> Value:
 def _get(m: Machine, node: nodes.Get, table: Table, key: Value) -> Value:
     slots = keyed(m.circuit, cast(MapType, node.map.type), key)
     m.fail(-m.circuit.any(lit for _, lit in slots))
-    return select(m.circuit, [(lit, table.values[place]) for place, lit in slots])
+    return select(m.circuit, [(lit, table.values[index]) for index, lit in slots])
 
 
 def _put(m: Machine, node: nodes.Put, table: Table, key: Value, value: Value) -> Value:
@@ -266,8 +266,8 @@ def _put(m: Machine, node: nodes.Put, table: Table, key: Value, value: Value) ->
     if not slots:
         return NOWHERE
     values = list(table.values)
-    for place, lit in slots:
-        values[place] = choose(m.circuit, lit, value, values[place])
+    for index, lit in slots:
+        values[index] = choose(m.circuit, lit, value, values[index])
     return Table(tuple(values))
 
 
@@ -289,12 +289,12 @@ def _bag_add(m: Machine, node: nodes.BagAdd, bag: BagOf, item: Value, copies: Nu
 
 def _bag_remove(m: Machine, node: nodes.BagRemove, bag: BagOf, item: Value, copies: Number) -> Value:
     """Remove copies from a bag. A negative count adds copies, as it does in CPython."""
-    c, kind, zero = m.circuit, item_of(node.type), integers.constant(0)
-    m.fail(integers.less(c, copies_of(c, kind, item, bag), copies, strict=True))
+    c, type_, zero = m.circuit, item_of(node.type), integers.constant(0)
+    m.fail(integers.less(c, copies_of(c, type_, item, bag), copies, strict=True))
     fewer = integers.extreme(c, "max", [copies, zero])
     more = integers.extreme(c, "max", [integers.subtract(c, zero, copies), zero])
-    result = bags.without(c, kind, bag, item, fewer)
-    return result if more == zero else bags.added(c, kind, result, item, more)
+    result = bags.without(c, type_, bag, item, fewer)
+    return result if more == zero else bags.added(c, type_, result, item, more)
 
 
 def _bag_operation(m: Machine, node: nodes.BagOperation, left: BagOf, right: BagOf) -> Value:

@@ -45,42 +45,42 @@ Compare = Callable[[Circuit, Any, Any, Any], Lit]
 # -- equality -------------------------------------------------------------------------------------
 
 
-def equal(c: Circuit, kind: FiniteType, left: Value, right: Value) -> Lit:
+def equal(c: Circuit, type_: FiniteType, left: Value, right: Value) -> Lit:
     """Return the condition that two values of the same type are equal."""
     if left == right:
         return TRUE
     if isinstance(left, Nowhere) or isinstance(right, Nowhere):
         return FALSE
-    return EQUALITIES[type(left)](c, kind, left, right)
+    return EQUALITIES[type(left)](c, type_, left, right)
 
 
 def _same_truth(c: Circuit, _: FiniteType, left: Truth, right: Truth) -> Lit:
     return c.same(left.lit, right.lit)
 
 
-def _same_case(c: Circuit, kind: FiniteType, left: Number, right: Number) -> Lit:
-    if isinstance(kind, IntType):
+def _same_case(c: Circuit, type_: FiniteType, left: Number, right: Number) -> Lit:
+    if isinstance(type_, IntType):
         return integers.equal(c, left, right)
     left_cases, right_cases = cast(Cases, left).cases, cast(Cases, right).cases
     return c.any(c.both(lit, right_cases[value]) for value, lit in left_cases.items() if value in right_cases)
 
 
-def _same_product(c: Circuit, kind: RecordType | TupleType, left: Product, right: Product) -> Lit:
-    triples = zip(parts_of(kind), left.parts, right.parts, strict=True)
+def _same_product(c: Circuit, type_: RecordType | TupleType, left: Product, right: Product) -> Lit:
+    triples = zip(parts_of(type_), left.parts, right.parts, strict=True)
     return c.all(equal(c, part, one, other) for part, one, other in triples)
 
 
-def parts_of(kind: RecordType | TupleType) -> tuple[FiniteType, ...]:
+def parts_of(type_: RecordType | TupleType) -> tuple[FiniteType, ...]:
     """Return the types of a record's fields or a tuple's items."""
-    if isinstance(kind, TupleType):
-        return kind.items
-    return tuple(part for _, part in kind.fields)
+    if isinstance(type_, TupleType):
+        return type_.items
+    return tuple(part for _, part in type_.fields)
 
 
-def _same_option(c: Circuit, kind: UnionType, left: Union, right: Union) -> Lit:
+def _same_option(c: Circuit, type_: UnionType, left: Union, right: Union) -> Lit:
     matches = []
     for option, (left_tag, left_value), (right_tag, right_value) in zip(
-        kind.options, left.options, right.options, strict=True
+        type_.options, left.options, right.options, strict=True
     ):
         both = c.both(left_tag, right_tag)
         if both != FALSE:
@@ -88,28 +88,28 @@ def _same_option(c: Circuit, kind: UnionType, left: Union, right: Union) -> Lit:
     return c.any(matches)
 
 
-def _same_sequence(c: Circuit, kind: SeqType, left: Seq, right: Seq) -> Lit:
+def _same_sequence(c: Circuit, type_: SeqType, left: Seq, right: Seq) -> Lit:
     left_entries, right_entries = densified(c, left).entries, densified(c, right).entries
     conditions = []
-    for place in range(max(len(left_entries), len(right_entries))):
-        left_present, left_item = left_entries[place] if place < len(left_entries) else (FALSE, None)
-        right_present, right_item = right_entries[place] if place < len(right_entries) else (FALSE, None)
+    for index in range(max(len(left_entries), len(right_entries))):
+        left_present, left_item = left_entries[index] if index < len(left_entries) else (FALSE, None)
+        right_present, right_item = right_entries[index] if index < len(right_entries) else (FALSE, None)
         conditions.append(c.same(left_present, right_present))
         if left_item is not None and right_item is not None:
-            conditions.append(c.implies(left_present, equal(c, kind.item, left_item, right_item)))
+            conditions.append(c.implies(left_present, equal(c, type_.item, left_item, right_item)))
     return c.all(conditions)
 
 
-def _same_map(c: Circuit, kind: MapType, left: Table, right: Table) -> Lit:
+def _same_map(c: Circuit, type_: MapType, left: Table, right: Table) -> Lit:
     pairs = zip(left.values, right.values, strict=True)
-    return c.all(equal(c, kind.value, one, other) for one, other in pairs)
+    return c.all(equal(c, type_.value, one, other) for one, other in pairs)
 
 
-def _same_set(c: Circuit, kind: SetType, left: SetOf, right: SetOf) -> Lit:
+def _same_set(c: Circuit, type_: SetType, left: SetOf, right: SetOf) -> Lit:
     if not left.loose and not right.loose:
         keys = dict.fromkeys((*left.known, *right.known))
         return c.all(c.same(left.known.get(key, FALSE), right.known.get(key, FALSE)) for key in keys)
-    return c.both(included(c, kind.item, left, right), included(c, kind.item, right, left))
+    return c.both(included(c, type_.item, left, right), included(c, type_.item, right, left))
 
 
 def included(c: Circuit, item: FiniteType, left: SetOf, right: SetOf) -> Lit:
@@ -122,8 +122,8 @@ def entries_of(item: FiniteType, collection: SetOf) -> list[tuple[Lit, Value]]:
     return [*((lit, lift(item, value)) for value, lit in collection.known.items()), *collection.loose]
 
 
-def _same_bag(c: Circuit, kind: BagType, left: BagOf, right: BagOf) -> Lit:
-    return c.both(bag_included(c, kind.item, left, right), bag_included(c, kind.item, right, left))
+def _same_bag(c: Circuit, type_: BagType, left: BagOf, right: BagOf) -> Lit:
+    return c.both(bag_included(c, type_.item, left, right), bag_included(c, type_.item, right, left))
 
 
 def bag_included(c: Circuit, item: FiniteType, left: BagOf, right: BagOf) -> Lit:
@@ -138,7 +138,7 @@ def bag_included(c: Circuit, item: FiniteType, left: BagOf, right: BagOf) -> Lit
 def copies_of(c: Circuit, item: FiniteType, value: Value, bag: BagOf) -> Number:
     """Return the number of copies of a value in a bag."""
     parts = [(lit, bag.known[known]) for known, lit in _matching(c, item, value, bag.known)]
-    parts += [(equal(c, item, value, held), copies) for held, copies in bag.loose]
+    parts += [(equal(c, item, value, inner), copies) for inner, copies in bag.loose]
     return integers.total(c, [part for part in parts if part[0] != FALSE])
 
 
@@ -147,7 +147,7 @@ def member(c: Circuit, item: FiniteType, value: Value, collection: SetOf) -> Lit
     matches = [
         c.both(lit, collection.known[known]) for known, lit in _matching(c, item, value, collection.known)
     ]
-    matches += [c.both(lit, equal(c, item, value, held)) for lit, held in collection.loose]
+    matches += [c.both(lit, equal(c, item, value, inner)) for lit, inner in collection.loose]
     return c.any(matches)
 
 
@@ -176,13 +176,13 @@ EQUALITIES: dict[type[Any], Compare] = {
 # -- order ----------------------------------------------------------------------------------------
 
 
-def less(c: Circuit, kind: FiniteType, left: Value, right: Value, *, strict: bool) -> Lit:
+def less(c: Circuit, type_: FiniteType, left: Value, right: Value, *, strict: bool) -> Lit:
     """Return the condition `left < right` (`<=` if not `strict`). Tuples and sequences compare lexicographically."""
     match left, right:
         case Product(one), Product(other):
-            return _less_product(c, parts_of(cast(TupleType, kind)), one, other, strict=strict)
+            return _less_product(c, parts_of(cast(TupleType, type_)), one, other, strict=strict)
         case Seq(), Seq():
-            return _less_sequence(c, cast(SeqType, kind).item, left, right, strict=strict)
+            return _less_sequence(c, cast(SeqType, type_).item, left, right, strict=strict)
         case Truth(one), Truth(other):
             return c.both(-one, other) if strict else c.either(-one, other)
         case _:
@@ -191,25 +191,25 @@ def less(c: Circuit, kind: FiniteType, left: Value, right: Value, *, strict: boo
 
 def _less_product(
     c: Circuit,
-    kinds: tuple[FiniteType, ...],
+    types: tuple[FiniteType, ...],
     left: tuple[Value, ...],
     right: tuple[Value, ...],
     *,
     strict: bool,
 ) -> Lit:
     result = FALSE if strict else TRUE
-    for kind, one, other in reversed(list(zip(kinds, left, right, strict=True))):
-        before = less(c, kind, one, other, strict=True)
-        result = c.either(before, c.both(equal(c, kind, one, other), result))
+    for type_, one, other in reversed(list(zip(types, left, right, strict=True))):
+        before = less(c, type_, one, other, strict=True)
+        result = c.either(before, c.both(equal(c, type_, one, other), result))
     return result
 
 
 def _less_sequence(c: Circuit, item: FiniteType, left: Seq, right: Seq, *, strict: bool) -> Lit:
     left_entries, right_entries = list(densified(c, left).entries), list(densified(c, right).entries)
     result = FALSE if strict else TRUE
-    for place in reversed(range(max(len(left_entries), len(right_entries)))):
-        left_present, left_item = left_entries[place] if place < len(left_entries) else (FALSE, None)
-        right_present, right_item = right_entries[place] if place < len(right_entries) else (FALSE, None)
+    for index in reversed(range(max(len(left_entries), len(right_entries)))):
+        left_present, left_item = left_entries[index] if index < len(left_entries) else (FALSE, None)
+        right_present, right_item = right_entries[index] if index < len(right_entries) else (FALSE, None)
         ended = c.both(-left_present, TRUE if not strict else right_present)
         if left_item is None or right_item is None:
             result = c.either(
@@ -225,40 +225,40 @@ def _less_sequence(c: Circuit, item: FiniteType, left: Seq, right: Seq, *, stric
 # -- bounds ---------------------------------------------------------------------------------------
 
 
-def within(c: Circuit, kind: FiniteType, value: Value) -> Lit:
+def within(c: Circuit, type_: FiniteType, value: Value) -> Lit:
     """Return the condition that an otherwise well-typed value is within the bounds of its type."""
-    return BOUNDS[type(value)](c, kind, value) if type(value) in BOUNDS else TRUE
+    return BOUNDS[type(value)](c, type_, value) if type(value) in BOUNDS else TRUE
 
 
-def _number_within(c: Circuit, kind: FiniteType, value: Number) -> Lit:
-    return integers.between(c, value, kind.low, kind.high) if isinstance(kind, IntType) else TRUE
+def _number_within(c: Circuit, type_: FiniteType, value: Number) -> Lit:
+    return integers.between(c, value, type_.low, type_.high) if isinstance(type_, IntType) else TRUE
 
 
-def _product_within(c: Circuit, kind: RecordType | TupleType, value: Product) -> Lit:
-    return c.all(within(c, part, held) for part, held in zip(parts_of(kind), value.parts, strict=True))
+def _product_within(c: Circuit, type_: RecordType | TupleType, value: Product) -> Lit:
+    return c.all(within(c, part, inner) for part, inner in zip(parts_of(type_), value.parts, strict=True))
 
 
-def _option_within(c: Circuit, kind: UnionType, value: Union) -> Lit:
-    pairs = zip(kind.options, value.options, strict=True)
-    return c.all(c.implies(lit, within(c, option, held)) for option, (lit, held) in pairs if lit != FALSE)
+def _option_within(c: Circuit, type_: UnionType, value: Union) -> Lit:
+    pairs = zip(type_.options, value.options, strict=True)
+    return c.all(c.implies(lit, within(c, option, inner)) for option, (lit, inner) in pairs if lit != FALSE)
 
 
-def _sequence_within(c: Circuit, kind: SeqType, value: Seq) -> Lit:
-    items = [c.implies(lit, within(c, kind.item, held)) for lit, held in value.entries]
-    if kind.limit is not None and len(value.entries) > kind.limit:
-        items.append(-c.at_least(kind.limit + 1, [lit for lit, _ in value.entries]))
+def _sequence_within(c: Circuit, type_: SeqType, value: Seq) -> Lit:
+    items = [c.implies(lit, within(c, type_.item, inner)) for lit, inner in value.entries]
+    if type_.limit is not None and len(value.entries) > type_.limit:
+        items.append(-c.at_least(type_.limit + 1, [lit for lit, _ in value.entries]))
     return c.all(items)
 
 
-def _map_within(c: Circuit, kind: MapType, value: Table) -> Lit:
-    return c.all(within(c, kind.value, held) for held in value.values)
+def _map_within(c: Circuit, type_: MapType, value: Table) -> Lit:
+    return c.all(within(c, type_.value, inner) for inner in value.values)
 
 
-def _set_within(c: Circuit, kind: SetType, value: SetOf) -> Lit:
-    items = [-lit for member, lit in value.known.items() if kind.item.fault(member) is not None]
-    items += [c.implies(lit, within(c, kind.item, held)) for lit, held in value.loose]
-    if kind.capacity is not None and kind.capacity < len(value.known) + len(value.loose):
-        items.append(-c.at_least(kind.capacity + 1, different(c, kind.item, value)))
+def _set_within(c: Circuit, type_: SetType, value: SetOf) -> Lit:
+    items = [-lit for member, lit in value.known.items() if type_.item.fault(member) is not None]
+    items += [c.implies(lit, within(c, type_.item, inner)) for lit, inner in value.loose]
+    if type_.capacity is not None and type_.capacity < len(value.known) + len(value.loose):
+        items.append(-c.at_least(type_.capacity + 1, different(c, type_.item, value)))
     return c.all(items)
 
 
@@ -266,25 +266,25 @@ def different(c: Circuit, item: FiniteType, collection: SetOf) -> list[Lit]:
     """Return one literal per distinct possible member of a set, so that the number of true literals is its size."""
     lits = list(collection.known.values())
     earlier = SetOf(collection.known)
-    for lit, held in collection.loose:
-        lits.append(c.both(lit, -member(c, item, held, earlier)))
-        earlier = SetOf(earlier.known, (*earlier.loose, (lit, held)))
+    for lit, inner in collection.loose:
+        lits.append(c.both(lit, -member(c, item, inner, earlier)))
+        earlier = SetOf(earlier.known, (*earlier.loose, (lit, inner)))
     return [lit for lit in lits if lit != FALSE]
 
 
-def _bag_within(c: Circuit, kind: BagType, value: BagOf) -> Lit:
-    entries = [(lift(kind.item, known), copies) for known, copies in value.known.items()] + list(value.loose)
+def _bag_within(c: Circuit, type_: BagType, value: BagOf) -> Lit:
+    entries = [(lift(type_.item, known), copies) for known, copies in value.known.items()] + list(value.loose)
     zero = integers.constant(0)
     items = [
-        c.implies(-integers.equal(c, copies, zero), within(c, kind.item, held)) for held, copies in entries
+        c.implies(-integers.equal(c, copies, zero), within(c, type_.item, inner)) for inner, copies in entries
     ]
-    if kind.capacity is not None:
+    if type_.capacity is not None:
         copies = integers.total(c, [(TRUE, copies) for _, copies in entries])
-        items.append(integers.between(c, copies, None, kind.capacity))
-    if kind.max_count is not None:
+        items.append(integers.between(c, copies, None, type_.capacity))
+    if type_.max_count is not None:
         items += [
-            integers.between(c, copies_of(c, kind.item, held, value), None, kind.max_count)
-            for held, _ in entries
+            integers.between(c, copies_of(c, type_.item, inner, value), None, type_.max_count)
+            for inner, _ in entries
         ]
     return c.all(items)
 
@@ -301,7 +301,7 @@ BOUNDS: dict[type[Any], Callable[[Circuit, Any, Any], Lit]] = {
 }
 
 
-def keyed(c: Circuit, kind: MapType, key: Value) -> list[tuple[int, Lit]]:
+def keyed(c: Circuit, type_: MapType, key: Value) -> list[tuple[int, Lit]]:
     """Return the indices in a `Table` that a symbolic key can refer to, each with its condition."""
-    index_of = {known: place for place, known in enumerate(members(kind.key))}
-    return [(index_of[known], lit) for known, lit in _matching(c, kind.key, key, index_of)]
+    index_of = {known: index for index, known in enumerate(members(type_.key))}
+    return [(index_of[known], lit) for known, lit in _matching(c, type_.key, key, index_of)]

@@ -19,9 +19,9 @@ from checker.proofs.symbolic.comparing import parts_of
 from checker.proofs.symbolic.values import NOWHERE, BagOf, Nowhere, Product, Seq, SetOf, Table, Union, Value
 
 
-def option_place(kind: UnionType, option: FiniteType) -> int:
+def option_place(type_: UnionType, option: FiniteType) -> int:
     """Return the index of an option in a union type."""
-    return kind.options.index(option)
+    return type_.options.index(option)
 
 
 def converted(c: Circuit, value: Value, source: FiniteType, target: FiniteType) -> Value:
@@ -34,23 +34,23 @@ def converted(c: Circuit, value: Value, source: FiniteType, target: FiniteType) 
         case Product(parts), SeqType(item):
             typed_parts = zip(parts, cast(TupleType, source).items, strict=True)
             return Seq(
-                tuple((TRUE, converted(c, part, kind, item)) for part, kind in typed_parts), dense=True
+                tuple((TRUE, converted(c, part, type_, item)) for part, type_ in typed_parts), dense=True
             )
         case Product(parts), RecordType() | TupleType():
-            kinds = zip(parts_of(cast(TupleType, source)), parts_of(target), strict=True)
-            return Product(tuple(converted(c, p, *pair) for p, pair in zip(parts, kinds, strict=True)))
+            types = zip(parts_of(cast(TupleType, source)), parts_of(target), strict=True)
+            return Product(tuple(converted(c, p, *pair) for p, pair in zip(parts, types, strict=True)))
         case Seq(entries, dense), SeqType(item):
             old = cast(SeqType, source).item
-            return Seq(tuple((lit, converted(c, held, old, item)) for lit, held in entries), dense)
+            return Seq(tuple((lit, converted(c, inner, old, item)) for lit, inner in entries), dense)
         case Table(values), MapType():
             old = cast(MapType, source).value
-            return Table(tuple(converted(c, held, old, target.value) for held in values))
+            return Table(tuple(converted(c, inner, old, target.value) for inner in values))
         case SetOf(known, loose), SetType():
             old = cast(SetType, source).item
-            return SetOf(known, tuple((lit, converted(c, held, old, target.item)) for lit, held in loose))
+            return SetOf(known, tuple((lit, converted(c, inner, old, target.item)) for lit, inner in loose))
         case BagOf(counts, copies), BagType():
             old = cast(BagType, source).item
-            return BagOf(counts, tuple((converted(c, held, old, target.item), n) for held, n in copies))
+            return BagOf(counts, tuple((converted(c, inner, old, target.item), n) for inner, n in copies))
         case _:
             return value
 
@@ -58,12 +58,12 @@ def converted(c: Circuit, value: Value, source: FiniteType, target: FiniteType) 
 def _to_union(c: Circuit, value: Value, source: FiniteType, target: UnionType) -> Value:
     options: list[tuple[int, Value]] = [(FALSE, NOWHERE)] * len(target.options)
     if isinstance(source, UnionType):
-        for option, (lit, held) in zip(source.options, cast(Union, value).options, strict=True):
-            place = _like(target, option)
-            options[place] = (lit, converted(c, held, option, target.options[place]))
+        for option, (lit, inner) in zip(source.options, cast(Union, value).options, strict=True):
+            index = _like(target, option)
+            options[index] = (lit, converted(c, inner, option, target.options[index]))
     else:
-        place = _like(target, source)
-        options[place] = (TRUE, converted(c, value, source, target.options[place]))
+        index = _like(target, source)
+        options[index] = (TRUE, converted(c, value, source, target.options[index]))
     return Union(tuple(options))
 
 

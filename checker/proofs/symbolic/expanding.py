@@ -16,10 +16,10 @@ from checker.proofs.symbolic.values import Bits, Cases, Product, Seq, SetOf, Tab
 Expansion = dict[Any, Lit]
 
 
-def expand(c: Circuit, kind: FiniteType, value: Value, limit: int) -> Expansion | None:
+def expand(c: Circuit, type_: FiniteType, value: Value, limit: int) -> Expansion | None:
     """Return each possible concrete value with its condition, or None if there are more than `limit`."""
-    row = ROWS.get(type(value))
-    expansion = None if row is None else row(c, kind, value, limit)
+    handler = ROWS.get(type(value))
+    expansion = None if handler is None else handler(c, type_, value, limit)
     return None if expansion is None or len(expansion) > limit else expansion
 
 
@@ -40,7 +40,7 @@ def _cases(_: Circuit, __: FiniteType, value: Cases, ___: int) -> Expansion:
     return value.cases
 
 
-def _bits(c: Circuit, kind: FiniteType, value: Bits, limit: int) -> Expansion | None:
+def _bits(c: Circuit, type_: FiniteType, value: Bits, limit: int) -> Expansion | None:
     if 1 << len(value.bits) > limit:
         return None
     half = 1 << (len(value.bits) - 1)
@@ -52,8 +52,8 @@ def _parts(
 ) -> list[tuple[tuple[Any, ...], Lit]] | None:
     """Return every combination of the parts' possible values with its condition, or None if there are too many."""
     combinations: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
-    for kind, part in parts:
-        expanded = expand(c, kind, part, limit)
+    for type_, part in parts:
+        expanded = expand(c, type_, part, limit)
         if expanded is None or len(combinations) * len(expanded) > limit:
             return None
         combinations = [
@@ -65,37 +65,37 @@ def _parts(
     return combinations
 
 
-def _product(c: Circuit, kind: RecordType | TupleType, value: Product, limit: int) -> Expansion | None:
-    if isinstance(kind, TupleType):
-        combinations = _parts(c, zip(kind.items, value.parts, strict=True), limit)
+def _product(c: Circuit, type_: RecordType | TupleType, value: Product, limit: int) -> Expansion | None:
+    if isinstance(type_, TupleType):
+        combinations = _parts(c, zip(type_.items, value.parts, strict=True), limit)
         return None if combinations is None else gathered(c, combinations)
-    kinds = [part for _, part in kind.fields]
-    combinations = _parts(c, zip(kinds, value.parts, strict=True), limit)
+    types = [part for _, part in type_.fields]
+    combinations = _parts(c, zip(types, value.parts, strict=True), limit)
     return (
         None
         if combinations is None
-        else gathered(c, ((build(kind, parts), lit) for parts, lit in combinations))
+        else gathered(c, ((build(type_, parts), lit) for parts, lit in combinations))
     )
 
 
-def _union(c: Circuit, kind: UnionType, value: Union, limit: int) -> Expansion | None:
+def _union(c: Circuit, type_: UnionType, value: Union, limit: int) -> Expansion | None:
     pairs: list[tuple[Any, Lit]] = []
-    for option, (tag, held) in zip(kind.options, value.options, strict=True):
+    for option, (tag, inner) in zip(type_.options, value.options, strict=True):
         if tag == FALSE:
             continue
-        expanded = expand(c, option, held, limit)
+        expanded = expand(c, option, inner, limit)
         if expanded is None:
             return None
         pairs += [(known, c.both(tag, lit)) for known, lit in expanded.items()]
     return gathered(c, pairs)
 
 
-def _sequence(c: Circuit, kind: SeqType, value: Seq, limit: int) -> Expansion | None:
+def _sequence(c: Circuit, type_: SeqType, value: Seq, limit: int) -> Expansion | None:
     finished: Expansion = {}
     prefixes: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
-    for present, held in densified(c, value).entries:
+    for present, inner in densified(c, value).entries:
         finished |= {known: both for known, lit in prefixes if (both := c.both(lit, -present)) != FALSE}
-        expanded = expand(c, kind.item, held, limit)
+        expanded = expand(c, type_.item, inner, limit)
         if expanded is None or len(prefixes) * len(expanded) > limit:
             return None
         prefixes = [
@@ -107,15 +107,15 @@ def _sequence(c: Circuit, kind: SeqType, value: Seq, limit: int) -> Expansion | 
     return gathered(c, [*finished.items(), *prefixes])
 
 
-def _map(c: Circuit, kind: MapType, value: Table, limit: int) -> Expansion | None:
-    combinations = _parts(c, [(kind.value, held) for held in value.values], limit)
-    keys = members(kind.key)
+def _map(c: Circuit, type_: MapType, value: Table, limit: int) -> Expansion | None:
+    combinations = _parts(c, [(type_.value, inner) for inner in value.values], limit)
+    keys = members(type_.key)
     if combinations is None:
         return None
-    return gathered(c, ((Map(dict(zip(keys, held, strict=True))), lit) for held, lit in combinations))
+    return gathered(c, ((Map(dict(zip(keys, inner, strict=True))), lit) for inner, lit in combinations))
 
 
-def _set(c: Circuit, kind: FiniteType, value: SetOf, limit: int) -> Expansion | None:
+def _set(c: Circuit, type_: FiniteType, value: SetOf, limit: int) -> Expansion | None:
     if value.loose:
         return None
     subsets: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]

@@ -42,7 +42,7 @@ from checker.proofs.symbolic.values import (
     Value,
 )
 
-UNIVERSE = 1024
+MAX_UNIVERSE = 1024
 """Maximum size of an item type for which a set has one variable per possible member; a quarter of this for bags."""
 
 SPARSE = 64
@@ -52,31 +52,31 @@ KEYS = 4096
 """Maximum number of keys in a map."""
 
 
-def fresh(c: Circuit, kind: FiniteType, name: str) -> tuple[Value, Lit]:
+def fresh(c: Circuit, type_: FiniteType, name: str) -> tuple[Value, Lit]:
     """Return an unconstrained value of a type and its validity condition. `name` prefixes the names of its
     variables.
     """
-    match kind:
+    match type_:
         case BoolType():
             return Truth(c.variable(name)), TRUE
         case IntType():
-            return _fresh_integer(c, kind, name)
+            return _fresh_integer(c, type_, name)
         case EnumType() | SortType() | NoneType():
-            return one_of(c, list(kind.members()), name)
+            return one_of(c, list(type_.members()), name)
         case RecordType():
-            return _fresh_product(c, [(part, f"{name}.{field}") for field, part in kind.fields])
+            return _fresh_product(c, [(part, f"{name}.{field}") for field, part in type_.fields])
         case TupleType():
-            return _fresh_product(c, [(part, f"{name}[{at}]") for at, part in enumerate(kind.items)])
+            return _fresh_product(c, [(part, f"{name}[{at}]") for at, part in enumerate(type_.items)])
         case UnionType():
-            return _fresh_union(c, kind, name)
+            return _fresh_union(c, type_, name)
         case SeqType():
-            return _fresh_sequence(c, kind, name)
+            return _fresh_sequence(c, type_, name)
         case MapType():
-            return _fresh_map(c, kind, name)
+            return _fresh_map(c, type_, name)
         case SetType():
-            return _fresh_set(c, kind, name)
+            return _fresh_set(c, type_, name)
         case BagType():
-            return _fresh_bag(c, kind, name)
+            return _fresh_bag(c, type_, name)
 
 
 def one_of(c: Circuit, values: list[Any], name: str) -> tuple[Cases, Lit]:
@@ -97,10 +97,10 @@ def shown(value: Any) -> str:
     return value.name if isinstance(value, Enum) else str(value)
 
 
-def _fresh_integer(c: Circuit, kind: IntType, name: str) -> tuple[Value, Lit]:
-    if kind.low is None or kind.high is None:
+def _fresh_integer(c: Circuit, type_: IntType, name: str) -> tuple[Value, Lit]:
+    if type_.low is None or type_.high is None:
         raise TooLarge(f"{name} is an integer without bounds")
-    return integers.fresh(c, kind.low, kind.high, name)
+    return integers.fresh(c, type_.low, type_.high, name)
 
 
 def _fresh_product(c: Circuit, parts: list[tuple[FiniteType, str]]) -> tuple[Value, Lit]:
@@ -108,48 +108,48 @@ def _fresh_product(c: Circuit, parts: list[tuple[FiniteType, str]]) -> tuple[Val
     return Product(tuple(value for value, _ in components)), c.all(valid for _, valid in components)
 
 
-def _fresh_union(c: Circuit, kind: UnionType, name: str) -> tuple[Value, Lit]:
-    tag, valid = one_of(c, list(range(len(kind.options))), f"{name} kind")
+def _fresh_union(c: Circuit, type_: UnionType, name: str) -> tuple[Value, Lit]:
+    tag, valid = one_of(c, list(range(len(type_.options))), f"{name} kind")
     options, conditions = [], [valid]
-    for place, option in enumerate(kind.options):
-        value, option_valid = fresh(c, option, name if len(kind.options) == 1 else f"{name}({option})")
-        options.append((tag.cases[place], value))
-        conditions.append(c.implies(tag.cases[place], option_valid))
+    for index, option in enumerate(type_.options):
+        value, option_valid = fresh(c, option, name if len(type_.options) == 1 else f"{name}({option})")
+        options.append((tag.cases[index], value))
+        conditions.append(c.implies(tag.cases[index], option_valid))
     return Union(tuple(options)), c.all(conditions)
 
 
-def _fresh_sequence(c: Circuit, kind: SeqType, name: str) -> tuple[Value, Lit]:
-    if kind.limit is None:
-        raise TooLarge(f"{name} is a sequence without a largest length")
+def _fresh_sequence(c: Circuit, type_: SeqType, name: str) -> tuple[Value, Lit]:
+    if type_.limit is None:
+        raise TooLarge(f"{name} is a sequence without a maximum length")
     entries, conditions, previous = [], [], TRUE
-    for place in range(kind.limit):
-        present = c.variable(f"{name} has [{place}]")
-        value, valid = fresh(c, kind.item, f"{name}[{place}]")
+    for index in range(type_.limit):
+        present = c.variable(f"{name} has [{index}]")
+        value, valid = fresh(c, type_.item, f"{name}[{index}]")
         conditions += [c.implies(present, previous), c.implies(present, valid)]
         entries.append((present, value))
         previous = present
     return Seq(tuple(entries), dense=True), c.all(conditions)
 
 
-def _fresh_map(c: Circuit, kind: MapType, name: str) -> tuple[Value, Lit]:
-    if countable(kind.key) > KEYS:
+def _fresh_map(c: Circuit, type_: MapType, name: str) -> tuple[Value, Lit]:
+    if countable(type_.key) > KEYS:
         raise TooLarge(f"{name} has more than {KEYS:,} keys")
-    entries = [fresh(c, kind.value, f"{name}[{shown(key)}]") for key in members(kind.key)]
+    entries = [fresh(c, type_.value, f"{name}[{shown(key)}]") for key in members(type_.key)]
     return Table(tuple(value for value, _ in entries)), c.all(valid for _, valid in entries)
 
 
-def _fresh_set(c: Circuit, kind: SetType, name: str) -> tuple[Value, Lit]:
-    possible = countable(kind.item)
-    sparse = kind.capacity is not None and possible > max(UNIVERSE // 4, SPARSE * kind.capacity)
-    if possible <= UNIVERSE and not sparse:
-        known = {member: c.variable(f"{shown(member)} in {name}") for member in members(kind.item)}
+def _fresh_set(c: Circuit, type_: SetType, name: str) -> tuple[Value, Lit]:
+    possible = countable(type_.item)
+    sparse = type_.capacity is not None and possible > max(MAX_UNIVERSE // 4, SPARSE * type_.capacity)
+    if possible <= MAX_UNIVERSE and not sparse:
+        known = {member: c.variable(f"{shown(member)} in {name}") for member in members(type_.item)}
         within_capacity = TRUE
-        if kind.capacity is not None and kind.capacity < len(known):
-            within_capacity = -c.at_least(kind.capacity + 1, known.values())
+        if type_.capacity is not None and type_.capacity < len(known):
+            within_capacity = -c.at_least(type_.capacity + 1, known.values())
         return SetOf(known), within_capacity
-    if kind.capacity is None:
-        raise TooLarge(f"{name} may have any of {countable(kind.item):,} members, and has no capacity")
-    slots, valid = _slots(c, kind.item, kind.capacity, name)
+    if type_.capacity is None:
+        raise TooLarge(f"{name} may have any of {countable(type_.item):,} members, and has no capacity")
+    slots, valid = _slots(c, type_.item, type_.capacity, name)
     return SetOf({}, slots), valid
 
 
@@ -157,9 +157,9 @@ def _slots(c: Circuit, item: FiniteType, count: int, name: str) -> tuple[tuple[t
     """Create `count` symbolic slots, constrained so that the occupied ones come first and are distinct."""
     slots: list[tuple[Lit, Value]] = []
     conditions = []
-    for place in range(count):
-        present = c.variable(f"{name} has #{place + 1}")
-        value, valid = fresh(c, item, f"{name}#{place + 1}")
+    for index in range(count):
+        present = c.variable(f"{name} has #{index + 1}")
+        value, valid = fresh(c, item, f"{name}#{index + 1}")
         conditions.append(c.implies(present, valid))
         if slots:
             conditions.append(c.implies(present, slots[-1][0]))
@@ -168,31 +168,31 @@ def _slots(c: Circuit, item: FiniteType, count: int, name: str) -> tuple[tuple[t
     return tuple(slots), c.all(conditions)
 
 
-def _fresh_bag(c: Circuit, kind: BagType, name: str) -> tuple[Value, Lit]:
-    limits = [limit for limit in (kind.capacity, kind.max_count) if limit is not None]
+def _fresh_bag(c: Circuit, type_: BagType, name: str) -> tuple[Value, Lit]:
+    limits = [limit for limit in (type_.capacity, type_.max_count) if limit is not None]
     if not limits:
         raise TooLarge(f"{name} is a bag without bounds")
     max_copies = min(limits)
-    if countable(kind.item) <= UNIVERSE // 4:
+    if countable(type_.item) <= MAX_UNIVERSE // 4:
         counts = {
             item: integers.fresh(c, 0, max_copies, f"copies of {shown(item)} in {name}")
-            for item in members(kind.item)
+            for item in members(type_.item)
         }
         bag = BagOf({item: number for item, (number, _) in counts.items()})
         conditions = [valid for _, valid in counts.values()]
     else:
-        if kind.capacity is None:
-            raise TooLarge(f"{name} may have any of {countable(kind.item):,} members, and has no capacity")
-        slots, valid = _slots(c, kind.item, kind.capacity, name)
+        if type_.capacity is None:
+            raise TooLarge(f"{name} may have any of {countable(type_.item):,} members, and has no capacity")
+        slots, valid = _slots(c, type_.item, type_.capacity, name)
         conditions, loose = [valid], []
-        for place, (present, value) in enumerate(slots):
-            copies, valid = integers.fresh(c, 1, max_copies, f"copies of {name}#{place + 1}")
+        for index, (present, value) in enumerate(slots):
+            copies, valid = integers.fresh(c, 1, max_copies, f"copies of {name}#{index + 1}")
             conditions.append(c.implies(present, valid))
             loose.append((value, integers.total(c, [(present, copies)])))
         bag = BagOf({}, tuple(loose), tidy=True)
-    if kind.capacity is not None:
+    if type_.capacity is not None:
         copies = integers.total(c, [(TRUE, number) for number in counts_of(bag)])
-        conditions.append(integers.between(c, copies, None, kind.capacity))
+        conditions.append(integers.between(c, copies, None, type_.capacity))
     return bag, c.all(conditions)
 
 

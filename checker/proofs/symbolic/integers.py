@@ -15,7 +15,7 @@ from typing import Literal
 from checker.lang.errors import InternalError
 from checker.proofs.symbolic import binary, casewise
 from checker.proofs.symbolic.binary import Word
-from checker.proofs.symbolic.casewise import MOST_CASES
+from checker.proofs.symbolic.casewise import MAX_CASES
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit, TooLarge, holds
 from checker.proofs.symbolic.values import Bits, Cases, Number
 
@@ -35,7 +35,7 @@ def to_bits(c: Circuit, number: Number) -> Bits:
     if isinstance(number, Bits):
         return number
     size = binary.width(*_bounds(number))
-    values_by_bit = ([value for value in number.cases if value >> place & 1] for place in range(size))
+    values_by_bit = ([value for value in number.cases if value >> index & 1] for index in range(size))
     return Bits(tuple(casewise.some(c, number, wanted) for wanted in values_by_bit))
 
 
@@ -134,7 +134,7 @@ def count(c: Circuit, lits: Sequence[Lit]) -> Number:
     """Return the number of true literals."""
     true_count = sum(lit == TRUE for lit in lits)
     symbolic = [lit for lit in lits if lit not in (TRUE, FALSE)]
-    if len(symbolic) < MOST_CASES:
+    if len(symbolic) < MAX_CASES:
         return casewise.counted(c, symbolic, true_count)
     results = (true_count, true_count + len(symbolic))
     terms = [(1, lit) for lit in symbolic]
@@ -183,7 +183,7 @@ def _without(c: Circuit, number: Number, excluded: Callable[[int], bool]) -> tup
 def power(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
     """Return `left ** right`, and the condition that the exponent is negative. Raises `TooLarge` for huge results."""
     if isinstance(right, Bits):
-        raise TooLarge(f"a power has an exponent with more than {MOST_CASES} possible values")
+        raise TooLarge(f"a power has an exponent with more than {MAX_CASES} possible values")
     exponent, stuck = _without(c, right, lambda value: value < 0)
     assert isinstance(exponent, Cases)
     for base, times in product(_bounds(left), exponent.cases):
@@ -193,7 +193,7 @@ def power(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
         results = casewise.combined(c, left, exponent, operator.pow, most=casewise.MOST_PAIRS)
         if results is not None:
             cases = casewise.of(results)
-            return cases if len(results) <= MOST_CASES else to_bits(c, cases), stuck
+            return cases if len(results) <= MAX_CASES else to_bits(c, cases), stuck
     return select(c, _powers(c, left, exponent)), stuck
 
 
@@ -280,7 +280,7 @@ def select(c: Circuit, options: Sequence[tuple[Lit, Number]]) -> Number:
         return merged[0][1] if merged else Cases({})
     cases = [(condition, number) for condition, number in merged if isinstance(number, Cases)]
     values = list(dict.fromkeys(value for _, number in cases for value in number.cases))
-    if len(cases) == len(merged) and len(values) <= MOST_CASES:
+    if len(cases) == len(merged) and len(values) <= MAX_CASES:
         parts = [(lit, _shown(number)) for lit, number in cases]
         selected = {
             v: _one_of(c, [(lit, case_lits.get(v, FALSE)) for lit, case_lits in parts]) for v in values
@@ -289,7 +289,7 @@ def select(c: Circuit, options: Sequence[tuple[Lit, Number]]) -> Number:
     words = [(condition, _word(c, number)) for condition, number in merged]
     size = max(len(word) for _, word in words)
     wide = [(condition, binary.resized(word, size)) for condition, word in words]
-    word = tuple(_one_of(c, [(lit, bits[place]) for lit, bits in wide]) for place in range(size))
+    word = tuple(_one_of(c, [(lit, bits[index]) for lit, bits in wide]) for index in range(size))
     ends = [end for _, number in merged for end in _bounds(number)]
     return _within(word, ends)
 
@@ -324,7 +324,7 @@ def fresh(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit]:
     """Return an unconstrained integer from `low` to `high`, and the validity condition for its variables."""
     if low == high:
         return constant(low), TRUE
-    if high - low >= MOST_CASES:
+    if high - low >= MAX_CASES:
         return _fresh_bits(c, low, high, name)
     if high == low + 1:
         variable = c.variable(f"{name} = {high}")
@@ -337,7 +337,7 @@ def _fresh_bits(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit
     """Create variables for the low bits that vary within the range. The higher bits are constants."""
     size = binary.width(low, high)
     differing = size if low < 0 <= high else (low ^ high).bit_length()
-    variables = [c.variable(f"{name} bit {place}") for place in range(differing)]
+    variables = [c.variable(f"{name} bit {index}") for index in range(differing)]
     number = Bits((*variables, *binary.spelled(low, size)[differing:]))
     return number, between(c, number, low, high)
 
@@ -346,7 +346,7 @@ def decode(values: Mapping[int, bool], number: Number) -> int:
     """Return the value of a number, given the values of the gates. Raises InternalError if it is undefined."""
     if isinstance(number, Bits):
         *magnitude, sign = (holds(values, bit) for bit in number.bits)
-        return sum(1 << place for place, bit in enumerate(magnitude) if bit) - (sign << len(magnitude))
+        return sum(1 << index for index, bit in enumerate(magnitude) if bit) - (sign << len(magnitude))
     matches: list[int] = [value for value, lit in number.cases.items() if holds(values, lit)]
     if len(matches) != 1:
         raise InternalError(f"an integer has {len(matches)} values at once: {matches}")

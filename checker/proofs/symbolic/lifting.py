@@ -44,61 +44,61 @@ from checker.proofs.symbolic.values import (
 
 
 @lru_cache(maxsize=200_000)
-def lift(kind: FiniteType, value: Any) -> Value:
+def lift(type_: FiniteType, value: Any) -> Value:
     """Return the symbolic constant for a Python value."""
-    match kind:
+    match type_:
         case BoolType():
             return Truth(TRUE if value else FALSE)
         case IntType() | EnumType() | SortType() | NoneType():
             return Cases({value: TRUE})
         case RecordType():
-            return Product(tuple(lift(part, getattr(value, name)) for name, part in kind.fields))
+            return Product(tuple(lift(part, getattr(value, name)) for name, part in type_.fields))
         case TupleType():
-            return Product(tuple(lift(part, item) for part, item in zip(kind.items, value, strict=True)))
+            return Product(tuple(lift(part, item) for part, item in zip(type_.items, value, strict=True)))
         case UnionType():
-            return _lift_option(kind, value)
+            return _lift_option(type_, value)
         case SeqType():
-            return Seq(tuple((TRUE, lift(kind.item, item)) for item in value), dense=True)
+            return Seq(tuple((TRUE, lift(type_.item, item)) for item in value), dense=True)
         case MapType():
-            return Table(tuple(lift(kind.value, value[key]) for key in members(kind.key)))
+            return Table(tuple(lift(type_.value, value[key]) for key in members(type_.key)))
         case SetType():
             return SetOf(dict.fromkeys(value, TRUE))
         case BagType():
             return BagOf({item: integers.constant(copies) for item, copies in value.items()})
 
 
-def _lift_option(kind: UnionType, value: Any) -> Value:
+def _lift_option(type_: UnionType, value: Any) -> Value:
     """Lift a value of a union type. Bounds are ignored, because intermediate values may exceed them."""
-    place = option_of(kind, value)
+    index = option_of(type_, value)
     return Union(
         tuple(
-            (TRUE, lift(option, value)) if at == place else (FALSE, NOWHERE)
-            for at, option in enumerate(kind.options)
+            (TRUE, lift(option, value)) if at == index else (FALSE, NOWHERE)
+            for at, option in enumerate(type_.options)
         )
     )
 
 
-def option_of(kind: UnionType, value: Any) -> int:
+def option_of(type_: UnionType, value: Any) -> int:
     """Return the index of the union option that a value belongs to, ignoring bounds."""
-    for place, option in enumerate(kind.options):
+    for index, option in enumerate(type_.options):
         fault = option.fault(value)
         if fault is None or fault.bound:
-            return place
-    raise ValueError(f"{value!r} is no {kind}")
+            return index
+    raise ValueError(f"{value!r} is no {type_}")
 
 
 @lru_cache(maxsize=10_000)
-def members(kind: FiniteType) -> tuple[Any, ...]:
+def members(type_: FiniteType) -> tuple[Any, ...]:
     """Return all values of a type. Raises `TooLarge` if there are too many to enumerate."""
-    if countable(kind) > 100_000:
-        raise TooLarge(f"{kind} has more than 100,000 values, which would have to be listed")
-    return tuple(kind.members())
+    if countable(type_) > 100_000:
+        raise TooLarge(f"{type_} has more than 100,000 values, too many to enumerate")
+    return tuple(type_.members())
 
 
-def countable(kind: FiniteType) -> int:
+def countable(type_: FiniteType) -> int:
     """Return the number of values of a type, or a very large number if it is unbounded."""
     try:
-        return kind.count()
+        return type_.count()
     except OverflowError:
         return 1 << 62
 
@@ -106,49 +106,49 @@ def countable(kind: FiniteType) -> int:
 # -- values under an assignment -------------------------------------------------------------------
 
 
-def decode(values: Mapping[int, bool], kind: FiniteType, value: Value) -> Any:
+def decode(values: Mapping[int, bool], type_: FiniteType, value: Value) -> Any:
     """Return the Python value of a symbolic value. `values` must cover every literal in `lits_of(value)`."""
     match value:
         case Truth(lit):
             return holds(values, lit)
-        case Cases(cases) if not isinstance(kind, IntType):
+        case Cases(cases) if not isinstance(type_, IntType):
             return next(known for known, lit in cases.items() if holds(values, lit))
         case Cases() | Bits():
             return integers.decode(values, value)
         case Product(parts):
-            return _decode_product(values, kind, parts)
+            return _decode_product(values, type_, parts)
         case Union(options):
-            kinds = cast(UnionType, kind).options
+            types = cast(UnionType, type_).options
             return next(
-                decode(values, option, held)
-                for option, (lit, held) in zip(kinds, options, strict=True)
+                decode(values, option, inner)
+                for option, (lit, inner) in zip(types, options, strict=True)
                 if holds(values, lit)
             )
         case Seq(entries):
-            item = cast(SeqType, kind).item
-            return tuple(decode(values, item, held) for lit, held in entries if holds(values, lit))
-        case Table(held):
-            map_type = cast(MapType, kind)
+            item = cast(SeqType, type_).item
+            return tuple(decode(values, item, inner) for lit, inner in entries if holds(values, lit))
+        case Table(inner):
+            map_type = cast(MapType, type_)
             keys = members(map_type.key)
             return Map(
-                {key: decode(values, map_type.value, each) for key, each in zip(keys, held, strict=True)}
+                {key: decode(values, map_type.value, each) for key, each in zip(keys, inner, strict=True)}
             )
         case SetOf(known, loose):
-            item = cast(SetType, kind).item
+            item = cast(SetType, type_).item
             present = [member for member, lit in known.items() if holds(values, lit)]
             return frozenset(
-                [*present, *(decode(values, item, held) for lit, held in loose if holds(values, lit))]
+                [*present, *(decode(values, item, inner) for lit, inner in loose if holds(values, lit))]
             )
         case BagOf():
-            return _decode_bag(values, cast(BagType, kind), value)
+            return _decode_bag(values, cast(BagType, type_), value)
         case _:
             raise ValueError("cannot decode an undefined value")
 
 
-def _decode_product(values: Mapping[int, bool], kind: FiniteType, parts: tuple[Value, ...]) -> Any:
-    if isinstance(kind, TupleType):
-        return tuple(decode(values, item, part) for item, part in zip(kind.items, parts, strict=True))
-    record = cast(RecordType, kind)
+def _decode_product(values: Mapping[int, bool], type_: FiniteType, parts: tuple[Value, ...]) -> Any:
+    if isinstance(type_, TupleType):
+        return tuple(decode(values, item, part) for item, part in zip(type_.items, parts, strict=True))
+    record = cast(RecordType, type_)
     field_values = [
         decode(values, field, part) for (_, field), part in zip(record.fields, parts, strict=True)
     ]
@@ -161,14 +161,14 @@ def build(record: RecordType, values: Iterable[Any]) -> Any:
     return record.cls(**dict(zip(cast(list[str], names), values, strict=True)))
 
 
-def _decode_bag(values: Mapping[int, bool], kind: BagType, bag: BagOf) -> Any:
+def _decode_bag(values: Mapping[int, bool], type_: BagType, bag: BagOf) -> Any:
     counts: dict[Any, int] = {}
     for item, copies in bag.known.items():
         counts[item] = counts.get(item, 0) + integers.decode(values, copies)
-    for held, copies in bag.loose:
+    for inner, copies in bag.loose:
         number = integers.decode(values, copies)
         if number:
-            item = decode(values, kind.item, held)
+            item = decode(values, type_.item, inner)
             counts[item] = counts.get(item, 0) + number
     return Bag.of_counts({item: number for item, number in counts.items() if number})
 
@@ -186,19 +186,19 @@ def lits_of(value: Value) -> Iterator[Lit]:
             for part in parts:
                 yield from lits_of(part)
         case Union(pairs) | Seq(pairs):
-            for lit, held in pairs:
+            for lit, inner in pairs:
                 yield lit
-                yield from lits_of(held)
+                yield from lits_of(inner)
         case SetOf(known, loose):
             yield from known.values()
-            for lit, held in loose:
+            for lit, inner in loose:
                 yield lit
-                yield from lits_of(held)
+                yield from lits_of(inner)
         case BagOf(known, loose_copies):
             for copies in known.values():
                 yield from lits_of(copies)
-            for held, copies in loose_copies:
-                yield from lits_of(held)
+            for inner, copies in loose_copies:
+                yield from lits_of(inner)
                 yield from lits_of(copies)
         case _:
             return

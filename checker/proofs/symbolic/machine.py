@@ -28,7 +28,7 @@ class Machine:
 
     def __init__(self, program: Program, circuit: Circuit, handlers: dict[type[Any], Row]) -> None:
         self.circuit = circuit
-        self.constants = {name: (kind, value) for name, kind, value in program.constants}
+        self.constants = {name: (type_, value) for name, type_, value in program.constants}
         self.functions = {function.name: function for function in program.functions}
         self.path: Lit = TRUE
         self.stuck: Lit = FALSE

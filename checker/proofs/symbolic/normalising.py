@@ -25,7 +25,7 @@ from checker.proofs.symbolic.choosing import loose_counts
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 from checker.proofs.symbolic.comparing import different, entries_of, equal, parts_of
 from checker.proofs.symbolic.expanding import expand
-from checker.proofs.symbolic.fresh import UNIVERSE
+from checker.proofs.symbolic.fresh import MAX_UNIVERSE
 from checker.proofs.symbolic.lifting import countable, lift
 from checker.proofs.symbolic.sequences import densified
 from checker.proofs.symbolic.values import BagOf, Number, Product, Seq, SetOf, Table, Union, Value
@@ -36,40 +36,40 @@ Copies = tuple[Value, Number]
 """A bag member and its count."""
 
 
-def tidied(c: Circuit, kind: FiniteType, value: Value) -> Value:
+def tidied(c: Circuit, type_: FiniteType, value: Value) -> Value:
     """Return an equal value in normal form. The value must be within the bounds of its type."""
-    row = ROWS.get(type(value))
-    return value if row is None else row(c, kind, value)
+    handler = ROWS.get(type(value))
+    return value if handler is None else handler(c, type_, value)
 
 
-def _product(c: Circuit, kind: RecordType | TupleType, value: Product) -> Value:
+def _product(c: Circuit, type_: RecordType | TupleType, value: Product) -> Value:
     return Product(
-        tuple(tidied(c, part, held) for part, held in zip(parts_of(kind), value.parts, strict=True))
+        tuple(tidied(c, part, inner) for part, inner in zip(parts_of(type_), value.parts, strict=True))
     )
 
 
-def _union(c: Circuit, kind: UnionType, value: Union) -> Value:
-    pairs = zip(kind.options, value.options, strict=True)
-    return Union(tuple((lit, tidied(c, option, held)) for option, (lit, held) in pairs))
+def _union(c: Circuit, type_: UnionType, value: Union) -> Value:
+    pairs = zip(type_.options, value.options, strict=True)
+    return Union(tuple((lit, tidied(c, option, inner)) for option, (lit, inner) in pairs))
 
 
-def _table(c: Circuit, kind: MapType, value: Table) -> Value:
-    return Table(tuple(tidied(c, kind.value, held) for held in value.values))
+def _table(c: Circuit, type_: MapType, value: Table) -> Value:
+    return Table(tuple(tidied(c, type_.value, inner) for inner in value.values))
 
 
-def _sequence(c: Circuit, kind: SeqType, value: Seq) -> Value:
-    entries = densified(c, value).entries[: kind.limit]
-    return Seq(tuple((lit, tidied(c, kind.item, held)) for lit, held in entries), dense=True)
+def _sequence(c: Circuit, type_: SeqType, value: Seq) -> Value:
+    entries = densified(c, value).entries[: type_.limit]
+    return Seq(tuple((lit, tidied(c, type_.item, inner)) for lit, inner in entries), dense=True)
 
 
-def _set(c: Circuit, kind: SetType, value: SetOf) -> Value:
-    if not value.loose or kind.capacity is None or len(value.loose) + len(value.known) <= kind.capacity:
+def _set(c: Circuit, type_: SetType, value: SetOf) -> Value:
+    if not value.loose or type_.capacity is None or len(value.loose) + len(value.known) <= type_.capacity:
         return value
-    lits = different(c, kind.item, value)
-    entries = entries_of(kind.item, value)
+    lits = different(c, type_.item, value)
+    entries = entries_of(type_.item, value)
     if len(lits) != len(entries):
         return value
-    slots = _into_places(c, list(zip(lits, (held for _, held in entries), strict=True)), kind.capacity)
+    slots = _into_places(c, list(zip(lits, (inner for _, inner in entries), strict=True)), type_.capacity)
     return SetOf({}, slots)
 
 
@@ -81,30 +81,30 @@ def _into_places(
     ]
 
 
-def _bag(c: Circuit, kind: BagType, value: BagOf) -> Value:
+def _bag(c: Circuit, type_: BagType, value: BagOf) -> Value:
     if value.tidy:
         return value
     loose = loose_counts(c, value)
-    if countable(kind.item) <= UNIVERSE // 4:
-        return _listed(c, kind, value, loose) if loose else value
-    if kind.capacity is None:
+    if countable(type_.item) <= MAX_UNIVERSE // 4:
+        return _listed(c, type_, value, loose) if loose else value
+    if type_.capacity is None:
         return value
-    entries = [*((lift(kind.item, item), copies) for item, copies in value.known.items()), *loose.items()]
-    slots = _merged(c, kind.item, _placed(c, entries)[: kind.capacity])
+    entries = [*((lift(type_.item, item), copies) for item, copies in value.known.items()), *loose.items()]
+    slots = _merged(c, type_.item, _placed(c, entries)[: type_.capacity])
     return BagOf({}, tuple(slots), tidy=True)
 
 
 def _placed(c: Circuit, counts: list[Copies]) -> list[Copies]:
     """Compact the entries so that those with a non-zero count come first."""
     entries = tuple(
-        (-integers.equal(c, copies, ZERO), cast(Value, Product((held, copies)))) for held, copies in counts
+        (-integers.equal(c, copies, ZERO), cast(Value, Product((inner, copies)))) for inner, copies in counts
     )
     compacted = densified(
         c, Seq(tuple(entry for entry in entries if entry[0] != FALSE), dense=len(entries) < 2)
     )
     slots = []
-    for lit, held in compacted.entries:
-        item, copies = cast(Product, held).parts
+    for lit, inner in compacted.entries:
+        item, copies = cast(Product, inner).parts
         slots.append((item, integers.total(c, [(lit, cast(Number, copies))])))
     return slots
 
@@ -126,11 +126,11 @@ def _merged(c: Circuit, item: FiniteType, slots: list[Copies]) -> list[Copies]:
     return result if moved == FALSE else _placed(c, result)
 
 
-def _listed(c: Circuit, kind: BagType, value: BagOf, loose: dict[Value, Any]) -> Value:
+def _listed(c: Circuit, type_: BagType, value: BagOf, loose: dict[Value, Any]) -> Value:
     """Convert a bag over a small universe to one count per concrete member."""
     parts: dict[Any, list[tuple[Lit, Any]]] = {item: [(1, copies)] for item, copies in value.known.items()}
-    for held, copies in loose.items():
-        expanded = expand(c, kind.item, held, UNIVERSE)
+    for inner, copies in loose.items():
+        expanded = expand(c, type_.item, inner, MAX_UNIVERSE)
         if expanded is None:
             return value
         for item, lit in expanded.items():

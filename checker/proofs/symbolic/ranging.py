@@ -39,18 +39,18 @@ from checker.proofs.symbolic.values import (
 )
 
 
-def items(c: Circuit, kind: FiniteType, collection: Value) -> list[tuple[Lit, Value]]:
+def items(c: Circuit, type_: FiniteType, collection: Value) -> list[tuple[Lit, Value]]:
     """Return the items that a loop over a collection visits, each with the condition that it is visited."""
     match collection:
         case Seq(entries):
             return list(entries)
         case SetOf():
-            return once(c, item_of(kind), collection)
+            return once(c, item_of(type_), collection)
         case BagOf():
-            return once(c, item_of(kind), bags.support(c, collection))
+            return once(c, item_of(type_), bags.support(c, collection))
         case Table():
-            keys = SetOf(dict.fromkeys(members(cast(MapType, kind).key), TRUE))
-            return entries_of(item_of(kind), keys)
+            keys = SetOf(dict.fromkeys(members(cast(MapType, type_).key), TRUE))
+            return entries_of(item_of(type_), keys)
         case _:
             return []
 
@@ -62,10 +62,10 @@ def once(c: Circuit, item: FiniteType, collection: SetOf) -> list[tuple[Lit, Val
         return entries
     known = len(collection.known)
     distinct, earlier = entries[:known], SetOf(collection.known)
-    for lit, held in collection.loose:
-        extended = SetOf(earlier.known, (*earlier.loose, (lit, held)))
+    for lit, inner in collection.loose:
+        extended = SetOf(earlier.known, (*earlier.loose, (lit, inner)))
         lits = different(c, item, extended)
-        distinct.append((lits[-1] if len(lits) > len(different(c, item, earlier)) else FALSE, held))
+        distinct.append((lits[-1] if len(lits) > len(different(c, item, earlier)) else FALSE, inner))
         earlier = extended
     return [entry for entry in distinct if entry[0] != FALSE]
 
@@ -165,12 +165,12 @@ def at_once(node: nodes.Comprehension) -> tuple[tuple[Qualifier, ...], list[str]
     """
     qualifiers: list[Qualifier] = []
     count_names: list[str] = []
-    for place, qualifier in enumerate(node.qualifiers):
+    for index, qualifier in enumerate(node.qualifiers):
         match qualifier:
             case For(
                 name, nodes.Range(low=nodes.Literal(value=0) as zero, high=nodes.CountOf() as copies, step=1)
             ):
-                if name not in free(evolve(node, qualifiers=node.qualifiers[place + 1 :])):
+                if name not in free(evolve(node, qualifiers=node.qualifiers[index + 1 :])):
                     non_empty = nodes.Less(zero, nodes.Local(name, type=copies.type), strict=True, type=BOOL)
                     qualifiers += [With(name, copies), Where(non_empty)]
                     count_names.append(name)
@@ -180,8 +180,8 @@ def at_once(node: nodes.Comprehension) -> tuple[tuple[Qualifier, ...], list[str]
 
 
 def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environment) -> Value:
-    kind, c = cast(MapType, node.type), m.circuit
-    keys = members(kind.key)
+    type_, c = cast(MapType, node.type), m.circuit
+    keys = members(type_.key)
     options: list[list[tuple[Lit, Value]]] = [[] for _ in keys]
     with choices(m, node.qualifiers, env) as conditions:
         for condition in conditions:
@@ -189,10 +189,10 @@ def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environmen
             value = m.value(node.value, env)
             if isinstance(key, Nowhere):
                 continue
-            slots = keyed(c, kind, key)
+            slots = keyed(c, type_, key)
             m.fail(-c.any(lit for _, lit in slots))
-            for place, lit in slots:
-                options[place].append((c.both(condition, lit), value))
+            for index, lit in slots:
+                options[index].append((c.both(condition, lit), value))
     values = []
     for key_options in options:
         m.fail(-c.any(lit for lit, _ in key_options))
@@ -231,14 +231,14 @@ def _best(
     m: Machine, node: nodes.Aggregate, values: Sequence[tuple[Lit, Value]], default: Value | None
 ) -> Value:
     """Compute the minimum or maximum by folding over the possible values."""
-    c, kind = m.circuit, cast(Any, node.body).type
+    c, type_ = m.circuit, cast(Any, node.body).type
     non_empty, best = FALSE, cast(Value, NOWHERE)
     for lit, value in values:
         if non_empty == FALSE:
             non_empty, best = lit, value
             continue
         pair = (value, best) if node.which == "min" else (best, value)
-        better = c.both(lit, c.either(-non_empty, less(c, kind, *pair, strict=True)))
+        better = c.both(lit, c.either(-non_empty, less(c, type_, *pair, strict=True)))
         best = select(c, [(better, value), (-better, best)])
         non_empty = c.either(non_empty, lit)
     if default is not None:

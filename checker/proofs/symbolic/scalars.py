@@ -25,8 +25,8 @@ def _literal(_: Machine, node: nodes.Literal, __: Environment) -> Value:
 
 
 def _constant(m: Machine, node: nodes.Constant, _: Environment) -> Value:
-    kind, value = m.constants[node.name]
-    return converted(m.circuit, lift(kind, value), kind, node.type)
+    type_, value = m.constants[node.name]
+    return converted(m.circuit, lift(type_, value), type_, node.type)
 
 
 def _local(_: Machine, node: nodes.Local, env: Environment) -> Value:
@@ -107,10 +107,10 @@ def _arithmetic(m: Machine, node: nodes.Arithmetic, left: Number, right: Number)
 def _extreme(m: Machine, node: nodes.Extreme, *operands: Value) -> Value:
     if isinstance(node.operands[0].type, IntType):
         return integers.extreme(m.circuit, node.which, [cast(Number, operand) for operand in operands])
-    best, kind = operands[0], node.operands[0].type
+    best, type_ = operands[0], node.operands[0].type
     for other in operands[1:]:
         pair = (other, best) if node.which == "min" else (best, other)
-        best = choose(m.circuit, less(m.circuit, kind, *pair, strict=True), other, best)
+        best = choose(m.circuit, less(m.circuit, type_, *pair, strict=True), other, best)
     return best
 
 
@@ -125,9 +125,9 @@ def _field(_: Machine, node: nodes.Field, record: Product) -> Value:
     return record.parts[place_of(node.record.type, node.name)]
 
 
-def place_of(kind: Any, name: str) -> int:
+def place_of(type_: Any, name: str) -> int:
     """Return the index of a record's field."""
-    return [field for field, _ in cast(RecordType, kind).fields].index(name)
+    return [field for field, _ in cast(RecordType, type_).fields].index(name)
 
 
 def _update(_: Machine, node: nodes.Update, record: Product, *values: Value) -> Value:
@@ -150,9 +150,9 @@ def _is(_: Machine, node: nodes.Is, value: Value) -> Value:
 def _as(m: Machine, node: nodes.As, value: Value) -> Value:
     if not isinstance(value, Union):
         return value
-    lit, held = value.options[option_place(cast(UnionType, node.value.type), node.type)]
+    lit, inner = value.options[option_place(cast(UnionType, node.value.type), node.type)]
     m.fail(-lit)
-    return NOWHERE if lit == FALSE else held
+    return NOWHERE if lit == FALSE else inner
 
 
 def _coerce(m: Machine, node: nodes.Coerce, value: Value) -> Value:

@@ -24,16 +24,16 @@ def densified(c: Circuit, seq: Seq) -> Seq:
     reached: list[Lit] = [TRUE]
     slots: list[list[tuple[Lit, Value]]] = []
     for present, value in seq.entries:
-        for place, condition in enumerate(reached):
-            if place == len(slots):
+        for index, condition in enumerate(reached):
+            if index == len(slots):
                 slots.append([])
             lit = c.both(condition, present)
             if lit != FALSE:
-                slots[place].append((lit, value))
+                slots[index].append((lit, value))
         padded = [*reached, FALSE]
         reached = [
-            c.ite(present, padded[place - 1] if place else FALSE, condition)
-            for place, condition in enumerate(padded)
+            c.ite(present, padded[index - 1] if index else FALSE, condition)
+            for index, condition in enumerate(padded)
         ]
         while reached[-1] == FALSE:
             reached.pop()
@@ -76,8 +76,8 @@ def sliced(c: Circuit, seq: Seq, low: Number | None, high: Number | None) -> Seq
     start = None if low is None else from_start(c, dense, low)
     end = None if high is None else from_start(c, dense, high)
     entries = []
-    for place, (present, value) in enumerate(dense.entries):
-        position = integers.constant(place)
+    for index, (present, value) in enumerate(dense.entries):
+        position = integers.constant(index)
         after = TRUE if start is None else integers.less(c, start, position, strict=False)
         before = TRUE if end is None else integers.less(c, position, end, strict=True)
         entries.append((c.all((present, after, before)), value))

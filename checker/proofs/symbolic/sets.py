@@ -10,7 +10,7 @@ from checker.proofs.symbolic.circuit import FALSE, Circuit, Lit
 from checker.proofs.symbolic.expanding import expand
 from checker.proofs.symbolic.values import SetOf, Value
 
-EXPANDED = 256
+MAX_EXPANSION = 256
 """A symbolic member with at most this many possible values is expanded into concrete members."""
 
 
@@ -29,7 +29,7 @@ def gather(
     for lit, member in entries:
         if lit == FALSE:
             continue
-        expanded = expand(c, item, member, EXPANDED)
+        expanded = expand(c, item, member, MAX_EXPANSION)
         if expanded is None:
             loose[member] = c.either(loose.get(member, FALSE), lit)
             continue

@@ -16,17 +16,20 @@ from checker.compiler.ir import program as ir
 from checker.lang.types import FiniteType, NoneType, SetType, UnionType
 from checker.proofs.symbolic.choosing import select
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit, TooLarge, holds
+from checker.proofs.symbolic.collections import COLLECTIONS
 from checker.proofs.symbolic.comparing import equal, within
 from checker.proofs.symbolic.fresh import fresh, one_of, shown
 from checker.proofs.symbolic.lifting import decode, lift, lits_of, members
-from checker.proofs.symbolic.machine import Environment
+from checker.proofs.symbolic.machine import Environment, Machine, Row
 from checker.proofs.symbolic.normalising import tidied
-from checker.proofs.symbolic.ranging import items
-from checker.proofs.symbolic.rows import machine
+from checker.proofs.symbolic.ranging import RANGING, items
+from checker.proofs.symbolic.scalars import SCALARS
 from checker.proofs.symbolic.sets import gather
 from checker.proofs.symbolic.tying import tied
 from checker.proofs.symbolic.values import NOWHERE, Nowhere, SetOf, Truth, Union, Value
 
+ROWS: dict[type[Any], Row] = {**SCALARS, **COLLECTIONS, **RANGING}
+"""The evaluator's handler for each class of IR expression."""
 CHOICES = 20_000
 """Maximum number of parameter combinations that are enumerated to decide whether an action is enabled."""
 
@@ -73,7 +76,7 @@ class SymbolicModel:
     ) -> None:
         self.program = program
         self.circuit = Circuit(limit, poll)
-        self.machine = machine(program, self.circuit)
+        self.machine = Machine(program, self.circuit, ROWS)
 
     # -- states --
 
@@ -81,10 +84,6 @@ class SymbolicModel:
         """Create an unconstrained state, with variables named after its fields."""
         value, valid = fresh(self.circuit, self.program.state, name)
         return Unknown(value, valid)
-
-    def known(self, state: Any) -> Value:
-        """Lift a concrete state to a symbolic one."""
-        return lift(self.program.state, state)
 
     def same(self, left: Value, right: Value) -> Lit:
         """Return the condition that two states are equal."""
@@ -117,13 +116,13 @@ class SymbolicModel:
         env: Environment = {} if transition.state is None else {transition.state: cast(Value, state)}
         choices: list[tuple[ir.Choice, Value]] = []
         possible = self._guards(transition, 0, env)
-        for place, choice in enumerate(transition.choices, 1):
+        for index, choice in enumerate(transition.choices, 1):
             with m.where(possible):
                 value, valid = self._chosen(choice, env, f"{name}{transition.name}.{choice.name}")
             env[choice.name] = value
             choices.append((choice, value))
             possible = c.both(possible, valid)
-            possible = c.both(possible, self._guards(transition, place, env, possible))
+            possible = c.both(possible, self._guards(transition, index, env, possible))
         result = m.under(possible, transition.body, env)
         stuck, (m.path, m.stuck) = m.stuck, saved
         taken, outcome = _some(result, transition.body.type)
@@ -133,10 +132,10 @@ class SymbolicModel:
         successor = tidied(c, self.program.state, outcome)
         return Step(transition.name, tuple(choices), stuck, taken, outcome, successor, self.within(outcome))
 
-    def _guards(self, transition: ir.Transition, place: int, env: Environment, path: Lit = TRUE) -> Lit:
+    def _guards(self, transition: ir.Transition, index: int, env: Environment, path: Lit = TRUE) -> Lit:
         m, passed = self.machine, TRUE
         for after, guard in transition.guards:
-            if after == place:
+            if after == index:
                 with m.where(self.circuit.both(path, passed)):
                     passed = self.circuit.both(passed, m.truth(guard, env))
         return passed
@@ -149,24 +148,24 @@ class SymbolicModel:
         domain = m.value(choice.domain, env)
         if isinstance(domain, Nowhere):
             return NOWHERE, FALSE
-        kind = item_kind(choice)
+        type_ = item_kind(choice)
         entries = items(c, choice.domain.type, domain)
-        m.fail(c.any(c.both(lit, -within(c, kind, held)) for lit, held in entries))
+        m.fail(c.any(c.both(lit, -within(c, type_, inner)) for lit, inner in entries))
         if choice.subsets:
-            return self._subset(entries, kind, name)
-        options = [f"#{place} {label}" for place, label in enumerate(labels(kind, domain, len(entries)), 1)]
+            return self._subset(entries, type_, name)
+        options = [f"#{index} {label}" for index, label in enumerate(labels(type_, domain, len(entries)), 1)]
         selector, valid = one_of(c, options, name)
         pairs = list(zip(selector.cases.values(), entries, strict=True))
         in_domain = c.all(c.implies(lit, present) for lit, (present, _) in pairs)
-        return select(c, [(lit, held) for lit, (_, held) in pairs]), c.both(valid, in_domain)
+        return select(c, [(lit, inner) for lit, (_, inner) in pairs]), c.both(valid, in_domain)
 
-    def _subset(self, entries: list[tuple[Lit, Value]], kind: FiniteType, name: str) -> tuple[Value, Lit]:
+    def _subset(self, entries: list[tuple[Lit, Value]], type_: FiniteType, name: str) -> tuple[Value, Lit]:
         c = self.circuit
         chosen = [
-            (c.both(present, c.variable(f"{name} has #{place}")), held)
-            for place, (present, held) in enumerate(entries, 1)
+            (c.both(present, c.variable(f"{name} has #{index}")), inner)
+            for index, (present, inner) in enumerate(entries, 1)
         ]
-        return gather(c, kind, chosen), TRUE
+        return gather(c, type_, chosen), TRUE
 
     # -- enabledness --
 
@@ -203,29 +202,29 @@ class SymbolicModel:
             m.path, m.stuck = saved
 
     def _tried(
-        self, action: ir.Transition, place: int, env: Environment, path: Lit, budget: list[int]
+        self, action: ir.Transition, index: int, env: Environment, path: Lit, budget: list[int]
     ) -> Lit:
         m, c = self.machine, self.circuit
         m.stuck = FALSE
-        passed = self._guards(action, place, env, path)
+        passed = self._guards(action, index, env, path)
         path = c.all((path, passed, -m.stuck))
         if path == FALSE:
             return FALSE
-        if place == len(action.choices):
+        if index == len(action.choices):
             budget[0] -= 1
             if budget[0] < 0:
-                raise TooLarge(f"`{action.name}` has more than {CHOICES:,} choices to be tried")
+                raise TooLarge(f"`{action.name}` has more than {CHOICES:,} choices to enumerate")
             taken, outcome = _some(m.under(path, action.body, env), action.body.type)
             taken = c.all((path, taken, -m.stuck))
             return self._kept(taken, outcome) if action.fault else taken
-        choice = action.choices[place]
+        choice = action.choices[index]
         with m.where(path):
             options = self._options(choice, env)
         path = c.both(path, -m.stuck)
         enabled = FALSE
         for lit, value in options:
             env[choice.name] = value
-            enabled = c.either(enabled, self._tried(action, place + 1, env, c.both(path, lit), budget))
+            enabled = c.either(enabled, self._tried(action, index + 1, env, c.both(path, lit), budget))
             if enabled == TRUE:
                 break
         return enabled
@@ -252,8 +251,8 @@ class SymbolicModel:
         if 1 << len(entries) > CHOICES:
             raise TooLarge(f"`{choice.name}` may be any subset of {len(entries)} items")
         subsets: list[tuple[Lit, list[tuple[Lit, Value]]]] = [(TRUE, [])]
-        for lit, held in entries:
-            subsets += [(c.both(condition, lit), [*chosen, (TRUE, held)]) for condition, chosen in subsets]
+        for lit, inner in entries:
+            subsets += [(c.both(condition, lit), [*chosen, (TRUE, inner)]) for condition, chosen in subsets]
         return [(condition, gather(c, item_kind(choice), chosen)) for condition, chosen in subsets]
 
     # -- predicates --
@@ -286,9 +285,9 @@ class SymbolicModel:
 
     # -- decoding --
 
-    def decoded(self, assignment: Mapping[int, bool], kind: FiniteType, value: Value) -> Any:
+    def decoded(self, assignment: Mapping[int, bool], type_: FiniteType, value: Value) -> Any:
         """Return the Python value of a symbolic value under an assignment."""
-        return decode(self.circuit.evaluate(assignment, lits_of(value)), kind, value)
+        return decode(self.circuit.evaluate(assignment, lits_of(value)), type_, value)
 
     def state(self, assignment: Mapping[int, bool], value: Value) -> Any:
         """Return the Python state for a symbolic state under an assignment."""
@@ -308,19 +307,19 @@ def item_kind(choice: ir.Choice) -> FiniteType:
     return choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
 
 
-def labels(kind: FiniteType, domain: Value, count: int) -> list[str]:
+def labels(type_: FiniteType, domain: Value, count: int) -> list[str]:
     """Return a label for each item of a domain: its value if that is concrete, otherwise an empty string."""
     if isinstance(domain, SetOf) and not domain.loose:
         return [shown(value) for value in domain.known]
     return [""] * count
 
 
-def _some(value: Value, kind: FiniteType) -> tuple[Lit, Value]:
+def _some(value: Value, type_: FiniteType) -> tuple[Lit, Value]:
     """Unwrap an optional value. Return the condition that it is not None, and the value in that case."""
     if isinstance(value, Nowhere):
         return FALSE, NOWHERE
     if not isinstance(value, Union):
-        return (FALSE, NOWHERE) if isinstance(kind, NoneType) else (TRUE, value)
-    options = cast(UnionType, kind).options
-    place = next(at for at, option in enumerate(options) if not isinstance(option, NoneType))
-    return value.options[place]
+        return (FALSE, NOWHERE) if isinstance(type_, NoneType) else (TRUE, value)
+    options = cast(UnionType, type_).options
+    index = next(at for at, option in enumerate(options) if not isinstance(option, NoneType))
+    return value.options[index]

@@ -27,37 +27,37 @@ from checker.proofs.symbolic.comparing import equal, parts_of
 from checker.proofs.symbolic.values import BagOf, Cases, Product, Seq, Table, Union, Value
 
 
-def tied(c: Circuit, kind: FiniteType, new: Value, given: Value) -> Lit:
+def tied(c: Circuit, type_: FiniteType, new: Value, given: Value) -> Lit:
     """Return a satisfiable constraint that makes the fresh value `new` equal to `given`."""
-    row = ROWS.get(type(new))
+    handler = ROWS.get(type(new))
     return (
-        equal(c, kind, new, given)
-        if row is None or type(given) is not type(new)
-        else row(c, kind, new, given)
+        equal(c, type_, new, given)
+        if handler is None or type(given) is not type(new)
+        else handler(c, type_, new, given)
     )
 
 
-def _cases(c: Circuit, kind: FiniteType, new: Cases, given: Cases) -> Lit:
-    if isinstance(kind, IntType) and len(given.cases) == 1:
+def _cases(c: Circuit, type_: FiniteType, new: Cases, given: Cases) -> Lit:
+    if isinstance(type_, IntType) and len(given.cases) == 1:
         return integers.equal(c, new, given)
     values = dict.fromkeys((*new.cases, *given.cases))
     return c.all(c.same(new.cases.get(value, FALSE), given.cases.get(value, FALSE)) for value in values)
 
 
-def _product(c: Circuit, kind: RecordType | TupleType, new: Product, given: Product) -> Lit:
-    triples = zip(parts_of(kind), new.parts, given.parts, strict=True)
+def _product(c: Circuit, type_: RecordType | TupleType, new: Product, given: Product) -> Lit:
+    triples = zip(parts_of(type_), new.parts, given.parts, strict=True)
     return c.all(tied(c, part, new_part, given_part) for part, new_part, given_part in triples)
 
 
-def _table(c: Circuit, kind: MapType, new: Table, given: Table) -> Lit:
+def _table(c: Circuit, type_: MapType, new: Table, given: Table) -> Lit:
     pairs = zip(new.values, given.values, strict=True)
-    return c.all(tied(c, kind.value, new_value, given_value) for new_value, given_value in pairs)
+    return c.all(tied(c, type_.value, new_value, given_value) for new_value, given_value in pairs)
 
 
-def _union(c: Circuit, kind: UnionType, new: Union, given: Union) -> Lit:
+def _union(c: Circuit, type_: UnionType, new: Union, given: Union) -> Lit:
     constraints = []
     for option, (tag, new_value), (given_tag, given_value) in zip(
-        kind.options, new.options, given.options, strict=True
+        type_.options, new.options, given.options, strict=True
     ):
         constraints.append(c.same(tag, given_tag))
         if given_tag != FALSE:
@@ -65,30 +65,30 @@ def _union(c: Circuit, kind: UnionType, new: Union, given: Union) -> Lit:
     return c.all(constraints)
 
 
-def _sequence(c: Circuit, kind: SeqType, new: Seq, given: Seq) -> Lit:
+def _sequence(c: Circuit, type_: SeqType, new: Seq, given: Seq) -> Lit:
     if not given.dense or len(given.entries) > len(new.entries):
-        return equal(c, kind, new, given)
+        return equal(c, type_, new, given)
     constraints = []
-    for place, (new_present, new_item) in enumerate(new.entries):
-        given_present, given_item = given.entries[place] if place < len(given.entries) else (FALSE, None)
+    for index, (new_present, new_item) in enumerate(new.entries):
+        given_present, given_item = given.entries[index] if index < len(given.entries) else (FALSE, None)
         constraints.append(c.same(new_present, given_present))
         if given_item is not None:
-            constraints.append(c.implies(new_present, tied(c, kind.item, new_item, given_item)))
+            constraints.append(c.implies(new_present, tied(c, type_.item, new_item, given_item)))
     return c.all(constraints)
 
 
-def _bag(c: Circuit, kind: BagType, new: BagOf, given: BagOf) -> Lit:
+def _bag(c: Circuit, type_: BagType, new: BagOf, given: BagOf) -> Lit:
     if not (new.tidy and given.tidy) or len(given.loose) > len(new.loose):
-        return equal(c, kind, new, given)
+        return equal(c, type_, new, given)
     constraints, zero = [], integers.constant(0)
-    for place, (new_item, copies) in enumerate(new.loose):
-        if place >= len(given.loose):
+    for index, (new_item, copies) in enumerate(new.loose):
+        if index >= len(given.loose):
             constraints.append(integers.equal(c, copies, zero))
             continue
-        given_item, given_copies = given.loose[place]
+        given_item, given_copies = given.loose[index]
         constraints.append(integers.equal(c, copies, given_copies))
         constraints.append(
-            c.either(integers.equal(c, copies, zero), tied(c, kind.item, new_item, given_item))
+            c.either(integers.equal(c, copies, zero), tied(c, type_.item, new_item, given_item))
         )
     return c.all(constraints)
 

@@ -1,7 +1,7 @@
 """The claims of one instance by two ways from the spec to gates that share no code but the circuit.
 
 `checker.proofs.theory` unrolls the types of the instance.  `checker.proofs.first_order` makes formulas for any size,
-and `written_out` writes these out at the size of the instance.
+and `grounding` expands these at the size of the instance.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ from checker.proofs.first_order.free_constants import free_constants
 from checker.proofs.first_order.logic import Formula
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.transition_formulas import FormulaModel
-from checker.proofs.first_order.written_out import Instance
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import Circuit, Lit
 from checker.proofs.theory import EVERY_STATE, INITIAL, Theory
 from checker.proofs.theory import Claim as Unrolled
 from checker.result.proof import WELL_DEFINED
+from tests.proofs.first_order.grounding import Instance
 
 Place = tuple[str, str]
 """A conjunct and an action."""

@@ -30,7 +30,7 @@ class Named:
     def text(self, *_: object) -> str:
         return self.name
 
-    def resting_on(self, _: frozenset[str]) -> Named:
+    def restrict_to(self, _: frozenset[str]) -> Named:
         return self
 
 

@@ -107,7 +107,7 @@ def test_a_quorum_that_there_may_not_be_has_no_formula() -> None:
     """Solvers take it that each sort has a member."""
     found = BothWays(VoteOfTooMany()).claims.outside["one_side_wins"]
     assert isinstance(found, Outside)
-    assert "of which there may be fewer" in found.what
+    assert "which may exceed the size of the sort" in found.what
 
 
 @pytest.mark.slow

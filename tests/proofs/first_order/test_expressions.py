@@ -27,12 +27,12 @@ from checker.proofs.first_order.scalars import lifted
 from checker.proofs.first_order.shapes import sort_of
 from checker.proofs.first_order.transition_formulas import FormulaModel, Question
 from checker.proofs.first_order.values import Record, Table, Value, member, tag_of
-from checker.proofs.first_order.written_out import Instance
 from checker.proofs.solvers.z3_solver import Z3Solver
 from tests.programs.chance import Chance
 from tests.programs.models import load
 from tests.programs.predicates import expression, predicates_source
 from tests.programs.twins import sampled
+from tests.proofs.first_order.grounding import Instance
 
 pytestmark = pytest.mark.slow
 

@@ -25,7 +25,7 @@ def pigeonhole(pigeons: int, holes: int) -> tuple[Circuit, list[Lit]]:
     circuit = Circuit()
     sits = [[circuit.variable(f"{i} in {j}") for j in range(holes)] for i in range(pigeons)]
     placed = [circuit.any(row) for row in sits]
-    alone = [circuit.at_most_one(row[hole] for row in sits) for hole in range(holes)]
+    alone = [-circuit.at_least(2, (row[hole] for row in sits)) for hole in range(holes)]
     return circuit, placed + alone
 
 

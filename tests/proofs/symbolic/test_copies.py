@@ -9,8 +9,9 @@ from checker.compiler.ir.nodes import BOOL, INT, Expr, For, Local, Qualifier, Wh
 from checker.lang.types import BagType, FiniteType, IntType, SeqType
 from checker.proofs.symbolic.circuit import Circuit, TooLarge
 from checker.proofs.symbolic.fresh import fresh
+from checker.proofs.symbolic.machine import Machine
 from checker.proofs.symbolic.ranging import at_once
-from checker.proofs.symbolic.rows import machine
+from checker.proofs.symbolic.transition_formulas import ROWS
 from tests.compiler.interpreter.test_nodes import number
 from tests.compiler.ir.samples import PROGRAM
 from tests.proofs.symbolic.test_nodes import agree
@@ -101,5 +102,5 @@ def test_too_many_copies_that_differ_are_refused(case: str) -> None:
     """They would have to be made one by one."""
     circuit = Circuit(200_000)
     one, _ = fresh(circuit, BAGS["many"], "one")
-    with pytest.raises(TooLarge, match="a range has ends of more than 64 possible values"):
-        machine(PROGRAM, circuit).value(NAMED[case], {"one": one})
+    with pytest.raises(TooLarge, match="a bound of a range has more than 64 possible values"):
+        Machine(PROGRAM, circuit, ROWS).value(NAMED[case], {"one": one})

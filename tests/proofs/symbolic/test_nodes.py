@@ -32,7 +32,8 @@ from checker.lang.types import (
 from checker.proofs.symbolic.circuit import Circuit, TooLarge
 from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.lifting import decode, lits_of
-from checker.proofs.symbolic.rows import ROWS, machine
+from checker.proofs.symbolic.machine import Machine
+from checker.proofs.symbolic.transition_formulas import ROWS
 from checker.proofs.symbolic.values import NOWHERE, Value
 from tests.compiler.interpreter.test_nodes import (
     CASES,
@@ -221,7 +222,7 @@ def agree(node: Expr, kinds: dict[str, FiniteType], number: int) -> None:
     circuit, random = Circuit(200_000), Random(7)
     made = {name: fresh(circuit, kind, name) for name, kind in kinds.items()}
     values: dict[str, Value] = {name: value for name, (value, _) in made.items()}
-    m = machine(PROGRAM, circuit)
+    m = Machine(PROGRAM, circuit, ROWS)
     found, stuck = m.alone(node, dict(values))
     environments = [{name: small(kind, random) for name, kind in kinds.items()} for _ in range(number)]
     known = [
@@ -257,7 +258,7 @@ def test_a_node_means_the_same_for_unknown_operands(place: int, way: str, number
     opened = Opened(MANY[place], partial=way == "partial", sparse=way == "sparse")
     kinds = opened.kinds(TYPES, NUMBERS[numbers])
     if numbers == "bits" and isinstance(MANY[place], nodes.Range):
-        with pytest.raises(TooLarge, match="a range has ends of more than 64 possible values"):
+        with pytest.raises(TooLarge, match="a bound of a range has more than 64 possible values"):
             agree(opened.node, kinds, 60)
     elif numbers == "bits" and "**" in operators(MANY[place]):
         with pytest.raises(TooLarge, match="a power has an exponent with more than 64 possible values"):

@@ -24,6 +24,7 @@ from checker.lang.errors import SpecError
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic import bags, casewise, fresh, integers, normalising, sets
 from checker.proofs.symbolic.circuit import TooLarge
+from checker.proofs.symbolic.lifting import lift
 from checker.proofs.symbolic.transition_formulas import Step
 from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
@@ -73,12 +74,12 @@ def test_programs_with_guards_mean_the_same(tmp_path: Path) -> None:
 def limits(universe: int, expanded: int, cases: int) -> Iterator[None]:
     """With other limits between the ways to say the same: values listed or symbolic, cases or bits."""
     wanted: list[tuple[Any, str, int]] = [
-        (fresh, "UNIVERSE", universe),
-        (normalising, "UNIVERSE", universe),
-        (sets, "EXPANDED", expanded),
-        (bags, "EXPANDED", expanded),
-        (casewise, "MOST_CASES", cases),
-        (integers, "MOST_CASES", cases),
+        (fresh, "MAX_UNIVERSE", universe),
+        (normalising, "MAX_UNIVERSE", universe),
+        (sets, "MAX_EXPANSION", expanded),
+        (bags, "MAX_EXPANSION", expanded),
+        (casewise, "MAX_CASES", cases),
+        (integers, "MAX_CASES", cases),
     ]
     with pytest.MonkeyPatch.context() as patch:
         for module, name, value in wanted:
@@ -124,7 +125,7 @@ def solved(twins: Twins, solver: Z3Solver, step: Step, pin: Known) -> set[Any]:
         assert state not in found
         assert model.true(answer.assignment, step.within) == (twins.system.fault(state, None) is None)
         found.add(state)
-        blocked.append(-model.same(step.outcome, model.known(state)))
+        blocked.append(-model.same(step.outcome, lift(model.program.state, state)))
         assert circuit.size < 400_000
 
 

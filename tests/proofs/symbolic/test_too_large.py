@@ -27,8 +27,8 @@ from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, Circuit, TooLarge
 from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.lifting import lift, members
-from checker.proofs.symbolic.rows import machine
-from checker.proofs.symbolic.transition_formulas import SymbolicModel
+from checker.proofs.symbolic.machine import Machine
+from checker.proofs.symbolic.transition_formulas import ROWS, SymbolicModel
 from checker.proofs.symbolic.values import Value
 from tests.compiler.ir.samples import PROGRAM, of
 from tests.native.specs import Endless, TooWide, Writing
@@ -40,7 +40,7 @@ PAIRS = TupleType((HUGE, HUGE))
 
 NEW: dict[str, tuple[FiniteType, str]] = {
     "an integer": (IntType(0, None), "x is an integer without bounds"),
-    "a sequence": (SeqType(DIGIT, None), "x is a sequence without a largest length"),
+    "a sequence": (SeqType(DIGIT, None), "x is a sequence without a maximum length"),
     "a map": (MapType(IntType(0, 4096), BoolType()), "x has more than 4,096 keys"),
     "a set": (
         SetType(IntType(1, 1025)),
@@ -51,7 +51,7 @@ NEW: dict[str, tuple[FiniteType, str]] = {
         "x may have any of 300 members, and has no capacity",
     ),
     "a bag without bounds": (BagType(HUE, None, None), "x is a bag without bounds"),
-    "a part": (TupleType((DIGIT, SeqType(DIGIT, None))), r"x\[1\] is a sequence without a largest length"),
+    "a part": (TupleType((DIGIT, SeqType(DIGIT, None))), r"x\[1\] is a sequence without a maximum length"),
 }
 
 
@@ -84,12 +84,10 @@ def test_what_is_large_but_has_an_end_is_not_refused(kind: FiniteType) -> None:
 
 def test_a_type_with_too_many_values_is_not_listed() -> None:
     """The values of a parameter that is asked about one by one, and of `self.every`."""
-    with pytest.raises(
-        TooLarge, match=r"0\.\.100000 has more than 100,000 values, which would have to be listed"
-    ):
+    with pytest.raises(TooLarge, match=r"0\.\.100000 has more than 100,000 values, too many to enumerate"):
         members(IntType(0, 100_000))
     assert len(members(IntType(1, 100_000))) == 100_000
-    with pytest.raises(TooLarge, match="would have to be listed"):
+    with pytest.raises(TooLarge, match="too many to enumerate"):
         members(SetType(IntType(0, 99)))
 
 
@@ -121,7 +119,7 @@ REFUSED: dict[str, tuple[Expr, str]] = {
         nodes.Subsets(name("loose"), type=SetType(SetType(INT))),
         "a set of up to 13 members has too many subsets",
     ),
-    "range": (nodes.Range(known(0), name("far"), type=NUMBERS), "a range has ends of more than 64 possible values"),
+    "range": (nodes.Range(known(0), name("far"), type=NUMBERS), "a bound of a range has more than 64 possible values"),
     "long range": (nodes.Range(known(0), known(10**9), type=NUMBERS), "a range has up to 1,000,000,000 numbers"),
     "long range down": (nodes.Range(known(10**9), known(0), -3, type=NUMBERS), "a range has up to 333,333,334 numbers"),
     "power": (nodes.Arithmetic("**", known(10), known(10**6), type=INT), "a power has more than"),
@@ -132,7 +130,7 @@ REFUSED: dict[str, tuple[Expr, str]] = {
 def evaluated(node: Expr, limit: int = 200_000) -> Value:
     circuit = Circuit(limit)
     values = {text: fresh(circuit, kind, text)[0] for text, kind in NAMES.items()}
-    return machine(PROGRAM, circuit).value(node, dict(values))
+    return Machine(PROGRAM, circuit, ROWS).value(node, dict(values))
 
 
 @pytest.mark.parametrize("case", REFUSED)
@@ -220,7 +218,7 @@ def test_a_machine_can_be_used_after_something_was_too_large() -> None:
     """What was refused inside of a quantifier leaves nothing behind."""
     circuit = Circuit()
     test, valid = fresh(circuit, SetType(HUE), "hues")
-    m = machine(PROGRAM, circuit)
+    m = Machine(PROGRAM, circuit, ROWS)
     each = For("x", Local("hues", type=SetType(HUE)))
     bad = nodes.Quantifier(
         "all",

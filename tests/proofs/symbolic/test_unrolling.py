@@ -19,6 +19,7 @@ from checker.lang.errors import SpecError
 from checker.library.finding import find
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import TooLarge
+from checker.proofs.symbolic.lifting import lift
 from checker.proofs.symbolic.transition_formulas import SymbolicModel
 from checker.proofs.unrolling import Unrolling
 from tests.native.specs import Detour, Fenced, Passing, Returning
@@ -67,7 +68,7 @@ def solved(program: Program, depths: int) -> list[set[Any]]:
                 state = model.state(answer.assignment, frame.value)
                 assert state not in levels[-1]
                 levels[-1].add(state)
-                blocked.append(-model.same(frame.value, model.known(state)))
+                blocked.append(-model.same(frame.value, lift(model.program.state, state)))
             if len(levels) == depths:
                 return levels
             path.extend()

@@ -13,7 +13,7 @@ from checker.compiler.interpreter.system import InterpretedSystem
 from checker.compiler.ir.program import Program
 from checker.explore.ways_out import ruled_out
 from checker.proofs.symbolic.circuit import Lit
-from checker.proofs.symbolic.lifting import decode, lits_of
+from checker.proofs.symbolic.lifting import decode, lift, lits_of
 from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
 from checker.proofs.symbolic.values import Value
 from tests.proofs.symbolic.pinned import Known, Simulation, Ways, pinned
@@ -199,7 +199,7 @@ def same_equality(twins: Twins, states: Sequence[Any]) -> None:
     right = twins.pins([pair[1] for pair in pairs], other.value)
     sim = Simulation(model.circuit, [a | b for a, b in zip(left, right, strict=True)])
     word = sim.word(model.same(one.value, other.value))
-    known = {state: sim.word(model.same(one.value, model.known(state))) for state in states}
+    known = {state: sim.word(model.same(one.value, lift(model.program.state, state))) for state in states}
     for place, (a, b) in enumerate(pairs):
         assert bool(word >> place & 1) == (a == b)
         assert bool(known[b] >> place & 1) == (a == b)
