@@ -1,4 +1,4 @@
-"""Replays one run in two models: finds where their states first differ, and where the second model refuses a step."""
+"""Replays a trace in a related model, to find where the states first differ and which step that model cannot take."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ MOST_DIFFERENCES = 12
 
 
 def alike(model: Model[Any], cls: type[Model[Any]]) -> Model[Any]:
-    """A model of another class with the same constants, as far as it has them."""
+    """Instantiate another model class with the constants that it shares with `model`."""
     try:
         return with_shared_constants(cls, constants_of(model))
-    except Exception as error:  # the class says itself which constants go together
+    except Exception as error:  # the class validates its own constants, and may raise anything
         raise CallError(
             "explore/not-alike",
             f"`{cls.__name__}` cannot have the constants of this run: {error}",
-            instead="Choose another model beside this one.",
+            instead="Choose another model to compare with.",
         ) from error
 
 
 def beside(game: Game, moments: Sequence[Moment], other: Game) -> dict[str, Any]:
-    """What another model makes of the same steps."""
+    """Replay the trace in the `other` model, and return the comparison as JSON."""
     played = other.follow([moment.taken for moment in moments])
     parted = played.parted
     return {
@@ -46,24 +46,24 @@ def beside(game: Game, moments: Sequence[Moment], other: Game) -> dict[str, Any]
 
 
 def _parted(moments: Sequence[Moment], parted: Parted) -> dict[str, Any]:
-    """The step that the other model refuses, in the words of this one."""
+    """Describe the step that the other model cannot take, using this model's label for it."""
     event = moments[parted.step].event
     where = "" if event.at is None else f"{show(event.at)}: "
     return {"step": parted.step, "what": f"take the step “{where}{event.label}”", "why": parted.why}
 
 
 def _first_difference(moments: Sequence[Moment], played: Played) -> dict[str, Any] | None:
-    """The first step after which the states of the two are not the same, and in what they differ."""
-    for place, (here, there) in enumerate(zip(moments, played.moments, strict=False)):
-        if type(here.state) is not type(there.state):
-            return None  # they speak of other things
-        if here.state != there.state:
-            found = changes(here.state, there.state)
+    """Return the first step after which the two models' states differ, with the differences."""
+    for index, (ours, other) in enumerate(zip(moments, played.moments, strict=False)):
+        if type(ours.state) is not type(other.state):
+            return None  # states of different types cannot be compared
+        if ours.state != other.state:
+            differences = changes(ours.state, other.state)
             lines = [
-                {"where": one.path, "here": _shown(one.before), "there": _shown(one.after)}
-                for one in found[:MOST_DIFFERENCES]
+                {"where": change.path, "here": _shown(change.before), "there": _shown(change.after)}
+                for change in differences[:MOST_DIFFERENCES]
             ]
-            return {"step": place, "changes": lines}
+            return {"step": index, "changes": lines}
     return None
 
 
@@ -72,14 +72,14 @@ def _shown(value: Any) -> str:
 
 
 def relatives(name: str, cls: type[Model[Any]]) -> dict[str, type[Model[Any]]]:
-    """Models by name: the one that this is a variant of first, then all its other variants."""
+    """Return the models that `cls` can be compared with, by name: its base model first, then the other variants."""
     base = variant_of(cls)
     if base is None:
         return dict(with_variants(name)[1:])
     if is_path(name):
         file = name.rpartition(":")[0] if ".py:" in name else name
-        own = f"{file}:{base.__name__}" if base.__module__ == cls.__module__ else identify(base)
+        base_name = f"{file}:{base.__name__}" if base.__module__ == cls.__module__ else identify(base)
     else:
-        own = identify(base)
-    found = dict(with_variants(own))
-    return {own: base, **{other: kind for other, kind in found.items() if kind is not cls}}
+        base_name = identify(base)
+    variants = dict(with_variants(base_name))
+    return {base_name: base, **{other: variant for other, variant in variants.items() if variant is not cls}}

@@ -1,7 +1,8 @@
-"""A state as cards: one for each node, client or other identity that fields of the state are about, and the rest below.
+"""Lays out a state as cards: one per node, client or other sort member, plus the shared fields.
 
-Whatever is a map from a sort, such as `phase: Map[RM, Phase]`, is spread over the cards of its members.  A set of members, such
-as `down`, is a mark on those cards.  In a cluster the fields of a node are its own, and a crash has wiped some of them.
+Any map whose keys are a sort, such as `phase: Map[RM, Phase]`, is distributed over the cards of its keys. A
+set of members, such as `down`, becomes a badge on their cards. In a cluster, each card lists the node's own
+fields, and flags those that a crash erases.
 """
 
 from __future__ import annotations
@@ -20,11 +21,11 @@ from checker.lang.types import MapType, RecordType, SetType, SortType
 from checker.lang.world import World
 
 HIDDEN = ("in_flight", "links", "crashes", "requests")
-"""Fields of a cluster that are shown as messages, or only count."""
+"""Cluster fields that have no card entry, because they are shown as messages or are only counters."""
 
 
 class Cards:
-    """The cards of one state, with what the step before has changed."""
+    """Builds the cards of a state, marking the fields that the last step changed."""
 
     def __init__(self, model: Model[Any], kind: RecordType) -> None:
         self.model = model
@@ -32,7 +33,7 @@ class Cards:
         self.cluster = isinstance(model, Cluster)
 
     def of(self, state: Any, before: Any) -> dict[str, Any]:
-        """What the page shows of a state: cards by name, and fields that belong to nobody."""
+        """Return the cards and the shared fields of a state as JSON. `before` is the previous state, or None."""
         members = self._members(state)
         cards = {member: self._card(member, state) for member in members}
         shared = []
@@ -42,8 +43,8 @@ class Cards:
                 continue
             if isinstance(kind, MapType) and self._has_cards(kind.key, members):
                 for member, item in value.items():
-                    was = None if old is None else old[member]
-                    self._spread(cards[member], name, item, was, known=old is not None)
+                    previous = None if old is None else old[member]
+                    self._spread(cards[member], name, item, previous, known=old is not None)
             elif isinstance(kind, SetType) and self._has_cards(kind.item, members):
                 for member in value:
                     cards[member]["marks"].append(name.replace("_", " "))
@@ -52,12 +53,12 @@ class Cards:
         return {"cards": list(cards.values()), "shared": shared}
 
     def _members(self, state: Any) -> list[Any]:
-        """Every identity that has a card: the lanes of the model first, and the keys of its maps."""
-        found = dict.fromkeys(self.model.lanes(state))
+        """Return the sort members that get a card: the model's lanes first, then the keys of its maps."""
+        members = dict.fromkeys(self.model.lanes(state))
         for name, kind in self.kind.fields:
             if isinstance(kind, MapType) and isinstance(kind.key, SortType):
-                found.update(dict.fromkeys(getattr(state, name)))
-        return list(found)
+                members.update(dict.fromkeys(getattr(state, name)))
+        return list(members)
 
     @staticmethod
     def _has_cards(kind: Any, members: list[Any]) -> bool:
@@ -75,23 +76,23 @@ class Cards:
         }
 
     def _hint(self, member: Any, state: Any) -> list[Any]:
-        """What matters of a node, if the model says so."""
+        """Return the model's summary of a node, if it defines one."""
         try:
-            said = lane_drawn(self.model, member, state)
-        except Exception:  # a hint that fails leaves all fields to be shown
-            said = None
-        return [part if isinstance(part, str) else {"row": list(part)} for part in said or ()]
+            summary = lane_drawn(self.model, member, state)
+        except Exception:  # if the model's drawing hook fails, show all fields instead
+            summary = None
+        return [part if isinstance(part, str) else {"row": list(part)} for part in summary or ()]
 
     def _spread(self, card: dict[str, Any], name: str, value: Any, old: Any, *, known: bool) -> None:
-        """Put what a map has for a member on its card; of a node in a cluster, field by field."""
+        """Add a member's map entry to its card. The state of a cluster node is added field by field."""
         if not (self.cluster and name == "nodes" and attrs.has(type(value))):
             card["fields"].append(self._field(name, value, old, known=known))
             return
         marks = durability(type(value))
-        for each in attrs.fields(type(value)):
-            was = getattr(old, each.name, None)
-            field = self._field(each.name, getattr(value, each.name), was, known=known)
-            card["fields"].append({**field, "volatile": not marks.get(each.name, True)})
+        for attribute in attrs.fields(type(value)):
+            previous = getattr(old, attribute.name, None)
+            field = self._field(attribute.name, getattr(value, attribute.name), previous, known=known)
+            card["fields"].append({**field, "volatile": not marks.get(attribute.name, True)})
 
     def _field(self, name: str, value: Any, old: Any, *, known: bool) -> dict[str, Any]:
         changed = known and value != old

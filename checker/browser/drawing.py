@@ -1,12 +1,10 @@
-"""Values as the page draws them: a tree of boxes, in which every text is what `show` says.
+"""Converts values to the nested boxes that the page draws. Leaves use the model's `label` method, or else `show`.
 
-    "LEADER"                                    a text
-    {"row": [...]}                              a sequence, in its order
-    {"set": [...]}                              a set or a bag, in canonical order
-    {"table": [[key, value], ...]}              a map
-    {"record": name, "fields": [[name, value], ...]}
-
-A model may have its own word for a value, from its method `label`.
+"LEADER"                                    a leaf
+{"row": [...]}                              a sequence, in order
+{"set": [...]}                              a set or a bag, in canonical order
+{"table": [[key, value], ...]}              a map
+{"record": name, "fields": [[name, value], ...]}
 """
 
 from __future__ import annotations
@@ -21,11 +19,11 @@ from checker.lang.show import show
 from checker.lang.values import Bag, Map, order
 
 SHORT = 36
-"""A record that fits into so many letters is one text."""
+"""Maximum length of a record that is drawn as a single leaf."""
 
 
 def drawn(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
-    """A value as a tree of boxes; `inside` another one, a record is a text."""
+    """Convert a value to nested boxes. A record that is `inside` another value becomes a leaf."""
     kind = type(value)
     if kind is tuple:
         return {"row": [drawn(item, model, inside=True) for item in value]}
@@ -45,13 +43,13 @@ def drawn(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
         or hasattr(kind, "shown_as")
     ):
         return text
-    fields = [(each.name, getattr(value, each.name)) for each in attrs.fields(kind)]
+    fields = [(attribute.name, getattr(value, attribute.name)) for attribute in attrs.fields(kind)]
     return {"record": kind.__name__, "fields": [[name, drawn(item, model)] for name, item in fields]}
 
 
 def text_of(value: Any, model: Model[Any]) -> str:
-    """What the model calls a value, or as it looks everywhere."""
+    """Return the model's label for a value, or else its default text."""
     try:
         return drawing.drawn(model, value)
-    except Exception:  # a hint that fails is none
+    except Exception:  # ignore a failing drawing hook
         return show(value)

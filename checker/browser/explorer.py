@@ -1,6 +1,7 @@
-"""The questions that a page asks, as functions from JSON to JSON: the server and a saved page only carry the answers.
+"""Handles the page's requests, as functions from JSON to JSON. The server, the static site and saved pages
+only transport the responses.
 
-A question holds its whole run, as a link does, so there is no state to lose: the same question has the same answer everywhere.
+Each request carries its whole trace, as a link does, so a response does not depend on earlier requests.
 """
 
 from __future__ import annotations
@@ -44,17 +45,17 @@ QUESTIONS = (
     "hunted",
     "append",
 )
-"""The methods of an explorer that a page may ask."""
+"""The methods of Explorer that the page may call."""
 
 MOST_GAMES = 8
-"""So many models are kept, each with other constants."""
+"""Maximum number of cached models, one for each choice of constants."""
 
 
 @define(eq=False)
 class Explorer:
-    """Answers questions about runs of a model; `assignments` are the constants that the user has given, NAME=VALUE.
+    """Handles requests about the traces of one model. `assignments` are the user's constants, as NAME=VALUE.
 
-    `told` is called as its searches go on.
+    `on_progress` receives the progress of searches.
     """
 
     name: str
@@ -67,7 +68,7 @@ class Explorer:
     _stories: list[dict[str, str]] | None = field(init=False, default=None)
 
     def game(self, run: Run) -> Game:
-        """The model with the constants of the command line, and those of a run."""
+        """Return the cached simulator for the constants of the command line and of the trace."""
         chosen = self._chosen(run)
         if chosen not in self._games:
             if len(self._games) >= MOST_GAMES:
@@ -76,70 +77,76 @@ class Explorer:
         return self._games[chosen]
 
     def _chosen(self, run: Run) -> tuple[str, ...]:
-        """The constants that somebody has chosen, as NAME=VALUE."""
-        known = {name_in(text): text for text in self.assignments}
+        """Return the constants set on the command line or in the link, as NAME=VALUE."""
+        assignments = {name_in(text): text for text in self.assignments}
         fields = names_of_constants(self.cls)
-        known |= {name: f"{name}={value}" for name, value in run.constants.items() if name in fields}
-        return tuple(known.values())
+        assignments |= {name: f"{name}={value}" for name, value in run.constants.items() if name in fields}
+        return tuple(assignments.values())
 
     def states(self, link: str) -> tuple[Game, tuple[Moment, ...]]:
-        """The states of a run, and the model that has them."""
+        """Return the simulator and the states for the trace in a link."""
         _, game, played, _ = self._played({"run": link})
         return game, played.moments
 
     def link_of_file(self, recorded: Recorded) -> str:
-        """The run of a saved trace, with its constants."""
-        usual = constants_of(instantiate(self.cls, self.assignments))
+        """Convert a saved trace, with its constants, to a link."""
+        defaults = constants_of(instantiate(self.cls, self.assignments))
         model = instantiate_recorded(self.cls, recorded.constants, self.assignments)
-        changed = {name: show(value) for name, value in constants_of(model).items() if value != usual[name]}
+        changed = {
+            name: show(value) for name, value in constants_of(model).items() if value != defaults[name]
+        }
         run = Run(constants=changed)
         return written(evolve(run, steps=steps_of_file(self.game(run), recorded)))
 
     def link_of_property(self, name: str) -> str:
-        """A run from a check that violates a property, or reaches a `sometimes`."""
+        """Check a property, and return a link to its counterexample, or to the witness of a `sometimes`."""
         model = instantiate(self.cls, self.assignments)
         return written(Run(steps_of_property(self.game(Run()), model, name)))
 
-    # -- questions --
+    # -- requests --
 
-    def look(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """A run at a place, after one more step if the question has a `take`; where it then goes on is forgotten."""
-        run, game, played, at = self._played(asked)
-        if asked.get("take") is not None:
-            taken = taken_from(asked["take"])
-            steps = () if asked.get("anew") else tuple(moment.taken for moment in played.moments[: at + 1])
+    def look(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the view of a trace at one position. If the request has `take`, that step replaces the rest
+        of the trace.
+        """
+        run, game, played, at = self._played(request)
+        if request.get("take") is not None:
+            taken = taken_from(request["take"])
+            steps = () if request.get("anew") else tuple(moment.taken for moment in played.moments[: at + 1])
             return self._shown(run, game, game.follow((*steps, taken)), len(steps))
         return self._shown(run, game, played, at)
 
-    def lose(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """The run in which a message that is under way was lost."""
-        run, game, played, at = self._played(asked)
-        arrival = next(each for each in game.system.declaration.actions if each.name == "network_delivers")
-        packet = decode(asked.get("packet"), arrival.parameters[0].type, "packet")
+    def lose(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the view of the trace in which a message in flight was lost instead."""
+        run, game, played, at = self._played(request)
+        arrival = next(
+            action for action in game.system.declaration.actions if action.name == "network_delivers"
+        )
+        packet = decode(request.get("packet"), arrival.parameters[0].type, "packet")
         steps = without(game, played.moments[: at + 1], packet)
         return self._shown(run, game, game.follow(steps), at)
 
-    def choose(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """The same run with other constants, as far as it goes there."""
-        run, _, _, at = self._played(asked)
-        given = {str(name): str(value) for name, value in dict(asked.get("constants") or {}).items()}
-        run = evolve(run, constants={**run.constants, **given})
+    def choose(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Replay the trace with other constants, as far as it remains possible."""
+        run, _, _, at = self._played(request)
+        constants = {str(name): str(value) for name, value in dict(request.get("constants") or {}).items()}
+        run = evolve(run, constants={**run.constants, **constants})
         game = self.game(run)
         played = game.follow(run.steps)
         return self._shown(run, game, played if played.moments else game.follow(()), at)
 
-    def why(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """The reason for the light of a property."""
-        _, game, played, at = self._played(asked)
-        return reason(game, played.moments[: at + 1], str(asked.get("property")))
+    def why(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Explain the status of a property."""
+        _, game, played, at = self._played(request)
+        return reason(game, played.moments[: at + 1], str(request.get("property")))
 
-    def refused(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """What guards forbid."""
-        _, game, played, at = self._played(asked)
+    def refused(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """List the steps that guards disable in the current state."""
+        _, game, played, at = self._played(request)
         return {"forbidden": forbidden(game, played.moments[at].state)}
 
-    def relatives(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """The models that can be shown beside this one."""
+    def relatives(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """List the models that this one can be compared with."""
         self._relatives = self._relatives or relatives(self.name, self.cls)
         return {
             "relatives": [
@@ -152,65 +159,69 @@ class Explorer:
             ]
         }
 
-    def beside(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """The same steps in another model."""
-        _, game, played, _ = self._played(asked)
-        known = self._relatives = self._relatives or relatives(self.name, self.cls)
-        name = str(asked.get("other"))
-        if name not in known:
+    def beside(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Replay the trace in a related model."""
+        _, game, played, _ = self._played(request)
+        models = self._relatives = self._relatives or relatives(self.name, self.cls)
+        name = str(request.get("other"))
+        if name not in models:
             raise CallError(
                 "explore/no-relative",
-                f"`{name}` is no variant of this model",
-                instead=suggestion(name, known),
+                f"`{name}` is not a variant of this model",
+                instead=suggestion(name, models),
             )
-        return beside(game, played.moments, Game(alike(game.model, known[name])))
+        return beside(game, played.moments, Game(alike(game.model, models[name])))
 
     # -- searching --
 
-    def hunt(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """Begin to search for a violation from a state on; the one before is ended."""
+    def hunt(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Start a search for a violation from the current state, stopping any earlier search."""
         self.end()
-        run, game, played, at = self._played(asked)
-        usual = instantiate(self.cls, self._chosen(run))
-        model = for_search(game.model, usual, played.moments[at].state)
+        run, game, played, at = self._played(request)
+        default = instantiate(self.cls, self._chosen(run))
+        model = for_search(game.model, default, played.moments[at].state)
         self._hunt = Hunt(model, played.moments[: at + 1], told=self.told)
         self._hunt.start()
         return self.hunted({})
 
-    def hunted(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """How far the search is, or its answer, with the run that it has found."""
+    def hunted(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the progress of the search, or its result with the steps that it found."""
         hunt = self._hunt
         if hunt is None:
-            return {"answer": {"found": False, "said": "No search has begun.", "more": []}}
-        if asked.get("stop"):
+            return {"answer": {"found": False, "said": "No search has been started.", "more": []}}
+        if request.get("stop"):
             hunt.stop()
         if hunt.answer is None:
-            seen = hunt.progress
-            return {"answer": None, "states": seen.states if seen else 0, "depth": seen.depth if seen else 0}
+            progress = hunt.progress
+            return {
+                "answer": None,
+                "states": progress.states if progress else 0,
+                "depth": progress.depth if progress else 0,
+            }
         return {"answer": hunt.answer}
 
     def end(self) -> None:
-        """End what goes on beside the answers."""
+        """Stop the background search, if there is one."""
         if self._hunt is not None:
             self._hunt.stop()
 
-    def append(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """A run with more steps at its end, seen at the first of them."""
-        run, game, played, at = self._played(asked)
+    def append(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Append steps at the current position, and return the view after them."""
+        run, game, played, at = self._played(request)
         steps = tuple(moment.taken for moment in played.moments[: at + 1])
-        more = tuple(map(taken_from, asked.get("steps") or ()))
+        more = tuple(map(taken_from, request.get("steps") or ()))
         return self._shown(run, game, game.follow((*steps, *more)), at + len(more))
 
-    # -- answers --
+    # -- responses --
 
-    def _played(self, asked: Mapping[str, Any]) -> tuple[Run, Game, Played, int]:
-        run = read(str(asked.get("run") or ""))
+    def _played(self, request: Mapping[str, Any]) -> tuple[Run, Game, Played, int]:
+        run = read(str(request.get("run") or ""))
         game = self.game(run)
         played = game.follow(run.steps)
         if not played.moments:
             played = evolve(game.follow(()), parted=played.parted)
         last = len(played.moments) - 1
-        at = asked.get("at")
+        at = request.get("at")
         return run, game, played, min(at, last) if type(at) is int and at >= 0 else last
 
     def _shown(self, run: Run, game: Game, played: Played, at: int) -> dict[str, Any]:
@@ -231,12 +242,12 @@ class Explorer:
         }
 
     def _told_stories(self) -> list[dict[str, str]]:
-        """The runs of the library that are worth seeing in this model, as links."""
+        """Return links to the library's example traces for this model."""
         if self._stories is None:
             own = {} if is_path(self.name) else stories(self.name)
             self._stories = []
             for name, run in own.items():
-                with suppress(CallError):  # a reader who changes a protocol may change what its runs need
+                with suppress(CallError):  # an edited protocol may no longer allow the example
                     self._stories.append({"name": name, "run": self.link_of_file(run)})
         return self._stories
 
@@ -267,8 +278,10 @@ class Explorer:
 
 
 def _starts(game: Game) -> list[dict[str, Any]]:
-    """The initial states to choose from, if there are several."""
-    found: list[Moment] = list(game.starts())
-    if len(found) < 2:
+    """Return the initial states to choose from, or nothing if there is only one."""
+    moments: list[Moment] = list(game.starts())
+    if len(moments) < 2:
         return []
-    return [{"do": [one.taken[0], dict(one.taken[1])], "label": one.event.label} for one in found]
+    return [
+        {"do": [moment.taken[0], dict(moment.taken[1])], "label": moment.event.label} for moment in moments
+    ]

@@ -1,7 +1,7 @@
-"""Can it still go wrong from here?  A search for a violation from the state on the screen, beside the page.
+"""Searches in the background for a violation that is reachable from the state on the page.
 
-The search is that of `quorate check`, with another first state.  Properties that the run has
-already violated are not asked again.  The answer says how far the search came, and which bounds kept it from going on.
+This is the search of `quorate check` with a different initial state. Properties that the trace has already
+violated are skipped. The result says how far the search got and which bounds it reached.
 """
 
 from __future__ import annotations
@@ -24,14 +24,14 @@ from checker.lang.model import Model
 from checker.result.result import Result
 
 SECONDS = 180.0
-"""With the time that the C compiler takes for a large model that is searched for the first time."""
+"""The time limit of a search. It allows for compiling a large model for the first time."""
 
 MOST_STATES = 2_000_000
 
 
 @define(eq=False)
 class Hunt:
-    """One search in a thread of its own; `answer` is None until it has ended."""
+    """A search that runs in its own thread. `answer` is None until it finishes."""
 
     model: Model[Any]
     moments: Sequence[Moment]
@@ -44,7 +44,7 @@ class Hunt:
     _thread: threading.Thread = field(init=False)
 
     def start(self) -> None:
-        """Begin to search; Python in a browser has no threads, and comes back with the answer."""
+        """Start the search. In a browser there are no threads, so the call blocks until the search finishes."""
         if sys.platform == "emscripten":
             self._run()
             return
@@ -52,11 +52,11 @@ class Hunt:
         self._thread.start()
 
     def stop(self) -> None:
-        """End the search soon; the answer then says how far it came."""
+        """Ask the search to stop. Its result then says how far it got."""
         self._stop.set()
 
     def wait(self) -> dict[str, Any]:
-        """The answer, once there is one."""
+        """Wait for the search to finish, and return its result."""
         self._thread.join()
         assert self.answer is not None
         return self.answer
@@ -71,7 +71,7 @@ class Hunt:
                 "said": f"The search failed: {problem.what}.",
                 "more": [problem.why],
             }
-        except BaseException as error:  # whatever happens, the page must not wait for ever
+        except BaseException as error:  # always set a result, or the page would wait forever
             self.answer = {"found": False, "said": f"The search failed: {error}.", "more": []}
             raise
 
@@ -84,10 +84,10 @@ class Hunt:
                 "more": [],
             }
         false = {name for moment in self.moments for name, holds in moment.truth.items() if not holds}
-        promises = [one.name for one in declaration.properties if one.kind != "sometimes"]
-        asked = [name for name in promises if name not in false]
+        safety = [prop.name for prop in declaration.properties if prop.kind != "sometimes"]
+        names = [name for name in safety if name not in false]
         options = CheckOptions(
-            properties=[*asked, "deadlock_freedom"],
+            properties=[*names, "deadlock_freedom"],
             budget=Budget(max_states=self.max_states, timeout_s=self.timeout_s),
             temporal=False,
             progress=self._show,
@@ -95,42 +95,47 @@ class Hunt:
         watchdog = Watchdog(self.timeout_s, self._stop.is_set)
         first = evolve(declaration, first=self.moments[-1].state)
         result = watchdog.run(lambda: run_check(first, evolve(options, stopped=watchdog)))
-        left_out = [f"`{name}` is violated already" for name in promises if name in false]
-        whole = [*(one.name for one in declaration.temporal), *(one.name for one in declaration.refinements)]
-        left_out += [f"`{name}` is about whole runs, and was not looked at" for name in whole]
-        return self._told(result, left_out)
+        skipped = [f"`{name}` is violated already" for name in safety if name in false]
+        temporal = [
+            *(prop.name for prop in declaration.temporal),
+            *(prop.name for prop in declaration.refinements),
+        ]
+        skipped += [
+            f"`{name}` is a temporal property or a refinement, and was not checked" for name in temporal
+        ]
+        return self._told(result, skipped)
 
     def _show(self, progress: Progress) -> None:
         self.progress = progress
         if self.told is not None:
             self.told(progress)
 
-    def _told(self, result: Result, left_out: list[str]) -> dict[str, Any]:
-        """A result as an answer to the question."""
-        refuted = next((one for one in result.violated if one.trace is not None), None)
+    def _told(self, result: Result, skipped: list[str]) -> dict[str, Any]:
+        """Convert the result of a check to JSON for the page."""
+        refuted = next((prop for prop in result.violated if prop.trace is not None), None)
         if refuted is not None and refuted.trace is not None:
             steps = [step_taken(step) for step in refuted.trace.steps[1:]]
-            said = f"Yes: after {counted(len(steps), 'more step')} `{refuted.name}` is violated."
-            return {"found": True, "said": said, "more": list(refuted.why), "steps": steps}
-        return {"found": False, "said": _unrefuted(result), "more": [*left_out, *_limits(result)]}
+            message = f"Yes: after {counted(len(steps), 'more step')} `{refuted.name}` is violated."
+            return {"found": True, "said": message, "more": list(refuted.why), "steps": steps}
+        return {"found": False, "said": _unrefuted(result), "more": [*skipped, *_limits(result)]}
 
 
 def _unrefuted(result: Result) -> str:
-    """What it means that nothing was found, and no more than that."""
+    """Describe what a search without a violation does and does not establish."""
     states = 0 if result.states is None else result.states.distinct
-    looked = f"{counted(states, 'state')} looked at"
+    explored = f"{counted(states, 'state')} explored"
     if result.stopped:
-        deep = min((one.verdict.depth or 0 for one in result.properties), default=0)
+        depth = min((prop.verdict.depth or 0 for prop in result.properties), default=0)
         within = " within the bounds of this model" if result.bounds_reached else ""
-        upto = f" The next {counted(deep - 1, 'step')} violate nothing{within}." if deep > 1 else ""
-        return f"Nothing was found, and nothing is excluded: {result.stopped} ({looked}).{upto}"
+        upto = f" The next {counted(depth - 1, 'step')} violate nothing{within}." if depth > 1 else ""
+        return f"Inconclusive. No violation was found before the search stopped: {result.stopped} ({explored}).{upto}"
     if states == 0:
-        return "Nothing was looked at, and nothing is excluded: this state lies beyond the boundary of the model."
+        return "Inconclusive. Nothing was explored, because this state lies beyond the boundary of the model."
     if result.bounds_reached:
-        return f"No, within the bounds of this model ({looked}). Beyond them it may."
-    return f"No: whatever happens from here, no more properties of states and steps are violated ({looked})."
+        return f"No, within the bounds of this model ({explored}). A violation may exist beyond them."
+    return f"No: no further safety property can be violated from here ({explored})."
 
 
 def _limits(result: Result) -> list[str]:
-    """The bounds that were reached."""
-    return [f"bound reached: {one.bound}, first by {one.first}" for one in result.bounds_reached]
+    """Describe the bounds that the search reached."""
+    return [f"bound reached: {bound.bound}, first by {bound.first}" for bound in result.bounds_reached]

@@ -1,7 +1,8 @@
-"""Python's side of the static site: what the server answers elsewhere, and checks of specs that a reader has changed.
+"""The Python side of the static site: handles the explorer's requests, and checks specs that the user has edited.
 
-`worker.js` runs this inside the browser and hands on questions as JSON.  A question names its spec by the id in the library.
-Sources come from the editor on the page alone: `change` is the one question that carries any, and no address can ask it.
+`worker.js` runs this module in the browser and forwards requests as JSON. A request names its spec by library
+id. Source code comes only from the page's editor: `change` is the only request that carries any, and no URL
+can trigger it.
 """
 
 from __future__ import annotations
@@ -28,14 +29,14 @@ from checker.library.finding import SPECS, find, is_path, load_file
 from checker.result.result import Evidence, PropertyResult, Result
 
 SECONDS = 120.0
-"""The time limit of a check.  The reader can stop the check earlier."""
+"""The time limit of a check. The user can stop the check earlier."""
 
 Telling = Callable[[int, int], None]
-"""Is told how many states a search has seen, and how deep it is."""
+"""A callback that receives the number of states explored and the current depth."""
 
 
 def as_json(answer: Callable[[], dict[str, Any]]) -> str:
-    """An answer as JSON, or what is wrong with the question as its `error`."""
+    """Call a request handler, and return its response or its `error` as JSON text."""
     try:
         return json.dumps(answer())
     except QuorateError as error:
@@ -46,25 +47,25 @@ def as_json(answer: Callable[[], dict[str, Any]]) -> str:
 
 @define(eq=False)
 class Worker:
-    """Answers the questions of a page, one after the other."""
+    """Handles a page's requests, one at a time."""
 
     telling: Telling
     _explorer: Explorer | None = field(init=False, default=None)
     _originals: dict[str, str] = field(init=False, factory=dict)
 
     def answer(self, question: str, spec: str, data: str) -> str:
-        """The answer as JSON: what the question asks for, or an `error`."""
+        """Handle a request, and return the response or an `error` as JSON text."""
         return as_json(lambda: self._answer(question, spec, json.loads(data)))
 
-    def _answer(self, question: str, spec: str, asked: Mapping[str, Any]) -> dict[str, Any]:
+    def _answer(self, question: str, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
         if question == "change":
-            return self.change(asked)
+            return self.change(request)
         if question in ("sources", "check"):
-            return self.sources(spec) if question == "sources" else self.check(spec, asked)
+            return self.sources(spec) if question == "sources" else self.check(spec, request)
         if question not in QUESTIONS:
             raise CallError("explore/no-question", f"there is no question `{question}`")
-        answered: dict[str, Any] = getattr(self._explorer_of(spec), question)(asked)
-        return answered
+        response: dict[str, Any] = getattr(self._explorer_of(spec), question)(request)
+        return response
 
     def _explorer_of(self, spec: str) -> Explorer:
         if self._explorer is None or self._explorer.name != spec:
@@ -77,7 +78,7 @@ class Worker:
     # -- sources --
 
     def sources(self, spec: str) -> dict[str, Any]:
-        """The files that define a spec, its own first, and the name of its class there."""
+        """Return the name of a spec's class and the files that define it, its own file first."""
         cls = _in_library(spec)
         modules = dict.fromkeys(
             base.__module__ for base in cls.__mro__ if base.__module__.startswith("specs.")
@@ -88,12 +89,12 @@ class Worker:
             "files": [{"name": name, "text": self._original(name)} for name in files],
         }
 
-    def change(self, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """Put other texts in place of files of the library, and the original ones in place of all others.
+    def change(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Replace the given library files with edited text, and restore all others.
 
-        Raises SpecError where a text is no Python, or does not import.
+        Raises SpecError if an edited file is not valid Python or fails to import.
         """
-        texts = {str(name): str(text) for name, text in dict(asked["texts"]).items()}
+        texts = {str(name): str(text) for name, text in dict(request["texts"]).items()}
         for name in texts:
             self._original(name)
         for name, original in self._originals.items():
@@ -104,105 +105,107 @@ class Worker:
         linecache.clearcache()
         importlib.invalidate_caches()
         for name in texts:
-            load_file(SPECS / name)  # which says where it is wrong
+            load_file(SPECS / name)  # raises an error with the location of any mistake
         return {}
 
     def _original(self, name: str) -> str:
-        """The text of a file of the library as it came."""
+        """Return the unedited text of a library file."""
         if name not in self._originals:
-            known = {str(file.relative_to(SPECS)): file for file in SPECS.rglob("*.py")}
-            if name not in known:
+            files = {str(file.relative_to(SPECS)): file for file in SPECS.rglob("*.py")}
+            if name not in files:
                 raise CallError("explore/no-source", f"the library has no file `{name}`")
-            self._originals[name] = known[name].read_text(encoding="utf-8")
+            self._originals[name] = files[name].read_text(encoding="utf-8")
         return self._originals[name]
 
     # -- checks --
 
-    def check(self, spec: str, asked: Mapping[str, Any]) -> dict[str, Any]:
-        """What `quorate check` says of a spec with the constants of a run, and the runs that it shows."""
-        constants = read(str(asked.get("run") or "")).constants
+    def check(self, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Check a spec with the constants of a trace, and return the result with links to its traces."""
+        constants = read(str(request.get("run") or "")).constants
         cls = _in_library(spec)
-        given = [f"{name}={value}" for name, value in constants.items()]
-        model = instantiate(cls, given)
+        assignments = [f"{name}={value}" for name, value in constants.items()]
+        model = instantiate(cls, assignments)
         result = check(model, timeout_s=SECONDS, progress=self._progress)
         return result_as_data(result, self._explorer_of(spec), Run(constants=constants))
 
 
 def result_as_data(result: Result, explorer: Explorer, run: Run) -> dict[str, Any]:
-    """A result for the page: the verdict in a sentence, and each property with its run."""
+    """Convert a result to JSON for the page: a one-sentence verdict, and each property with a link to its trace."""
     return {
         "good": result.exit_code == 0,
         "bad": result.exit_code == 1,
         "said": _sentence(result),
         "states": result.states.distinct if result.states else 0,
         "notes": _notes(result),
-        "properties": [_property(one, explorer, run) for one in result.properties],
+        "properties": [_property(prop, explorer, run) for prop in result.properties],
     }
 
 
 def _sentence(result: Result) -> str:
-    """The verdict, with the states and orbits that `quorate check` counts."""
-    looked = ""
+    """Format the verdict, with the same state and orbit counts as `quorate check`."""
+    counts = ""
     if result.states is not None:
-        distinct, whole = result.states.distinct, result.states.represented
+        distinct, represented = result.states.distinct, result.states.represented
         if result.symmetry is None:
-            looked = f": {counted(distinct, 'state')}"
+            counts = f": {counted(distinct, 'state')}"
         else:
-            looked = f": {counted(distinct, 'orbit')}"
-            if whole is not None:
-                looked = f": {counted(whole, 'state')} in {counted(distinct, 'orbit')}"
+            counts = f": {counted(distinct, 'orbit')}"
+            if represented is not None:
+                counts = f": {counted(represented, 'state')} in {counted(distinct, 'orbit')}"
     if result.exit_code == 1:
-        names = ", ".join(f"`{one.name}`" for one in result.violated)
+        names = ", ".join(f"`{prop.name}`" for prop in result.violated)
         return f"Violated: {names}."
     if result.exit_code == 0:
-        return f"Every property holds{looked}."
-    return f"Not decided: {result.stopped or result.verdict}. Nothing was violated{looked}."
+        return f"Every property holds{counts}."
+    return f"Not decided: {result.stopped or result.verdict}. Nothing was violated{counts}."
 
 
 def _notes(result: Result) -> list[str]:
-    """What a reader should know before trusting a pass, warnings first."""
+    """Return the caveats of a result, warnings first."""
     bounds = [f"bound reached: {bound.bound}" for bound in result.bounds_reached]
     names = " and ".join(name for name, _ in result.symmetry.sorts) if result.symmetry else ""
     orbits = [f"An orbit is all states that differ only in the names of {names}."] if names else []
     return [*dict.fromkeys((*result.warnings, *result.notes)), *bounds, *orbits]
 
 
-def _property(one: PropertyResult, explorer: Explorer, run: Run) -> dict[str, Any]:
-    """A property; its run is left out where the explorer could not show it."""
+def _property(prop: PropertyResult, explorer: Explorer, run: Run) -> dict[str, Any]:
+    """Convert a property's result to JSON. The link is omitted if the trace belongs to another model."""
     link = None
-    if one.trace is not None and not one.trace.model:
-        link = written(Run(steps_of_trace(explorer.game(run), one.trace), run.constants))
-    violated = one.verdict.evidence is Evidence.VIOLATED
-    state = "violated" if violated else "holds" if one.holds else "open"
+    if prop.trace is not None and not prop.trace.model:
+        link = written(Run(steps_of_trace(explorer.game(run), prop.trace), run.constants))
+    violated = prop.verdict.evidence is Evidence.VIOLATED
+    state = "violated" if violated else "holds" if prop.holds else "open"
     return {
-        "name": one.name,
-        "doc": one.doc,
+        "name": prop.name,
+        "doc": prop.doc,
         "state": state,
-        "evidence": one.evidence,
-        "why": list(one.why),
+        "evidence": prop.evidence,
+        "why": list(prop.why),
         "run": link,
-        "steps": None if one.trace is None else len(one.trace.steps) - 1,
+        "steps": None if prop.trace is None else len(prop.trace.steps) - 1,
     }
 
 
 def _in_library(spec: str) -> type[Model[Any]]:
-    """The model with an id; a path is none, since an address may hold whatever its author wants."""
+    """Return the library model with this id. Paths are rejected, because a URL is untrusted input."""
     if is_path(spec):
         raise CallError(
-            "call/unknown-spec", f"`{spec}` is no spec of this site", instead="Choose one on the start page."
+            "call/unknown-spec",
+            f"`{spec}` is not a spec of this site",
+            instead="Choose one on the start page.",
         )
     return find(spec)
 
 
 def _told(problem: Problem) -> dict[str, Any]:
-    """An error for the page, with its place in a file of the library."""
+    """Convert an error to JSON for the page, with its location if that is in a library file."""
     at = None
     if problem.at is not None and Path(problem.at.file).is_relative_to(SPECS):
         at = {"file": str(Path(problem.at.file).relative_to(SPECS)), "line": problem.at.line}
-    said: Sequence[str] = (problem.why, *problem.notes)
+    details: Sequence[str] = (problem.why, *problem.notes)
     return {
         "what": problem.what,
-        "why": " ".join(filter(None, said)),
+        "why": " ".join(filter(None, details)),
         "instead": problem.instead,
         "code": problem.code,
         "at": at,

@@ -1,4 +1,6 @@
-"""The status light of each property in a run: whether it holds, the step at which it failed, and the reason."""
+"""Computes the status indicator of each property along a trace: whether it holds, the step at which it
+failed, and the reason.
+"""
 
 from __future__ import annotations
 
@@ -15,50 +17,56 @@ from checker.result.why.walker import Reason, walk
 
 
 def lights(game: Game, moments: Sequence[Moment], *, stuck: bool) -> list[dict[str, Any]]:
-    """The properties of a run up to its last state; `stuck` says that nothing can happen there, though something should."""
-    found = []
+    """Return the status of each property at the end of a trace. If `stuck` is true, a deadlock is reported too."""
+    indicators = []
     for prop in game.system.declaration.properties:
         since = first(prop, moments)
-        good = prop.kind == "sometimes"
-        state = ("reached" if good else "violated") if since is not None else ("open" if good else "holds")
-        found.append({"name": prop.name, "doc": prop.doc, "kind": prop.kind, "state": state, "since": since})
+        is_goal = prop.kind == "sometimes"
+        state = (
+            ("reached" if is_goal else "violated") if since is not None else ("open" if is_goal else "holds")
+        )
+        indicators.append(
+            {"name": prop.name, "doc": prop.doc, "kind": prop.kind, "state": state, "since": since}
+        )
     if stuck:
-        doc = "Something can happen in every state that is not final."
+        doc = "Every state that is not final has an enabled step."
         since = len(moments) - 1
-        found.append({"name": DEADLOCK, "doc": doc, "kind": "always", "state": "violated", "since": since})
-    return found
+        indicators.append(
+            {"name": DEADLOCK, "doc": doc, "kind": "always", "state": "violated", "since": since}
+        )
+    return indicators
 
 
 def first(prop: Property, moments: Sequence[Moment]) -> int | None:
-    """The first state of a run in which a `sometimes` is true, or anything else is false."""
+    """Return the index of the first state in which a `sometimes` is true or another property is false, or None."""
     wanted = prop.kind == "sometimes"
     return next(
-        (place for place, moment in enumerate(moments) if moment.truth.get(prop.name) is wanted), None
+        (index for index, moment in enumerate(moments) if moment.truth.get(prop.name) is wanted), None
     )
 
 
 def reason(game: Game, moments: Sequence[Moment], name: str) -> dict[str, Any]:
-    """Why a property has its light: one sentence, and the conditions that decide it, line by line."""
+    """Explain a property's status with a summary sentence and the deciding conditions."""
     declaration = game.system.declaration
     if name == DEADLOCK:
         lines = explain_deadlock(declaration, moments[-1].state)
-        return {"said": "Nothing can happen here, and the protocol should not end like this.", "lines": lines}
-    known = {prop.name: prop for prop in declaration.properties}
-    if name not in known:
+        return {"said": "Deadlock: no step is enabled, and this state is not final.", "lines": lines}
+    properties = {prop.name: prop for prop in declaration.properties}
+    if name not in properties:
         raise CallError(
             "call/unknown-property",
             f"`{declaration.name}` has no property `{name}`",
-            instead=suggestion(name, known),
+            instead=suggestion(name, properties),
         )
-    prop = known[name]
+    prop = properties[name]
     since = first(prop, moments)
-    place = len(moments) - 1 if since is None else since
-    behaviour = [moment.move for moment in moments[: place + 1]]
+    index = len(moments) - 1 if since is None else since
+    behaviour = [moment.move for moment in moments[: index + 1]]
     states = [move.state for move in behaviour[-2 if prop.kind == "step" else -1 :]]
     if prop.kind == "step" and len(states) < 2:
         return {"said": f"{prop.doc} No step has been taken yet.", "lines": []}
-    walked = walk(prop.function, (declaration.model, *states))
-    why = walked.reason if walked else None
+    outcome = walk(prop.function, (declaration.model, *states))
+    why = outcome.reason if outcome else None
     if since is None or prop.kind == "sometimes":
         return {"said": sentence(prop, why, since), "lines": reasons(why) if why else []}
     explain = explain_step if prop.kind == "step" else explain_false
@@ -66,19 +74,19 @@ def reason(game: Game, moments: Sequence[Moment], name: str) -> dict[str, Any]:
 
 
 def sentence(prop: Property, why: Reason | None, since: int | None) -> str:
-    """What the property says, and the witnesses that decide it."""
-    said = f"“{prop.doc}”" if prop.doc else f"{prop.name}:"
+    """Format a property's description and status, with the witnesses that decide it."""
+    subject = f"“{prop.doc}”" if prop.doc else f"{prop.name}:"
     if since is None:
-        return f"{said} " + ("Not reached yet." if prop.kind == "sometimes" else "True so far.")
+        return f"{subject} " + ("Not reached yet." if prop.kind == "sometimes" else "True so far.")
     witnesses = ", ".join(f"{name} = {show(value)}" for name, value in _witnesses(why)) if why else ""
-    such = f", for {witnesses}" if witnesses else ""
+    suffix = f", for {witnesses}" if witnesses else ""
     truth = "True" if prop.kind == "sometimes" else "False"
-    return f"{said} {truth} {'from the beginning' if since == 0 else f'since step {since}'}{such}."
+    return f"{subject} {truth} {'from the beginning' if since == 0 else f'since step {since}'}{suffix}."
 
 
 def _witnesses(why: Reason) -> list[tuple[str, Any]]:
-    """The values that decide a property, from the outside in."""
-    found = dict(why.bindings)
+    """Return up to four quantifier witnesses that decide a property."""
+    bindings = dict(why.bindings)
     for part in why.parts:
-        found = {**dict(_witnesses(part)), **found}
-    return list(found.items())[:4]
+        bindings = {**dict(_witnesses(part)), **bindings}
+    return list(bindings.items())[:4]

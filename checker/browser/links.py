@@ -1,10 +1,11 @@
-"""A run as a text for the address of a page: the names and arguments of its steps, and constants that differ.
+"""Encodes a trace for a URL: the names and arguments of its steps, and any constants that differ from the defaults.
 
-    {"constants": {"nodes": "5"}, "steps": [["boots", {"lost": ...}], ["timer_fires", {"node": "n1", ...}], ...]}
+  {"constants": {"nodes": "5"}, "steps": [["boots", {"lost": ...}], ["timer_fires", {"node": "n1", ...}],
+      ...]}
 
-is deflated, and written in the letters that an address may hold.  There are neither states nor ordinals in it, which would mean
-something else in another version of a spec.  A link may come from anybody.  So it is read as data, up to a size limit,
-and a malformed link is refused whole.
+This JSON is deflated and then encoded as URL-safe base64. It contains no states or indices, whose meaning
+could change between versions of a spec. A link is untrusted input: it is parsed as data, its size is limited,
+and a malformed link is rejected entirely.
 """
 
 from __future__ import annotations
@@ -21,42 +22,47 @@ from attrs import field, frozen
 from checker.lang.errors import CallError
 
 Taken = tuple[str, Mapping[str, Any]]
-"""The name of an action, and its arguments as JSON; the first of a run is the source of its initial state."""
+"""An action's name and its arguments as JSON. The first item of a trace names the function that builds the
+initial state.
+"""
 
 LARGEST = 4_000_000
-"""So many bytes a link may hold when it is inflated; a run of a thousand steps has a tenth of that."""
+"""Maximum size of a link in bytes, after inflating. A trace of a thousand steps is about a tenth of this."""
 
 MOST_STEPS = 5_000
 
 
 @frozen
 class Run:
-    """The steps of a run, and the constants that its reader has chosen, as they are typed."""
+    """The content of a link: the steps of a trace, and the constants as the user typed them."""
 
     steps: tuple[Taken, ...] = ()
     constants: Mapping[str, str] = field(factory=dict)
 
 
 def written(run: Run) -> str:
-    """The text of a run."""
-    data = {"constants": dict(run.constants), "steps": [[name, dict(given)] for name, given in run.steps]}
+    """Encode a trace as the text of a link."""
+    data = {
+        "constants": dict(run.constants),
+        "steps": [[name, dict(arguments)] for name, arguments in run.steps],
+    }
     text = json.dumps(data, separators=(",", ":"), ensure_ascii=False)
     packed = zlib.compress(text.encode(), 9, wbits=-15)
     return urlsafe_b64encode(packed).decode().rstrip("=")
 
 
 def read(text: str) -> Run:
-    """The run of a text; an empty one is a run that has not begun.
+    """Decode the text of a link. An empty text is a trace without steps.
 
-    Raises CallError for a text that is no link.
+    Raises CallError if the text is not a valid link.
     """
     if not text:
         return Run()
     try:
-        inflating = zlib.decompressobj(wbits=-15)
+        inflater = zlib.decompressobj(wbits=-15)
         packed = urlsafe_b64decode(text.encode("ascii") + b"=" * (-len(text) % 4))
-        plain = inflating.decompress(packed, LARGEST)
-        if not inflating.eof:
+        plain = inflater.decompress(packed, LARGEST)
+        if not inflater.eof:
             raise _no_link("it is cut off, or too long")
         data = json.loads(plain)
     except (zlib.error, NotBase64, ValueError, RecursionError) as error:
@@ -66,27 +72,27 @@ def read(text: str) -> Run:
 
 def _checked(data: Any) -> Run:
     if not isinstance(data, dict):
-        raise _no_link("it holds no run")
+        raise _no_link("it is not a JSON object")
     constants, steps = data.get("constants", {}), data.get("steps", [])
     if not isinstance(constants, dict) or not all(isinstance(value, str) for value in constants.values()):
-        raise _no_link("its constants are no texts")
+        raise _no_link("its constants are not strings")
     if not isinstance(steps, list) or len(steps) > MOST_STEPS:
         raise _no_link(f"it holds no list of at most {MOST_STEPS} steps")
     return Run(tuple(map(taken_from, steps)), constants)
 
 
 def taken_from(data: Any) -> Taken:
-    """A step that stands in JSON; CallError where it is none."""
+    """Parse a step from JSON; raise CallError if it is malformed."""
     match data:
-        case [str(name), dict(given)]:
-            return name, given
-    raise _no_link("one of its steps is no action with arguments")
+        case [str(name), dict(arguments)]:
+            return name, arguments
+    raise _no_link("one of its steps is not an action with arguments")
 
 
 def _no_link(why: str) -> CallError:
     return CallError(
         "explore/no-link",
-        "the address holds no run",
-        why=f"The part after # is not as the explorer writes it: {why}.",
-        instead="Copy the whole link again, or leave out what stands after #.",
+        "the link does not contain a valid trace",
+        why=f"The part after # is malformed: {why}.",
+        instead="Copy the whole link again, or remove the part after #.",
     )

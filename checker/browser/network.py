@@ -1,7 +1,7 @@
-"""Messages under way in a cluster: where each was sent, and the run in which it is lost.
+"""Tracks the messages in flight in a cluster, and rewrites a trace so that one of them is lost.
 
-A lost message is no action of its own: it is lost as it is sent, so that the network never holds it.  To lose one that is under
-way means to replace the step that sent it by the same step with a loss, and to take all later steps again.
+Loss is not a separate action: a message is lost as it is sent, and never enters the network. To lose a
+message in flight, the step that sent it is replaced by its lossy variant, and the later steps are replayed.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ from checker.lang.world import Asking, Copy, Firing, Outgoing, Packet, Starting
 from checker.result.codec import encode
 
 INSIDE = frozenset({"network_loses", "node_crashes_while_sending"})
-"""Actions of a cluster that are other steps of which something gets lost: too many for buttons."""
+"""Cluster actions that are lossy variants of other steps. They are too numerous to get buttons."""
 
 
 @frozen
 class Sent:
-    """A message under way, how often, and after which step of the run it was."""
+    """A message in flight, its number of copies, and the step that sent it."""
 
     packet: Packet[Any, Any]
     copies: int
@@ -35,20 +35,20 @@ class Sent:
 
 
 def messages(moments: Sequence[Moment]) -> list[Sent]:
-    """What is under way at the end of a run."""
+    """Return the messages in flight at the end of a trace."""
     return [Sent(packet, copies, _since(moments, packet)) for packet, copies in under_way(moments[-1].state)]
 
 
 def _since(moments: Sequence[Moment], packet: Packet[Any, Any]) -> int:
-    """The step since which a message is under way without a break."""
-    place = len(moments) - 1
-    while place > 0 and any(other == packet for other, _ in under_way(moments[place - 1].state)):
-        place -= 1
-    return place
+    """Return the step since which a message has been in flight continuously."""
+    index = len(moments) - 1
+    while index > 0 and any(other == packet for other, _ in under_way(moments[index - 1].state)):
+        index -= 1
+    return index
 
 
 def without(game: Game, moments: Sequence[Moment], packet: Packet[Any, Any]) -> tuple[Taken, ...]:
-    """The steps of a run in which a message was lost; CallError where the model loses none."""
+    """Return the steps of the trace in which `packet` is lost; raise CallError if the network is reliable."""
     model = game.model
     actions = {action.name: action for action in game.system.declaration.actions}
     if not isinstance(model, Cluster) or "network_loses" not in actions:
@@ -58,58 +58,63 @@ def without(game: Game, moments: Sequence[Moment], packet: Packet[Any, Any]) -> 
             why="Its network is reliable.",
             instead="Set the constant `lossy` to true.",
         )
-    place = _since(moments, packet)
+    index = _since(moments, packet)
     steps = [moment.taken for moment in moments]
-    if place == 0:
+    if index == 0:
         source = game.system.declaration.initial[0]
         lost = next(
-            each
-            for each in model.first_sends()
-            if isinstance(each, Outgoing) and each.sender == packet.sender and each.to == packet.to
+            outgoing
+            for outgoing in model.first_sends()
+            if isinstance(outgoing, Outgoing)
+            and outgoing.sender == packet.sender
+            and outgoing.to == packet.to
         )
         kind = source.parameters[0].type
-        given = steps[0][1]
-        before = given["lost"]["#set"]
+        arguments = steps[0][1]
+        before = arguments["lost"]["#set"]
         steps[0] = (source.name, {"lost": {"#set": [*before, *encode(frozenset({lost}), kind)["#set"]]}})
         return tuple(steps)
-    moment, world = moments[place], moments[place - 1].state
-    begun, known = _occurrence(moment)
-    effects = model.begun_step(world, begun)[2][1]
+    moment, world = moments[index], moments[index - 1].state
+    trigger, already_lost = _occurrence(moment)
+    effects = model.begun_step(world, trigger)[2][1]
     lost = next(
-        each
-        for each in model.would_send(world, begun)
-        if isinstance(each, Outgoing)
-        and each.to == packet.to
-        and each not in known
-        and effects[each.place] == Send(packet.to, packet.message)
+        outgoing
+        for outgoing in model.would_send(world, trigger)
+        if isinstance(outgoing, Outgoing)
+        and outgoing.to == packet.to
+        and outgoing not in already_lost
+        and effects[outgoing.place] == Send(packet.to, packet.message)
     )
     action = actions["network_loses"]
-    given = {"begun": begun, "lost": known | {lost}}
-    steps[place] = (
+    arguments = {"begun": trigger, "lost": already_lost | {lost}}
+    steps[index] = (
         action.name,
-        {parameter.name: encode(given[parameter.name], parameter.type) for parameter in action.parameters},
+        {
+            parameter.name: encode(arguments[parameter.name], parameter.type)
+            for parameter in action.parameters
+        },
     )
     return tuple(steps)
 
 
 def _occurrence(moment: Moment) -> tuple[Any, frozenset[Any]]:
-    """What made a node take a step, and what of this step was lost already."""
-    name, given = moment.taken[0], moment.arguments
+    """Return the event that triggered a node's step, and the messages of that step that are already lost."""
+    name, arguments = moment.taken[0], moment.arguments
     match name:
         case "network_loses":
-            return given
+            return arguments
         case "network_delivers_a_copy":
-            return Copy(given[0]), frozenset()
+            return Copy(arguments[0]), frozenset()
         case "network_delivers":
-            return given[0], frozenset()
+            return arguments[0], frozenset()
         case "timer_fires":
-            return Firing(*given), frozenset()
+            return Firing(*arguments), frozenset()
         case "client_requests":
-            return Asking(*given), frozenset()
+            return Asking(*arguments), frozenset()
         case "node_restarts":
-            return Starting(*given), frozenset()
+            return Starting(*arguments), frozenset()
     raise CallError(
         "explore/no-loss",
-        f"the message to {show(given[0])} was sent by `{name}`, of which nothing can be lost",
+        f"the message to {show(arguments[0])} was sent by `{name}`, whose messages cannot be lost",
         instead="Take another step, or let the receiver crash.",
     )

@@ -1,8 +1,8 @@
-"""Raises the limit on messages in flight while a reader steps through a protocol in the explorer.
+"""Raises the limit on messages in flight while the user steps through a protocol in the explorer.
 
-With `max_in_flight=1`, which makes a check quick, no node can ask two others for their votes.  How much the network holds is no
-part of any protocol, so there is more room here.  All other constants are those of a check.  A search has no more room than it
-needs, for each place more multiplies its states.
+With `max_in_flight=1`, which keeps a check fast, no node can request votes from two others. Network capacity
+is not part of any protocol, so the explorer raises it and leaves all other constants unchanged. A search uses
+the smallest capacity that it needs, because each extra slot multiplies the number of states.
 """
 
 from __future__ import annotations
@@ -17,22 +17,22 @@ from checker.lang.model import Model
 from checker.lang.world import World
 
 IN_FLIGHT = 12
-"""So many messages may be under way at least."""
+"""Minimum network capacity in the explorer."""
 
 
 def with_room(model: Model[Any], chosen: Collection[str]) -> Model[Any]:
-    """The model with more room on its network, unless somebody has chosen how much there is."""
+    """Return the model with a larger network capacity, unless the user has set `max_in_flight`."""
     if not isinstance(model, Cluster) or "max_in_flight" in chosen or model.max_in_flight >= IN_FLIGHT:
         return model
     return _holding(model, IN_FLIGHT)
 
 
-def for_search(played: Model[Any], usual: Model[Any], state: Any) -> Model[Any]:
-    """The model for a search from a state: with the room of a check, or with as much as the state takes."""
-    if not isinstance(played, Cluster) or not isinstance(usual, Cluster) or not isinstance(state, World):
-        return played
+def for_search(model: Model[Any], default: Model[Any], state: Any) -> Model[Any]:
+    """Return the model for a search from `state`: its capacity is that of a check, or larger if the state needs it."""
+    if not isinstance(model, Cluster) or not isinstance(default, Cluster) or not isinstance(state, World):
+        return model
     links = max(map(len, state.links.values()), default=0)
-    return _holding(played, max(usual.max_in_flight, state.in_flight.total(), links))
+    return _holding(model, max(default.max_in_flight, state.in_flight.total(), links))
 
 
 def _holding(model: Model[Any], messages: int) -> Model[Any]:

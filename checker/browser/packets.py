@@ -1,4 +1,4 @@
-"""The messages that a state of a cluster holds, and those that a step is about."""
+"""Extracts messages from the state of a cluster and from the arguments of a step."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from checker.lang.world import Packet
 
 
 def under_way(state: Any) -> Iterator[tuple[Packet[Any, Any], int]]:
-    """The messages of a cluster, with their numbers; on links with order, in that order."""
+    """Yield each message in flight with its number of copies. Messages on an ordered link come in link order."""
     yield from state.in_flight.items()
     for (sender, to), link in state.links.items():
         for message in dict.fromkeys(link):
@@ -17,6 +17,6 @@ def under_way(state: Any) -> Iterator[tuple[Packet[Any, Any], int]]:
 
 
 def packet_in(argument: Any) -> Packet[Any, Any] | None:
-    """The message in an argument of a step: itself, or a copy that arrives."""
+    """Return the message in a step's argument, which may be a packet or a duplicate of one; otherwise None."""
     inner = getattr(argument, "packet", argument)
     return inner if isinstance(inner, Packet) else None

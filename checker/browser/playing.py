@@ -1,7 +1,7 @@
-"""Executes a run in a model for the explorer: computes the states of the run and the steps that each state allows.
+"""Executes traces for the explorer: computes their states and the steps that are enabled in each.
 
-`Game.follow` takes the steps of a run one after the other, and stops at the first that the model does not make, with the reason.
-So a link is never trusted: what it says was done has to be possible here.  Nothing here knows how anything is drawn.
+`Simulator.follow` takes the steps in order, and stops with a reason at the first one that the model cannot
+take. A link is therefore never trusted: every step in it is checked.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ from checker.result.trace import Event
 from checker.result.why.refused import StepRefused, decode_arguments, find_action, take_step
 
 MOST_STARTS = 60
-"""So many initial states are offered."""
+"""Maximum number of initial states offered per initial-state function."""
 
 REMEMBERED = 4_000
-"""So many states are kept with what is known of them, so that a step back costs nothing; then all are made anew."""
+"""Maximum number of cached states, which make stepping back instant. A full cache is cleared."""
 
 
 UNKNOWN = object()
@@ -44,11 +44,11 @@ UNKNOWN = object()
 
 @define(eq=False)
 class Moment:
-    """One state of a run, and the step that led there; `action` is None for an initial state.
+    """A state of a trace, with the step that led to it. `action` is None for an initial state.
 
-    `truth` has the properties of states by name, and those of steps for the step that led here.  `onward` are the states that
-    were played after this one, by the texts of their steps.  `decisive` keeps the decisive step of the run that ends here, once
-    somebody has asked for it.
+    `truth` gives the value of each state property in this state, and of each step property on that step.
+    `successors` caches the following states, keyed by the JSON of their step. `decisive` caches the decisive
+    step of the trace that ends here.
     """
 
     state: State
@@ -62,13 +62,13 @@ class Moment:
 
     @property
     def move(self) -> Move:
-        """The same as searches and explanations have it."""
+        """The step and the state, in the form that searches and explanations use."""
         return Move(self.state, self.action, self.arguments)
 
 
 @frozen
 class Parted:
-    """Where a run cannot go on: the number of the step that is impossible, which one it is, and why."""
+    """The step at which a trace cannot continue: its number, its description and the reason."""
 
     step: int
     what: str
@@ -77,7 +77,7 @@ class Parted:
 
 @frozen
 class Played:
-    """A run as far as the model makes it."""
+    """The prefix of a trace that the model can take, and the refused step, if any."""
 
     moments: tuple[Moment, ...]
     parted: Parted | None = None
@@ -85,7 +85,7 @@ class Played:
 
 @frozen
 class Choice:
-    """A step that a state allows, or that a bound forbids."""
+    """A step that is enabled in a state. If `bound` is set, that bound prevents it."""
 
     taken: Taken
     event: Event
@@ -96,7 +96,7 @@ class Choice:
 
 @define(eq=False)
 class Game:
-    """One model, ready to be played."""
+    """Executes and caches the traces of one model."""
 
     model: Model[Any]
     system: ReferenceSystem = field(init=False)
@@ -104,7 +104,7 @@ class Game:
     _remembered: int = field(init=False, default=0)
 
     sorts: frozenset[type[Sort]] = field(init=False)
-    """Those whose members have fields of their own in the state."""
+    """The sorts that index a map in the state."""
 
     def __attrs_post_init__(self) -> None:
         self.system = ReferenceSystem(declare(self.model))
@@ -114,7 +114,7 @@ class Game:
     # -- initial states --
 
     def starts(self, most: int | None = MOST_STARTS) -> Iterator[Moment]:
-        """The initial states, so many of each source."""
+        """Yield the initial states, at most `most` per initial-state function."""
         declaration = self.system.declaration
         enumerator = Enumerator(declaration, None)
         for source in declaration.initial:
@@ -132,55 +132,55 @@ class Game:
         return Moment(state, taken_by(source, arguments), None, (), event, self._truth(None, state))
 
     def _start(self, taken: Taken) -> Moment:
-        """The initial state that a run begins with."""
-        name, given = taken
-        source = next((each for each in self.system.declaration.initial if each.name == name), None)
+        """Return the initial state that the first item of a trace names."""
+        name, data = taken
+        source = next((initial for initial in self.system.declaration.initial if initial.name == name), None)
         if source is None:
             raise StepRefused(f"begin with `{name}`", ["the model has no such initial state"])
-        arguments = _read(source, given)
+        arguments = _read(source, data)
         allowed = Enumerator(self.system.declaration, None).of(source)(None)
         state = self.system.begun(source, arguments) if arguments in allowed else None
         if state is None:
-            raise StepRefused("begin like this", [f"`{name}` does not give this initial state here"])
+            raise StepRefused("start in this state", [f"`{name}` does not give this initial state here"])
         return self._begun(source, arguments, state)
 
-    # -- runs --
+    # -- traces --
 
     def follow(self, steps: Sequence[Taken]) -> Played:
-        """The states of a run, up to the first step that is impossible; the first initial state for an empty one."""
+        """Execute steps up to the first impossible one. Without any steps, return the first initial state."""
         if not steps:
             first = next(self.starts(), None)
             if first is None:
-                self.system.begin()  # which says what is wrong
+                self.system.begin()  # raises the error that explains why there is no initial state
             return Played(() if first is None else (first,))
         moments: list[Moment] = []
         if self._remembered > REMEMBERED:
             self._begun_with, self._remembered = {}, 0
-        known = self._begun_with
+        cache = self._begun_with
         for number, taken in enumerate(steps):
             text = json.dumps(taken, sort_keys=True)
-            moment = known.get(text)
+            moment = cache.get(text)
             if moment is None:
                 try:
                     moment = self.after(moments[-1], taken) if moments else self._start(taken)
                 except StepRefused as error:
                     return Played(tuple(moments), Parted(number, error.what, error.why))
-                known[text] = moment
+                cache[text] = moment
                 self._remembered += 1
             moments.append(moment)
-            known = moment.onward
+            cache = moment.onward
         return Played(tuple(moments))
 
     def after(self, before: Moment, taken: Taken) -> Moment:
-        """The state after one more step; StepRefused where the model does not take it."""
-        name, given = taken
+        """Take one step; raise StepRefused if the model cannot take it."""
+        name, data = taken
         index = find_action(self.system.declaration, name)
-        arguments = _read(self.system.declaration.actions[index], given)
+        arguments = _read(self.system.declaration.actions[index], data)
         described = f"take {self.system.describe(index, arguments)}"
         if self.is_out_of_bounds(before.state):
-            raise StepRefused(described, ["the state before lies beyond the bounds of its types"])
+            raise StepRefused(described, ["the previous state is outside the bounds of its types"])
         if not self.system.inside(before.state):
-            raise StepRefused(described, ["the state before lies beyond the declared boundary"])
+            raise StepRefused(described, ["the previous state is outside the declared boundary"])
         try:
             state = take_step(self.system, index, arguments, before.state)
         except StepRefused:
@@ -197,7 +197,9 @@ class Game:
         return self.system.fault(state, None) is not None
 
     def _forbidding_bound(self, before: State, index: int, arguments: Arguments, state: State) -> str:
-        """The bound that rules out a step, if any.  A step that violates a property may leave the bounds."""
+        """Describe the bound that prevents a step, or return an empty string. A step that violates a property
+        may exceed the bounds.
+        """
         fault = self.system.fault(state, before)
         if fault is None:
             return ""
@@ -214,28 +216,32 @@ class Game:
         return Moment(state, taken, index, arguments, event, self._truth(before, state))
 
     def _truth(self, before: State | None, state: State) -> dict[str, bool]:
-        """What holds in a state, and for the step to it.  A step that changes nothing is none."""
+        """Evaluate the properties in a state and on the step to it. Step properties are skipped for a
+        stuttering step.
+        """
         properties = self.system.declaration.properties
         moved = before is not None and before != state
         if self.is_out_of_bounds(state):
             properties = tuple(prop for prop in properties if prop.kind != "sometimes")
-        asked = [prop.name for prop in properties if prop.kind != "step" or moved]
+        names = [prop.name for prop in properties if prop.kind != "step" or moved]
         steps = {prop.name for prop in properties if prop.kind == "step"}
         return {
             predicate.name: predicate.holds(before, state)
             if predicate.name in steps
             else predicate.holds(state)
-            for predicate in self.system.predicates(asked)
+            for predicate in self.system.predicates(names)
         }
 
-    # -- what is possible --
+    # -- enabled steps --
 
-    def choices(self, before: State, leaving_out: frozenset[str] = frozenset()) -> Iterator[Choice]:
-        """Every step out of a state, also those to states that a bound rules out; not of the actions left out."""
+    def choices(self, before: State, excluded: frozenset[str] = frozenset()) -> Iterator[Choice]:
+        """Yield every step from a state, including those that a bound prevents, except for the actions in
+        `excluded`.
+        """
         if self.is_out_of_bounds(before) or not self.system.inside(before):
             return
         for index, action in enumerate(self.system.declaration.actions):
-            if action.name in leaving_out:
+            if action.name in excluded:
                 continue
             for arguments, state in self.system.transitions(index, before):
                 yield Choice(
@@ -247,31 +253,35 @@ class Game:
                 )
 
     def _event(self, index: int, arguments: Arguments, state: State) -> Event:
-        """Where a step shows, and under which name; where the model does not say, at the first identity in its arguments."""
+        """Return a step's lane and label. If the model gives none, the lane is the first argument that
+        indexes a map in the state.
+        """
         name = self.system.action_names[index]
-        given = dict(zip(self.system.parameter_names[index], arguments, strict=True))
+        named = dict(zip(self.system.parameter_names[index], arguments, strict=True))
         try:
-            event = event_drawn(self.model, name, given, state)
-        except Exception:  # a hint that fails only leaves a step undrawn
+            event = event_drawn(self.model, name, named, state)
+        except Exception:  # if the model's drawing hook fails, use the default label
             event = None
         if event is not None:
             return Event(*event)
-        place = next((place for place, value in enumerate(arguments) if type(value) in self.sorts), None)
-        if place is None:
+        position = next(
+            (position for position, value in enumerate(arguments) if type(value) in self.sorts), None
+        )
+        if position is None:
             return Event(None, self.system.describe(index, arguments))
-        others = [show(value) for value in (*arguments[:place], *arguments[place + 1 :])]
-        return Event(arguments[place], " ".join([name, *others]))
+        others = [show(value) for value in (*arguments[:position], *arguments[position + 1 :])]
+        return Event(arguments[position], " ".join([name, *others]))
 
 
 def taken_by(action: Action, arguments: Arguments) -> Taken:
-    """A step as a link has it."""
+    """Encode a step as it appears in a link."""
     pairs = zip(action.parameters, arguments, strict=True)
     return action.name, {parameter.name: encode(value, parameter.type) for parameter, value in pairs}
 
 
-def _read(action: Action, given: Any) -> Arguments:
-    """The arguments of a step; StepRefused where they are no values of its parameters."""
+def _read(action: Action, data: Any) -> Arguments:
+    """Decode the arguments of a step; raise StepRefused if they do not fit its parameters."""
     try:
-        return decode_arguments(action, given)
+        return decode_arguments(action, data)
     except CallError as error:
         raise StepRefused(f"take `{action.name}`", [error.problem.what]) from error

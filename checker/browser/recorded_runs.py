@@ -1,7 +1,7 @@
 """Converts a trace from a search or a file into the list of steps that an explorer link holds.
 
-A trace names actions with their arguments, and of its first state only the state: so the initial state is looked for.  A step
-without an action, as other tools write them, is any that leads to its state.
+Traces record their first state but not how it was built, so the matching initial state is searched for. A
+step without an action, as other tools write it, becomes any step that leads to its state.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ SUFFIX = ".run.json"
 
 
 def steps_of_file(game: Game, recorded: Recorded) -> tuple[Taken, ...]:
-    """The steps of a saved trace."""
+    """Return the steps of a saved trace."""
     kind = game.system.declaration.state
 
     def state(number: int) -> State:
@@ -41,51 +41,51 @@ def steps_of_file(game: Game, recorded: Recorded) -> tuple[Taken, ...]:
 
 
 def stories(spec: str) -> dict[str, Recorded]:
-    """The runs of the library that show something in a spec, by name."""
+    """Return the library's example traces for a spec, by name."""
     files = {file.name.removesuffix(SUFFIX): file for file in sorted((SPECS / "runs").glob(f"*{SUFFIX}"))}
     runs = {name: read_trace(parse(file.read_text(encoding="utf-8"))) for name, file in files.items()}
     return {name: run for name, run in runs.items() if run.spec == spec}
 
 
 def steps_of_property(game: Game, model: Model[Any], name: str) -> tuple[Taken, ...]:
-    """A counterexample of a property, or the way to a `sometimes`, from a check of a model; CallError where there is none."""
-    found = check(model, properties=[name])[name]
-    if found.trace is None:
+    """Check a property, and return the steps of its counterexample or witness; raise CallError if there is none."""
+    result = check(model, properties=[name])[name]
+    if result.trace is None:
         raise CallError(
             "explore/no-run",
-            f"there is no run to show for `{name}`",
-            why=f"The verdict of a check is: {found.verdict} ({found.evidence}).",
+            f"there is no trace to show for `{name}`",
+            why=f"The verdict of a check is: {result.verdict} ({result.evidence}).",
             instead="Leave out `--property` to begin at an initial state.",
         )
-    return steps_of_trace(game, found.trace)
+    return steps_of_trace(game, result.trace)
 
 
 def steps_of_trace(game: Game, trace: Trace) -> tuple[Taken, ...]:
-    """The steps of a trace of this very model; where it stops for ever, those before."""
+    """Return the steps of a trace of this model, without any final stuttering."""
     first, *others = trace.steps
     return (_beginning(game, first.state), *(step_taken(step) for step in others if step.action is not None))
 
 
 def step_taken(step: Step) -> Taken:
-    """A step of a trace as a link has it."""
+    """Encode a step of a trace as it appears in a link."""
     pairs = zip(step.arguments, step.types, strict=True)
     return str(step.action), {name: encode(value, kind) for (name, value), kind in pairs}
 
 
 def _beginning(game: Game, state: State) -> Taken:
-    """The source of an initial state."""
-    found = next((moment.taken for moment in game.starts(None) if moment.state == state), None)
-    if found is None:
+    """Return the initial-state function and the arguments that produce `state`."""
+    step = next((moment.taken for moment in game.starts(None) if moment.state == state), None)
+    if step is None:
         raise CallError(
             "explore/no-beginning",
-            "the first state of the trace is no initial state of this spec",
-            instead="`quorate replay` shows in what they differ.",
+            "the first state of the trace is not an initial state of this spec",
+            instead="`quorate replay` shows the differences.",
         )
-    return found
+    return step
 
 
 def _leading(game: Game, before: State, after: State, number: int) -> Taken:
-    """A step from one state to another."""
+    """Return a step from `before` to `after`; raise CallError if there is none."""
     move = find_step(game.system, before, after)
     if move is not None and move.action is not None:
         return taken_by(game.system.declaration.actions[move.action], move.arguments)

@@ -1,6 +1,7 @@
-"""A run as one file that needs nothing else: the page itself, with the views of all states inside.
+"""Saves a trace as a self-contained HTML file: the explorer page with the view of every state embedded.
 
-The modules of the page stand in one script, without their imports.  What asks questions is hidden, since nobody answers.
+The page's modules are concatenated into one script, without their imports. Controls that need a server are
+hidden.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from checker.browser.view import view
 PAGE = Path(__file__).with_name("page")
 
 SCRIPTS = ("dom.js", "source.js", "values.js", "state.js", "chart.js", "lights.js", "tools.js", "app.js")
-"""The modules of the page, each after those that it imports."""
+"""The page's JavaScript modules, in dependency order."""
 
 STYLES = ("page.css", "parts.css")
 
@@ -28,7 +29,7 @@ POLICY = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inli
 
 
 def saved_page(explorer: Explorer, link: str) -> str:
-    """The page of a run as HTML."""
+    """Return the self-contained HTML page for the trace in a link."""
     data = json.dumps(_views(explorer, link), ensure_ascii=False, separators=(",", ":")).replace(
         "<", "\\u003c"
     )
@@ -48,30 +49,30 @@ def _text(name: str) -> str:
 
 
 def _views(explorer: Explorer, link: str) -> dict[str, Any]:
-    """What the page would be told of each state of a run."""
-    whole = explorer.look({"run": link, "at": 0})
+    """Precompute the responses that the page needs for each state of a trace."""
+    first_view = explorer.look({"run": link, "at": 0})
     game, moments = explorer.states(link)
     properties = {prop.name: prop for prop in game.system.declaration.properties}
-    known: dict[tuple[str, int], dict[str, Any]] = {}
+    cache: dict[tuple[str, int], dict[str, Any]] = {}
     views = []
     for at in range(len(moments)):
-        here = view(game, moments, at)
+        current = view(game, moments, at)
         reasons = {}
-        for light in here["lights"]:
-            name, since = light["name"], light["since"]
+        for indicator in current["lights"]:
+            name, since = indicator["name"], indicator["since"]
             if since is None:
                 reasons[name] = {"said": sentence(properties[name], None, None), "lines": []}
                 continue
-            if (name, since) not in known:
-                known[name, since] = reason(game, moments[: at + 1], name)
-            reasons[name] = known[name, since]
-        views.append({key: here[key] for key in ("at", "state", "steps", "lights")} | {"reasons": reasons})
+            if (name, since) not in cache:
+                cache[name, since] = reason(game, moments[: at + 1], name)
+            reasons[name] = cache[name, since]
+        views.append({key: current[key] for key in ("at", "state", "steps", "lights")} | {"reasons": reasons})
     common = {
         "run": "",
-        "about": whole["about"],
-        "chart": whole["chart"],
+        "about": first_view["about"],
+        "chart": first_view["chart"],
         "starts": [],
         "stories": [],
-        "parted": whole["parted"],
+        "parted": first_view["parted"],
     }
     return {"common": common, "views": views}

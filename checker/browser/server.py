@@ -1,7 +1,8 @@
-"""Serves the explorer on loopback: the files of the page, and answers to its questions.
+"""Serves the explorer on loopback: the page's files and its JSON requests.
 
-Only the browser of this machine is meant.  So a request has to name this very host, which a page from elsewhere cannot make a
-browser do, and questions are JSON, which such a page may not send.  Nothing is loaded from any other place.
+Only a browser on this machine may use the server. The Host header must name localhost, which a foreign page
+cannot arrange, and requests must be JSON, which a foreign page may not send. The page loads nothing from
+other hosts.
 """
 
 from __future__ import annotations
@@ -38,51 +39,51 @@ HEADERS = {
 }
 
 HTTP = 80
-"""The port of an address that names none."""
+"""The default port, which browsers omit from the Host header."""
 
 ANSWER_S = 30.0
-"""So long an answer may take; a function of a spec that never returns is ended then."""
+"""The time limit of a request. It interrupts a spec function that never returns."""
 
 LARGEST = 8_000_000
-"""Bytes of a question."""
+"""Maximum size of a request in bytes."""
 
 
 def application(explorer: Explorer, port: int) -> Starlette:
-    """The explorer as an ASGI application that answers to the names of this host alone."""
-    questions: Mapping[str, Callable[[Mapping[str, Any]], dict[str, Any]]] = {
+    """Build the explorer's ASGI application, which only accepts requests addressed to localhost."""
+    handlers: Mapping[str, Callable[[Mapping[str, Any]], dict[str, Any]]] = {
         name: getattr(explorer, name) for name in QUESTIONS
     }
-    one_at_a_time = threading.Lock()
+    lock = threading.Lock()
 
-    def answer(name: str, asked: Mapping[str, Any]) -> dict[str, Any]:
-        with one_at_a_time:
-            return Watchdog(ANSWER_S).run(lambda: questions[name](asked))
+    def answer(name: str, body: Mapping[str, Any]) -> dict[str, Any]:
+        with lock:
+            return Watchdog(ANSWER_S).run(lambda: handlers[name](body))
 
     async def ask(request: Request) -> Response:
         name = request.path_params["question"]
-        if name not in questions:
-            return PlainTextResponse("there is no such question", 404)
+        if name not in handlers:
+            return PlainTextResponse("unknown request", 404)
         if request.headers.get("content-type", "").partition(";")[0] != "application/json":
-            return PlainTextResponse("a question is JSON", 415)
+            return PlainTextResponse("the content type must be application/json", 415)
         if int(request.headers.get("content-length") or LARGEST + 1) > LARGEST:
-            return PlainTextResponse("the question is too long", 413)
+            return PlainTextResponse("the request is too large", 413)
         try:
-            asked = await request.json()
+            body = await request.json()
         except ValueError:
-            return PlainTextResponse("the question is no JSON", 400)
-        if not isinstance(asked, dict):
-            return PlainTextResponse("a question is a JSON object", 400)
+            return PlainTextResponse("the request is not valid JSON", 400)
+        if not isinstance(body, dict):
+            return PlainTextResponse("the request must be a JSON object", 400)
         try:
-            return JSONResponse(await run_in_threadpool(answer, name, asked))
+            return JSONResponse(await run_in_threadpool(answer, name, body))
         except QuorateError as error:
             problem = error.problem
-            told = {
+            details = {
                 "what": problem.what,
                 "why": problem.why,
                 "instead": problem.instead,
                 "code": problem.code,
             }
-            return JSONResponse({"error": told}, 422)
+            return JSONResponse({"error": details}, 422)
 
     async def file(request: Request) -> Response:
         name = request.path_params.get("name", "index.html")
@@ -102,15 +103,15 @@ def application(explorer: Explorer, port: int) -> Starlette:
 
 
 class OwnName:
-    """Refuses requests that are for another host, and adds the headers that keep the page to itself."""
+    """Middleware that rejects requests for other hosts and adds the security headers."""
 
     def __init__(self, app: ASGIApp, port: int) -> None:
         self._app = app
-        end = "" if port == HTTP else f":{port}"  # browsers leave out the usual port
+        end = "" if port == HTTP else f":{port}"  # browsers omit the default port
         self._names = {f"{name}{end}".encode() for name in ("localhost", "127.0.0.1")}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass a request on, or refuse it."""
+        """Forward a request, or reject it."""
         if scope["type"] != "http":
             await self._app(scope, receive, send)
             return
@@ -123,19 +124,19 @@ class OwnName:
 
         hosts = [value for name, value in scope["headers"] if name == b"host"]
         if len(hosts) != 1 or hosts[0].lower() not in self._names:
-            refusal = PlainTextResponse("this explorer answers to localhost alone", 421)
+            refusal = PlainTextResponse("this explorer only serves localhost", 421)
             await refusal(scope, receive, sending)
             return
         await self._app(scope, receive, sending)
 
 
 def listening(port: int) -> socket.socket:
-    """A socket on loopback; port 0 is any that is free."""
+    """Open a listening socket on loopback. Port 0 selects a free port."""
     return socket.create_server(("127.0.0.1", port))
 
 
 def server(explorer: Explorer, listener: socket.socket) -> uvicorn.Server:
-    """The server for a socket; `run(sockets=[...])` serves until it is told to stop."""
+    """Build the server for a socket. `run(sockets=[...])` serves until it is stopped."""
     app = application(explorer, listener.getsockname()[1])
     # With the default loop, uvicorn before 0.36 installs uvloop's policy for the whole process.
     config = uvicorn.Config(

@@ -1,11 +1,11 @@
-"""The explorer as a folder of plain files, which any web server can hand out.  Python itself runs in the reader's browser.
+"""Writes the explorer as a static site that any web server can host. Python runs in the visitor's browser.
 
-    index.html      the protocols of the library, with a field to search them
-    explore.html    the explorer of one of them, `?spec=ID`, and the editor
-    quorate.zip     the sources that answer there, in the order of their names and without times: the same folder every time
-    pyodide/        Python for browsers
+  index.html      a searchable list of the library's protocols
+  explore.html    the explorer and the editor for one protocol, `?spec=ID`
+  quorate.zip     the Python sources; sorted and without timestamps, so the site is reproducible
+  pyodide/        Python for browsers
 
-The page is the one that the server has, with another `source.js`.  Nothing is loaded from any other place.
+The page is the same as the server's, except for `source.js`. It loads nothing from other hosts.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ SHARED = (
     *("app.js", "chart.js", "dom.js", "lights.js", "state.js", "tools.js", "values.js"),
     *("page.css", "parts.css", "icon.svg"),
 )
-"""Files of the explorer's page that the site has as they are."""
+"""The files that the site shares, unchanged, with the served explorer."""
 
 OWN = ("worker.js", "editor.js", "exercise.js", "library.js", "site.css")
 
@@ -48,7 +48,7 @@ PYODIDE = (
     "pyodide-lock.json",
     "package.json",
 )
-"""The files of a copy of Pyodide that a browser loads, and what says which version it is."""
+"""The Pyodide files that a browser loads, and the file that states the version."""
 
 TESTED = "314.0.7"
 """The version of Pyodide with which the site is tested."""
@@ -57,10 +57,10 @@ OMITTED_PACKAGES = ("changes", "cli", "history", "native", "proofs", "report", "
 """The packages of `checker` that the site does not use. Most need a C compiler, a solver or a terminal."""
 
 BUILD_MODULES = ("server.py", "saved.py", "site.py", "site_page.py")
-"""Modules that run on the machine that builds the site."""
+"""Modules that only run on the machine that builds the site."""
 
 PACKAGES = ("attr", "attrs", "typing_extensions")
-"""Packages of the running environment that go into the site; for others there are stand-ins."""
+"""Installed packages that are copied into the site. Other dependencies are replaced by `stand_ins`."""
 
 POLICY = (
     "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'; style-src 'self'; "
@@ -76,9 +76,10 @@ and open http://127.0.0.1:8000/. A browser does not run it if index.html is open
 
 
 def write_site(folder: Path, pyodide: Path | None, more: Callable[[], Mapping[str, str]] = dict) -> None:
-    """Write the site into a folder, and replace one that is there; `more` gives other files, such as those of exercises.
+    """Write the site into a folder, replacing an existing site. `more` returns additional files, such as the
+    exercises.
 
-    Raises CallError where there is no copy of Pyodide, or the folder holds anything else than a site.
+    Raises CallError if Pyodide is missing, or if the folder contains something other than a site.
     """
     python = _copy_of_pyodide(pyodide)
     _must_be_free(folder)
@@ -96,7 +97,7 @@ def write_site(folder: Path, pyodide: Path | None, more: Callable[[], Mapping[st
 
 
 def _copy_of_pyodide(folder: Path | None) -> Path:
-    how = (
+    advice = (
         f"Get a copy from npm, `npm pack pyodide@{TESTED}`, unpack it, `tar xzf pyodide-{TESTED}.tgz`, "
         "and add `--pyodide package`."
     )
@@ -105,27 +106,29 @@ def _copy_of_pyodide(folder: Path | None) -> Path:
             "explore/no-pyodide",
             "the site needs a copy of Pyodide, which is Python for browsers",
             why="Nothing is loaded from elsewhere when a reader opens the site.",
-            instead=how,
+            instead=advice,
         )
     missing = [name for name in PYODIDE if not (folder / name).is_file()]
     if missing:
         raise CallError(
             "explore/no-pyodide",
             f"`{folder}` holds no copy of Pyodide: `{missing[0]}` is missing",
-            instead=how,
+            instead=advice,
         )
     version = json.loads((folder / "package.json").read_text(encoding="utf-8")).get("version", "")
     if version.partition(".")[0] != TESTED.partition(".")[0]:
         raise CallError(
             "explore/no-pyodide",
             f"`{folder}` holds Pyodide {version}, and the site needs {TESTED.partition('.')[0]}",
-            instead=how,
+            instead=advice,
         )
     return folder
 
 
 def _must_be_free(folder: Path) -> None:
-    """A folder that somebody named by mistake keeps its files."""
+    """Raise CallError unless the folder is new, empty or an existing site, so that a mistyped path overwrites
+    nothing.
+    """
     if folder.exists() and not folder.is_dir():
         raise CallError("explore/site-folder", f"`{folder}` is a file", instead="Name a folder.")
     if folder.is_dir() and any(folder.iterdir()) and not (folder / "quorate.zip").is_file():
@@ -148,31 +151,31 @@ def _write_archive(path: Path) -> None:
 
 
 def sources() -> Iterator[tuple[str, bytes]]:
-    """The files of the archive by name."""
+    """Yield the name and content of each file in the archive."""
     root = Path(ROOT)
     checker = root / "checker"
-    ours = [
+    files = [
         file for file in checker.rglob("*.py") if file.relative_to(checker).parts[0] not in OMITTED_PACKAGES
     ]
-    ours += [*(root / "specs").rglob("*.py"), *(root / "specs" / "runs").glob("*" + SUFFIX)]
-    ours += (root / "specs" / "exercises").glob("*.toml")
-    kinds = Path(stand_ins.__file__).parent
-    for file in ours:
-        if file.parent != kinds and file.name not in BUILD_MODULES:
+    files += [*(root / "specs").rglob("*.py"), *(root / "specs" / "runs").glob("*" + SUFFIX)]
+    files += (root / "specs" / "exercises").glob("*.toml")
+    stand_in_folder = Path(stand_ins.__file__).parent
+    for file in files:
+        if file.parent != stand_in_folder and file.name not in BUILD_MODULES:
             yield file.relative_to(root).as_posix(), file.read_bytes()
-    for file in kinds.glob("[!_]*.py"):
+    for file in stand_in_folder.glob("[!_]*.py"):
         yield f"site-packages/{file.name}", file.read_bytes()
     for package in PACKAGES:
         yield from _installed(package)
 
 
 def _installed(package: str) -> Iterator[tuple[str, bytes]]:
-    """The modules of a package of the running environment, which has to be pure Python."""
-    found = find_spec(package)
-    assert found is not None
-    assert found.origin is not None
-    origin = Path(found.origin)
-    if found.submodule_search_locations is None:
+    """Yield the modules of an installed pure-Python package."""
+    spec = find_spec(package)
+    assert spec is not None
+    assert spec.origin is not None
+    origin = Path(spec.origin)
+    if spec.submodule_search_locations is None:
         yield f"site-packages/{origin.name}", origin.read_bytes()
         return
     for file in origin.parent.rglob("*.py"):
@@ -183,10 +186,10 @@ def _installed(package: str) -> Iterator[tuple[str, bytes]]:
 
 
 def explorer_page() -> str:
-    """The page of the explorer, with the editor, and a way back to the start page."""
+    """Return the explorer's page, extended with the editor and a link to the start page."""
     page = (PAGE / "index.html").read_text(encoding="utf-8")
     head = f'<meta http-equiv="Content-Security-Policy" content="{POLICY}">\n'
-    waiting = '<p class="welcome">Python starts in this page. That takes some seconds.</p>'
+    waiting = '<p class="welcome">Starting Python in this page. This takes a few seconds.</p>'
     for before, after in (
         ("<title>", head + "<title>"),
         ("</head>", '<link rel="stylesheet" href="site.css">\n</head>'),
@@ -214,7 +217,7 @@ def explorer_page() -> str:
 
 @frozen
 class Shelf:
-    """A family of protocols for the start page: what its package says of it, and its models."""
+    """A family of protocols on the start page, with its package's description and its models."""
 
     name: str
     doc: str
@@ -222,7 +225,7 @@ class Shelf:
 
 
 def shelves() -> Iterator[Shelf]:
-    """The library by family."""
+    """Yield the library's protocols, grouped by family."""
     entries, _ = library()
     for family in sorted({entry.family for entry in entries if entry.family}):
         doc = _first_line(import_module(f"specs.{family}").__doc__)
@@ -230,7 +233,7 @@ def shelves() -> Iterator[Shelf]:
 
 
 def start_page(*, exercises: bool) -> str:
-    """The protocols by family, each with its variants."""
+    """Return the start page, which lists the protocols by family, each with its variants."""
     course = '<p><a href="exercises.html">Exercises of the course</a></p>\n' if exercises else ""
     body = f"""<header>
 <h1>Protocols to try</h1>
@@ -239,14 +242,14 @@ def start_page(*, exercises: bool) -> str:
 <p><label>Search <input id="search" type="search" autocomplete="off"></label></p>
 <main>
 {_runs()}{"".join(map(_shelf, shelves()))}</main>
-<p id="none" role="status" hidden>No protocol has all these words.</p>
+<p id="none" role="status" hidden>No protocol matches all these words.</p>
 <script type="module" src="library.js"></script>
 """
     return html_page("Quorate: protocols to try", body)
 
 
 def html_page(title: str, body: str) -> str:
-    """A page of the site that needs no Python."""
+    """Wrap `body` in a static page that does not load Python."""
     return f"""<!doctype html>
 <html lang="en">
 <head>
@@ -267,7 +270,7 @@ def html_page(title: str, body: str) -> str:
 
 
 def _runs() -> str:
-    """The runs of the library that are worth seeing, each in the protocol that has it."""
+    """Return the section that links to the library's example traces."""
     files = sorted((SPECS / "runs").glob("*" + SUFFIX))
     items = []
     for file in files:
@@ -277,14 +280,15 @@ def _runs() -> str:
         items.append(
             f'<li class="spec"><a href="explore.html?spec={escape(recorded.spec)}#at=0&amp;run={link}">{escape(name)}</a></li>\n'
         )
-    return f'<section class="family" id="runs">\n<h2>Runs to watch</h2>\n<ul>\n{"".join(items)}</ul>\n</section>\n'
+    return f'<section class="family" id="runs">\n<h2>Example traces</h2>\n<ul>\n{"".join(items)}</ul>\n</section>\n'
 
 
 def _shelf(shelf: Shelf) -> str:
-    own = {entry.cls: entry for entry in shelf.entries}
-    main = [entry for entry in shelf.entries if entry.variant_of not in own]
+    by_class = {entry.cls: entry for entry in shelf.entries}
+    main = [entry for entry in shelf.entries if entry.variant_of not in by_class]
     items = "".join(
-        _spec(entry, [one for one in shelf.entries if _root(one, own) is entry]) for entry in main
+        _spec(entry, [variant for variant in shelf.entries if _root(variant, by_class) is entry])
+        for entry in main
     )
     title = shelf.name.replace("_", " ").capitalize()
     return (
@@ -293,14 +297,14 @@ def _shelf(shelf: Shelf) -> str:
     )
 
 
-def _root(entry: Entry, own: dict[type, Entry]) -> Entry | None:
-    """The model of a family that an entry is a variant of, at any remove; None for one that is none."""
-    above = own.get(entry.variant_of) if entry.variant_of else None
-    return None if above is None else _root(above, own) or above
+def _root(entry: Entry, by_class: dict[type, Entry]) -> Entry | None:
+    """Return the original model that an entry is a direct or indirect variant of, or None if it is not a variant."""
+    parent = by_class.get(entry.variant_of) if entry.variant_of else None
+    return None if parent is None else _root(parent, by_class) or parent
 
 
 def _spec(entry: Entry, variants: list[Entry]) -> str:
-    others = "".join(f"<li>{_link(one)} <span>{_said(one)}</span></li>\n" for one in variants)
+    others = "".join(f"<li>{_link(variant)} <span>{_said(variant)}</span></li>\n" for variant in variants)
     count = f"{len(variants)} variant{'' if len(variants) == 1 else 's'}"
     more = f"<details><summary>{count}</summary>\n<ul>\n{others}</ul></details>" if variants else ""
     return f'<li class="spec"><h3>{_link(entry)}</h3>\n<p>{_said(entry)}</p>{more}</li>\n'
@@ -316,5 +320,5 @@ def _said(entry: Entry) -> str:
 
 
 def _first_line(doc: str | None) -> str:
-    """The first paragraph of a docstring."""
+    """Return the first paragraph of a docstring on one line."""
     return " ".join((doc or "").strip().partition("\n\n")[0].split())

@@ -1,9 +1,10 @@
-"""Takes the steps of a model in a notebook: the run so far, what holds, and a button for each step that is possible.
+"""A notebook widget for stepping through a model: it shows the trace so far, the properties, and a button for
+each enabled step.
 
-    from checker.browser.stepper import Stepper
-    Stepper(TwoPhaseCommit(rms=2))
+  from checker.browser.stepper import Stepper
+  Stepper(TwoPhaseCommit(rms=2))
 
-Needs the extra `notebook`.
+Requires the `notebook` extra.
 """
 
 from __future__ import annotations
@@ -22,11 +23,11 @@ from checker.lang.show import show
 from checker.report.notebook import html
 
 MOST_BUTTONS = 60
-"""So many steps have a button; a note says how many more there are."""
+"""Maximum number of step buttons. A note counts the remaining steps."""
 
 
 class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
-    """A model that a reader takes through its steps.  `steps` is the run, and can be stored."""
+    """A widget for stepping through a model. `steps` is the trace so far, and can be stored and passed back in."""
 
     def __init__(self, model: Model[Any], steps: tuple[Taken, ...] = ()) -> None:
         self.game = Game(model)
@@ -40,7 +41,7 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
         self._show()
 
     def back(self) -> None:
-        """Take back the last step."""
+        """Undo the last step."""
         self.steps = self.steps[:-1] if len(self.steps) > 1 else self.steps
         self._show()
 
@@ -53,7 +54,7 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
             for name, _ in self.game.system.declaration.state.fields
         )
         kinds = {prop.name: prop.kind for prop in self.game.system.declaration.properties}
-        lights = ", ".join(
+        indicators = ", ".join(
             f"{'✔' if truth else '○'} {name}"
             if kinds[name] == "sometimes"
             else f"{'●' if truth else '✖'} {name}"
@@ -66,7 +67,7 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
         back.on_click(lambda _: self.back())
         self.children = (
             HTML(html(run)) if len(moments) > 1 else HTML("The beginning. Each button is a possible step."),
-            HTML(f"<p>{escape(lights)}</p><table>{rows}</table>"),
+            HTML(f"<p>{escape(indicators)}</p><table>{rows}</table>"),
             HBox([*buttons, back], layout=Layout(flex_flow="row wrap")),
             HTML(f"{more} more steps are possible." if more else ""),
         )

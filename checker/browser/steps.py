@@ -1,6 +1,8 @@
-"""Groups the enabled steps of a state by their place on the page: at a message, on a card, or in a list of the rest.
+"""Lists the enabled and the disabled steps of a state for the page.
 
-What a bound forbids stands there too, with the bound.
+Enabled steps are grouped by where their buttons go: on a message, on a card, or in a list of the rest. Steps
+that a bound prevents are included, with the bound. Disabled steps are grouped by the guard that disables
+them.
 """
 
 from __future__ import annotations
@@ -25,15 +27,17 @@ AGAIN = "network_delivers_a_copy"
 
 
 def placed(game: Game, moments: Sequence[Moment]) -> dict[str, Any]:
-    """The steps out of the last state of a run: of messages, by card, and of nobody.  `stuck` says that there are none."""
+    """Return the steps from the last state of a trace, grouped by position on the page. `moves` is true if
+    any of them changes the state.
+    """
     state = moments[-1].state
     cluster = isinstance(game.model, Cluster)
-    leaving_out = INSIDE if cluster else frozenset[str]()
+    excluded = INSIDE if cluster else frozenset[str]()
     arrivals: dict[str, dict[str, Any]] = {}
     cards: dict[str, list[dict[str, Any]]] = {}
     others: list[dict[str, Any]] = []
     moves = False
-    for choice in game.choices(state, leaving_out):
+    for choice in game.choices(state, excluded):
         moves = moves or (choice.changes and not choice.bound)
         step = _step(choice)
         if cluster and choice.taken[0] in (ARRIVAL, AGAIN):
@@ -52,7 +56,7 @@ def placed(game: Game, moments: Sequence[Moment]) -> dict[str, Any]:
 
 
 def _step(choice: Choice) -> dict[str, Any]:
-    """A step as the page offers it."""
+    """Convert a step to JSON for its button."""
     sender = None if choice.event.sender is None else show(choice.event.sender)
     return {
         "do": [choice.taken[0], dict(choice.taken[1])],
@@ -67,20 +71,20 @@ def _step(choice: Choice) -> dict[str, Any]:
 def _messages(
     game: Game, moments: Sequence[Moment], arrivals: dict[str, dict[str, Any]]
 ) -> list[dict[str, Any]]:
-    """The messages under way, with what can become of each."""
+    """Return the messages in flight, each with the steps that deliver, duplicate or lose it."""
     actions = {action.name: action for action in game.system.declaration.actions}
     if ARRIVAL not in actions:
         return []
     kind = actions[ARRIVAL].parameters[0].type
     down = moments[-1].state.down
-    found = []
+    entries = []
     for sent in messages(moments):
         packet = encode(sent.packet, kind)
         steps = arrivals.get(json.dumps(packet), {})
-        waits = (
+        blocked = (
             f"{show(sent.packet.to)} is down" if sent.packet.to in down else "an earlier message comes first"
         )
-        found.append(
+        entries.append(
             {
                 "from": show(sent.packet.sender),
                 "to": show(sent.packet.to),
@@ -91,28 +95,28 @@ def _messages(
                 "packet": packet,
                 "deliver": steps.get("deliver"),
                 "again": steps.get("again"),
-                "waits": "" if steps else waits,
+                "waits": "" if steps else blocked,
                 "lossy": "network_loses" in actions,
             }
         )
-    return found
+    return entries
 
 
 MAX_ARGUMENTS = 40
-"""So many arguments of one action are tried."""
+"""Maximum number of argument tuples tried per action when listing disabled steps."""
 
 
 CLUSTER_GUARDS = {
     "timer_fires": "this timer is not set",
-    "client_requests": "the node takes no such request now",
+    "client_requests": "the node does not accept this request now",
     "node_crashes": "the node is down already",
     "node_restarts": "the node is not down",
 }
-"""The guards of a cluster, whose source says little to a reader of the protocol."""
+"""Descriptions of the guards of `Cluster`, whose source code would mean little to someone reading a protocol."""
 
 
 def _known(game: Game, action: Action) -> str | None:
-    """What a guard of `Cluster` means; None for one that a model has written itself."""
+    """Return the description of a built-in `Cluster` guard, or None if the model defines the action itself."""
     own = vars(Cluster).get(action.name)
     return (
         CLUSTER_GUARDS.get(action.name)
@@ -122,25 +126,25 @@ def _known(game: Game, action: Action) -> str | None:
 
 
 def forbidden(game: Game, state: State) -> list[dict[str, Any]]:
-    """For each reason, the steps that it forbids in a state."""
+    """Return the disabled steps of a state, grouped by reason."""
     declaration = game.system.declaration
     if game.is_out_of_bounds(state):
-        return [{"why": "this state lies beyond the bounds of its types", "steps": ["every step"]}]
+        return [{"why": "this state is outside the bounds of its types", "steps": ["every step"]}]
     if not game.system.inside(state):
-        doc = " ".join(each.doc or each.name for each in declaration.boundary)
-        return [{"why": f"this state lies beyond the boundary of the model: {doc}", "steps": ["every step"]}]
-    found: dict[str, list[str]] = {}
+        doc = " ".join(constraint.doc or constraint.name for constraint in declaration.boundary)
+        return [{"why": f"this state is outside the boundary of the model: {doc}", "steps": ["every step"]}]
+    by_reason: dict[str, list[str]] = {}
     for index, action in enumerate(declaration.actions):
         if isinstance(game.model, Cluster) and action.name in INSIDE:
             continue
         possible = list(islice(game.system.available(index, state), MAX_ARGUMENTS))
         if not possible and action.parameters:
-            found.setdefault("there is nothing for it to range over", []).append(action.name)
+            by_reason.setdefault("a parameter has no possible value", []).append(action.name)
         for arguments in possible:
             if game.system.apply(index, state, arguments) is None:
                 why = _known(game, action)
                 if why is None:
                     disabled = diagnose_disabled(declaration, action, state, arguments)
                     why = disabled.lines[0] if disabled.guard is None else format_guard(disabled.guard)
-                found.setdefault(why, []).append(game.system.describe(index, arguments))
-    return [{"why": why, "steps": steps} for why, steps in found.items()]
+                by_reason.setdefault(why, []).append(game.system.describe(index, arguments))
+    return [{"why": why, "steps": steps} for why, steps in by_reason.items()]

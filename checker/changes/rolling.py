@@ -1,4 +1,6 @@
-"""Clusters in which nodes of two versions run together, and an order of releases for which that is safe."""
+"""Checks clusters that mix nodes of two versions, and searches for a release order that makes a rolling
+upgrade safe.
+"""
 
 from __future__ import annotations
 
@@ -26,21 +28,23 @@ from checker.result.difference import Mixture, Release
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 MOST_METHODS = 5
-"""With more changed methods than this no order is looked for: there would be too many."""
+"""Maximum number of changed methods for which release orders are searched. The number of orders is exponential."""
 
 UNDERSTOOD = "every_event_is_handled"
-"""What is violated where a node of one version gets something from the other that it does not know."""
+"""The property that is reported as violated if a node cannot handle a message from the other version."""
 
 OTHER_TYPES = "state/wrong-type"
-"""The code of an error in a mixture where one version sends what the other one has no type for."""
+"""The error code raised if one version sends a value for which the other has no type."""
 
 Clusters = Callable[[Collection[Any]], Model[Any]]
-"""Gives the cluster in which these nodes are old."""
+"""A function that builds the cluster in which the given nodes run the old version."""
 
 
 @frozen
 class Rolling:
-    """Two versions of a protocol, the constants of the new one, and the properties that both keep alone."""
+    """A rolling upgrade: two versions of a protocol, the new model with its constants, and the properties
+    that each version satisfies on its own.
+    """
 
     old: type[Any]
     new: type[Any]
@@ -51,27 +55,31 @@ class Rolling:
 
     @property
     def nodes(self) -> list[Any]:
-        """All nodes of a cluster, in their order."""
+        """All nodes of the cluster, sorted."""
         return sorted(self.model.every(type_arguments(self.new, NodeProtocol)[N]), key=str)
 
     def mixture(self) -> Mixture:
-        """Whether clusters of both versions keep what each version keeps."""
+        """Check that mixed-version clusters satisfy the properties, both when mixed from the start and when
+        upgraded while running.
+        """
         joined = mixtures_of(self.old, self.new, self._constants(), self.nodes, self.same)
         clusters = self._apart(self.old, self.new, self.same) if joined is None else joined.of
-        found = self._searched(clusters)
-        if not _works(found):
-            return found
-        return self._upgraded(lambda: self._upgrades(self.old, self.new), found)
+        mixture = self._searched(clusters)
+        if not _works(mixture):
+            return mixture
+        return self._upgraded(lambda: self._upgrades(self.old, self.new), mixture)
 
     def coming(self, methods: Sequence[str]) -> Iterator[Model[Any]]:  # TEMPORARY
         """Yield nothing."""
         yield from ()
 
     def order(self, methods: Sequence[str], broken: PropertyResult) -> tuple[Release, ...]:
-        """Two releases, one after the other, each of which nodes can get one by one; empty where there is no such order.
+        """Split the changed methods into two releases that can each be rolled out node by node; return () if
+        no split is safe.
 
-        Between the two all nodes run the same version, which has some methods of the new one.  `broken` is what fails
-        without an order.  Most orders fail within as many steps, and are searched no further.
+        Between the releases, all nodes run the old version plus some methods of the new one. `broken` is the
+        violation of a direct upgrade. Most splits fail within as many steps, so a search to that depth
+        rejects them early.
         """
         if not 1 < len(methods) <= MOST_METHODS:
             return ()
@@ -79,20 +87,22 @@ class Rolling:
         depth = None if broken.trace is None else len(broken.trace.steps) + 1
         for first in _groups(methods):
             steps = [*self._steps(first, joined)]
-            if any(self._fails_soon(each, depth) for each in steps):
+            if any(self._fails_soon(clusters, depth) for clusters in steps):
                 continue
             if self._can_be_upgraded(first, steps):
                 return Release(first), Release(tuple(name for name in methods if name not in first))
         return ()
 
     def _fails_soon(self, clusters: Clusters, depth: int | None) -> bool:
-        """Whether a mixture with one old node violates a property within so many steps."""
+        """True if a cluster with one old node violates a property within `depth` steps."""
         return self._searched(clusters, self._groups_of_nodes()[:1], depth).refuted is not None
 
     def _can_be_upgraded(self, first: tuple[str, ...], steps: Sequence[Clusters]) -> bool:
-        """Whether nodes can get these methods, and then the others, before the cluster runs and while it does.
+        """True if it is safe to release the methods `first` and then the rest, before the cluster starts or
+        while it runs.
 
-        Such a run ends with all nodes upgraded, so these searches see the version between the two alone as well.
+        An upgrade ends with all nodes on the same version, so these searches also cover the intermediate
+        version on its own.
         """
         between = patched(self.old, self.new, first)
         releases = ((self.old, between), (between, self.new))
@@ -101,30 +111,32 @@ class Rolling:
         )
 
     def _is_safe(self, old: type[Any], new: type[Any], clusters: Clusters) -> bool:
-        """Whether these mixtures keep what each version keeps, and so does a cluster whose nodes are upgraded."""
+        """True if the properties hold in these mixed clusters, and in a cluster that is upgraded while it runs."""
         try:
             model = self._upgrades(old, new)
-            seen = self._among_upgrades(model, clusters)
+            covered = self._among_upgrades(model, clusters)
         except SpecError:
             return False
-        return (seen or _works(self._searched(clusters))) and _works(
+        return (covered or _works(self._searched(clusters))) and _works(
             self._upgraded(lambda: model, Mixture(()))
         )
 
     def _upgrades(self, old: type[Any], new: type[Any]) -> Model[Any]:
-        """The cluster whose nodes are upgraded during the run."""
-        made: Model[Any] = with_shared_constants(upgrading(old, new), self._constants())
-        return made
+        """Build the cluster whose nodes are upgraded while it runs."""
+        model: Model[Any] = with_shared_constants(upgrading(old, new), self._constants())
+        return model
 
     def _among_upgrades(self, model: Model[Any], clusters: Clusters) -> bool:
-        """Whether all that mixtures do is seen where nodes are upgraded during the run, since some are at its beginning."""
+        """True if the live-upgrade model can reach each mixed cluster's initial states, so that searching it
+        covers them all.
+        """
         return all(
             begins_like(model, [one for one in self.nodes if one not in old_nodes], clusters(old_nodes))
             for old_nodes in self._groups_of_nodes()
         )
 
     def _steps(self, first: tuple[str, ...], joined: Mixtures | None) -> Iterator[Clusters]:
-        """The clusters while the first release gets to the nodes, and those while the second does."""
+        """Yield the mixed clusters of the first rollout, and then those of the second."""
         if joined is not None:
             yield lambda old: joined.of(old, (), first)
             yield lambda old: joined.of(old, first, joined.methods)
@@ -134,26 +146,28 @@ class Rolling:
         yield self._apart(between, self.new, SameCode())
 
     def _apart(self, old: type[Any], new: type[Any], same: SameCode) -> Clusters:
-        """Clusters each of which is a model of its own for the compiler."""
+        """Return a builder of mixed clusters that are compiled separately."""
         cls = mixed(old, new, same)
         return lambda old: with_shared_constants(cls, self._constants(), **{OLD_NODES: frozenset(old)})
 
     def _constants(self) -> Mapping[str, Any]:
         return constants_of(self.model)
 
-    def _upgraded(self, made: Callable[[], Model[Any]], found: Mixture) -> Mixture:
-        """What becomes of a cluster that begins with an old version, and whose nodes are upgraded while it runs."""
+    def _upgraded(self, build: Callable[[], Model[Any]], mixture: Mixture) -> Mixture:
+        """Check a cluster that starts on the old version and is upgraded while it runs. If it passes, return
+        `mixture`.
+        """
         try:
-            result = self._check(made())
+            result = self._check(build())
         except SpecError as error:
             if error.problem.code == "protocol/bad-step":
                 return Mixture(tuple(self.nodes), _not_understood(error), upgraded=True)
-            return attrs.evolve(found, stopped=f"no node was upgraded during a run: {error.problem.what}")
+            return attrs.evolve(mixture, stopped=f"no node was upgraded during a run: {error.problem.what}")
         if result.violated:
             return Mixture(tuple(self.nodes), result.violated[0], upgraded=True)
         if result.stopped:
-            return attrs.evolve(found, stopped=f"{result.stopped} while nodes were upgraded during a run")
-        return found
+            return attrs.evolve(mixture, stopped=f"{result.stopped} while nodes were upgraded during a run")
+        return mixture
 
     def _check(self, model: Model[Any], depth: int | None = None) -> Result:
         return self.searching.check(
@@ -161,9 +175,9 @@ class Rolling:
         )
 
     def _groups_of_nodes(self) -> list[tuple[Any, ...]]:
-        """The nodes that are old in one mixture after another: one, then two, and so on.
+        """Return the sets of old nodes to try, smallest first.
 
-        Which nodes these are does not matter where the protocol cannot tell one node from another.
+        If the protocol is symmetric in its nodes, one set of each size is enough.
         """
         nodes = self.nodes
         numbers = range(1, len(nodes))
@@ -174,7 +188,9 @@ class Rolling:
     def _searched(
         self, clusters: Clusters, groups: Sequence[tuple[Any, ...]] = (), depth: int | None = None
     ) -> Mixture:
-        """Search all mixtures, or those with these old nodes, until one violates a property; with `depth`, no further."""
+        """Check each mixed cluster, or only those in `groups`, until one violates a property. `depth` limits
+        each search.
+        """
         for old_nodes in groups or self._groups_of_nodes():
             try:
                 result = self._check(clusters(old_nodes), depth)
@@ -194,7 +210,7 @@ class Rolling:
 
 
 def _groups(methods: Sequence[str]) -> Iterator[tuple[str, ...]]:
-    """What may come first: single methods, then more of them."""
+    """Yield the candidates for the first release, smallest first."""
     for size in range(1, len(methods)):
         yield from combinations(methods, size)
 
@@ -204,14 +220,14 @@ def _works(mixture: Mixture) -> bool:
 
 
 def _not_understood(error: SpecError) -> PropertyResult:
-    said = error.problem
-    why = (said.what, *said.notes)
+    problem = error.problem
+    why = (problem.what, *problem.notes)
     doc = "A node of either version handles what the other one sends."
     return PropertyResult(UNDERSTOOD, "always", doc, Verdict(Evidence.VIOLATED), "a handler fails", why)
 
 
 def symmetric(model: Model[Any], sort: type[Any]) -> bool:
-    """Whether a model cannot tell the members of a sort from each other."""
+    """True if the model treats all members of a sort alike."""
     declared = declare(model)
     group, _ = group_of(declared, {})
     known = () if group is None else (one.cls for one in group.sorts)

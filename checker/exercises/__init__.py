@@ -1,1 +1,1 @@
-"""Questions about protocols for students, and the judge of their answers."""
+"""Exercises on protocols for students, and the grading of their answers."""

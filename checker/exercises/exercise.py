@@ -1,20 +1,20 @@
-"""An exercise: a question about a run of a spec, and what counts as an answer.
+"""Reads exercise files. An exercise is a question about a spec, with the data needed to grade an answer.
 
-    kind = "predict"
-    lecture = "commitment"
-    title = "What the manager has heard"
-    question = "Which resource managers has the transaction manager heard from after the next step?"
-    spec = "two-phase-commit"
-    constants = { rms = "2" }
-    steps = ["rm_prepares(rm1)"]
-    next = "tm_receives_prepared(rm1)"
-    asks = "heard"
-    hints = ["A message is in `sent` before anybody has read it."]
-    solution = "{rm1}"
-    wrong = [["{}", "something else"]]
+  kind = "predict"
+  lecture = "commitment"
+  title = "What the manager has heard"
+  question = "Which resource managers has the transaction manager heard from after the next step?"
+  spec = "two-phase-commit"
+  constants = { rms = "2" }
+  steps = ["rm_prepares(rm1)"]
+  next = "tm_receives_prepared(rm1)"
+  asks = "heard"
+  hints = ["A message is in `sent` before anybody has read it."]
+  solution = "{rm1}"
+  wrong = [["{}", "something else"]]
 
-Steps are written as a counterexample prints them.  A teacher may write such a file; those of the course are in `specs/exercises`.
-The rule it keeps: a file that is not understood whole is refused, with the key.
+Steps are written as a counterexample prints them. Teachers can write their own files; the course's are in
+`specs/exercises`. A file with an unknown or malformed key is rejected, and the error names the key.
 """
 
 from __future__ import annotations
@@ -31,11 +31,12 @@ from checker.lang.errors import CallError, Location, suggestion
 from checker.library.finding import SPECS
 
 COURSE = SPECS / "exercises"
-"""The exercises of the course."""
+"""The folder with the course's exercises."""
 
 Kind = Literal["predict", "reach", "too late", "mend", "rests on"]
-"""Say what a state holds after a step; lead a run to a state; find the step that could not be mended; write a method; name
-assumptions."""
+"""The types of exercise: predict a value, reach a state, find the decisive step, fix a method, name the
+assumptions that a property needs.
+"""
 
 NEEDED: Mapping[str, tuple[str, ...]] = {
     "predict": ("next", "asks"),
@@ -44,17 +45,17 @@ NEEDED: Mapping[str, tuple[str, ...]] = {
     "mend": ("methods", "start"),
     "rests on": ("goal",),
 }
-"""Keys that a kind has beside those that all have."""
+"""The additional keys that each type of exercise requires."""
 
 
 @frozen
 class Exercise:
-    """A question, and what its judge needs.
+    """A question, and the data needed to grade answers to it.
 
-    `goal` is a property that is violated, or reached, by the run of an answer; `methods`
-    are those that an answer may write, `start` is the file that a student begins with, and
-    `allows` is a run that the mended protocol must still take.  `wrong` holds wrong answers, each with a
-    part of what is said to them: tests try them, as they try the `solution`.
+    `goal` is the property that an answer's trace must violate or reach. `methods` are the methods that an
+    answer may override, `start` is the starter file, and `allows` is a trace that the fixed protocol must
+    still allow. `wrong` lists wrong answers, each with a fragment of the expected feedback; tests try them
+    along with the `solution`.
     """
 
     id: str
@@ -80,12 +81,12 @@ class Exercise:
 
     @property
     def name(self) -> str:
-        """What a command line calls the exercise: its name in the course, or its file."""
+        """The exercise's name on the command line: its id in the course, or its path."""
         return self.id if self.file.parent == COURSE else str(self.file)
 
     @property
     def assignments(self) -> list[str]:
-        """The constants as a command line has them."""
+        """The constants as NAME=VALUE."""
         return [f"{name}={value}" for name, value in self.constants.items()]
 
 
@@ -93,14 +94,14 @@ KEYS = frozenset(attribute.name for attribute in fields(Exercise)) - {"id", "fil
 TYPES: Mapping[str, type[Any]] = {
     "constants": dict, "place": int, "steps": list, "hints": list, "wrong": list, "methods": list, "allows": list
 }  # fmt: skip
-"""Of the keys that hold no text."""
+"""The types of the keys whose values are not strings."""
 
 LECTURES = ("consensus", "commitment")
 """The lectures of the course, in their order."""
 
 
 def read_exercise(file: Path) -> Exercise:
-    """The exercise in a file; CallError where the file holds none."""
+    """Read an exercise file; raise CallError if it is malformed."""
     text = read_text(
         str(file), "exercise/no-file", "`quorate exercise` lists those of the course.", limit=MAX_BYTES
     )
@@ -115,54 +116,54 @@ def read_exercise(file: Path) -> Exercise:
         if name not in data:
             raise malformed(file, f"it has no `{name}`", f"An exercise of the kind “{kind}” needs one.")
     for name, value in data.items():
-        wanted = TYPES.get(name, str)
+        expected = TYPES.get(name, str)
         if name not in KEYS:
-            raise malformed(file, f"`{name}` means nothing there", suggestion(name, KEYS))
-        if not isinstance(value, wanted):
-            raise malformed(file, f"`{name}` is {value!r}", f"A {wanted.__name__} is expected.")
-    given = {
+            raise malformed(file, f"`{name}` is not a known key", suggestion(name, KEYS))
+        if not isinstance(value, expected):
+            raise malformed(file, f"`{name}` is {value!r}", f"A {expected.__name__} is expected.")
+    values = {
         **data,
         "wrong": tuple(_pair(file, each) for each in data.get("wrong", ())),
         "constants": {name: str(value) for name, value in data.get("constants", {}).items()},
         **{name: tuple(map(str, data.get(name, ()))) for name in ("steps", "hints", "methods", "allows")},
     }
-    if (file.parent / given["spec"]).is_file():
-        given["spec"] = str(file.parent / given["spec"])  # a spec of one's own lies beside the exercise
-    return Exercise(id=file.stem, file=file, **cast(Any, given))
+    if (file.parent / values["spec"]).is_file():
+        values["spec"] = str(file.parent / values["spec"])  # a teacher's own spec is next to the exercise
+    return Exercise(id=file.stem, file=file, **cast(Any, values))
 
 
 def _pair(file: Path, data: Any) -> tuple[str, str]:
     match data:
-        case [str(answer), str(said)]:
-            return answer, said
+        case [str(answer), str(feedback)]:
+            return answer, feedback
     raise malformed(
-        file, f"`wrong` has {data!r}", 'Write pairs: ["an answer", "a part of what is said to it"].'
+        file, f"`wrong` has {data!r}", 'Write pairs: ["an answer", "a fragment of the expected feedback"].'
     )
 
 
 def course() -> Iterator[Exercise]:
-    """The exercises of the course, lecture by lecture."""
-    found = map(read_exercise, COURSE.glob("*.toml"))
-    yield from sorted(found, key=lambda exercise: (LECTURES.index(exercise.lecture), exercise.place))
+    """Yield the course's exercises in teaching order."""
+    exercises = map(read_exercise, COURSE.glob("*.toml"))
+    yield from sorted(exercises, key=lambda exercise: (LECTURES.index(exercise.lecture), exercise.place))
 
 
 def find_exercise(name: str) -> Exercise:
-    """The exercise that a name of the course, or the path of a file, means."""
+    """Load an exercise by its id in the course or by its path."""
     if name.endswith(".toml"):
         return read_exercise(Path(name))
-    known = {file.stem: file for file in COURSE.glob("*.toml")}
-    if name not in known:
+    files = {file.stem: file for file in COURSE.glob("*.toml")}
+    if name not in files:
         raise CallError(
-            "exercise/unknown", f"there is no exercise `{name}`", instead=suggestion(name, sorted(known))
+            "exercise/unknown", f"there is no exercise `{name}`", instead=suggestion(name, sorted(files))
         )
-    return read_exercise(known[name])
+    return read_exercise(files[name])
 
 
 def malformed(file: Path, what: str, instead: str = "") -> CallError:
-    """The error for a file that cannot be an exercise."""
+    """Build the error for a malformed exercise file."""
     return CallError(
         "exercise/malformed",
-        f"`{file.name}` holds no exercise: {what}",
+        f"`{file.name}` is not a valid exercise: {what}",
         why="An exercise is a file in TOML; docs/course/README.md has an example.",
         instead=instead or "Compare it with the example.",
         at=Location(str(file), 1),

@@ -1,6 +1,6 @@
-"""The judge of exercises on the static site, where Python runs in the browser.
+"""Grades exercises on the static site, where Python runs in the browser.
 
-A program that answers an exercise comes from the text field of the page, as in the editor; no address holds one.
+Source code in an answer comes only from the page's text field, never from a URL.
 """
 
 from __future__ import annotations
@@ -18,7 +18,9 @@ from checker.exercises.runs import game_of
 
 
 def answer(name: str, text: str) -> str:
-    """The judgement on an answer as JSON, or an error; the answer to "mend" is the program itself."""
+    """Grade an answer, and return the grade or an error as JSON text. For a "mend" exercise, `text` is the
+    source code.
+    """
     return as_json(lambda: _judged(find_exercise(name), text))
 
 
@@ -31,9 +33,9 @@ def _judged(exercise: Exercise, text: str) -> dict[str, Any]:
         return _told(exercise, judge(exercise, str(file)))
 
 
-def _told(exercise: Exercise, judgement: Judgement) -> dict[str, Any]:
-    """A judgement for the page; a run that refutes a program comes as a link."""
+def _told(exercise: Exercise, grade: Judgement) -> dict[str, Any]:
+    """Convert a grade to JSON for the page. A counterexample to a student's fix becomes a link."""
     run = ""
-    if exercise.kind == "mend" and judgement.run is not None:
-        run = written(Run(steps_of_trace(game_of(exercise), judgement.run), exercise.constants))
-    return {"right": judgement.right, "said": judgement.said, "run": run}
+    if exercise.kind == "mend" and grade.run is not None:
+        run = written(Run(steps_of_trace(game_of(exercise), grade.run), exercise.constants))
+    return {"right": grade.right, "said": grade.said, "run": run}

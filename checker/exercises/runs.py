@@ -1,4 +1,4 @@
-"""Runs of exercises and answers: steps as a counterexample prints them, saved traces, and links of the explorer."""
+"""Builds the traces of exercises and answers from typed steps, saved trace files and explorer links."""
 
 from __future__ import annotations
 
@@ -23,19 +23,21 @@ from checker.result.why.refused import StepRefused
 from checker.traces.recorded import Recorded, parse, read_trace
 
 STEP = re.compile(r"\s*+(?:\d++\s++)?([a-z_]\w*+\(.*\)|\w++: .+)\s*+", re.IGNORECASE)
-"""A line that names a step, as a counterexample does, "3  rm_prepares(rm1)", or as the page does: "n1: election timeout"."""
+"""Matches a step as a counterexample prints it, "3  rm_prepares(rm1)", or as the explorer labels it, "n1:
+election timeout".
+"""
 
 MOST_NAMED = 6
 
 
 def game_of(exercise: Exercise) -> Game:
-    """The model of an exercise, with the constants of its saved trace."""
+    """Return a simulator for the exercise's model, with the constants of its saved trace."""
     constants = recorded_in(exercise).constants if exercise.trace else {}
     return Game(instantiate_recorded(find(exercise.spec), constants, exercise.assignments))
 
 
 def recorded_in(exercise: Exercise) -> Recorded:
-    """The trace that an exercise names, beside its own file."""
+    """Read the exercise's saved trace, whose path is relative to the exercise file."""
     file = exercise.file.parent / exercise.trace
     return read_trace(
         parse(read_text(str(file), "exercise/malformed", "`trace` names a file beside the exercise."))
@@ -43,7 +45,9 @@ def recorded_in(exercise: Exercise) -> Recorded:
 
 
 def given_run(exercise: Exercise, game: Game) -> tuple[Moment, ...]:
-    """The states of the run that an exercise begins with: of its steps, its saved trace, or the shortest to its goal."""
+    """Return the states of the exercise's trace: its saved trace, its listed steps, or the shortest trace to
+    its goal.
+    """
     if exercise.trace:
         steps = steps_of_file(game, recorded_in(exercise))
     elif exercise.goal and not exercise.steps:
@@ -54,7 +58,7 @@ def given_run(exercise: Exercise, game: Game) -> tuple[Moment, ...]:
 
 
 def shown_run(exercise: Exercise) -> Trace | None:
-    """The run that a student sees; None where the run is the answer, or there is none."""
+    """Return the trace shown with the question, or None if the exercise has none or the trace is the answer."""
     if exercise.kind in ("reach", "mend", "rests on"):
         return None
     game = game_of(exercise)
@@ -62,39 +66,43 @@ def shown_run(exercise: Exercise) -> Trace | None:
 
 
 def typed(game: Game, texts: Iterable[str], after: Sequence[Moment] = ()) -> tuple[Taken, ...]:
-    """The steps that are written one after the other, from the first initial state; CallError at one that is impossible.
+    """Parse and take typed steps, starting in the first initial state; raise CallError for an impossible step.
 
-    With `after`, the steps go on from the end of that run, and its own steps come first.
+    With `after`, the steps continue that trace, and the result starts with its steps.
     """
     moments = list(after or game.follow(()).moments)
     for number, text in enumerate(texts, start=1):
         wanted = _letters(text)
-        texts_here = _named(game, moments[-1].state)
-        found = next((taken for said, taken in texts_here.items() if _letters(said) == wanted), None)
-        if found is None:
+        enabled = _named(game, moments[-1].state)
+        step = next((taken for label, taken in enabled.items() if _letters(label) == wanted), None)
+        if step is None:
             raise CallError(
                 "exercise/no-step",
                 f"step {number}, `{text}`, is not possible there",
-                why="Possible are " + ", ".join(f"`{said}`" for said in islice(texts_here, MOST_NAMED)) + ".",
-                instead=f"Look at the step once more: {nearest(text, texts_here)}",
+                why="The enabled steps include "
+                + ", ".join(f"`{label}`" for label in islice(enabled, MOST_NAMED))
+                + ".",
+                instead=f"Check the step: {nearest(text, enabled)}",
             )
         try:
-            moments.append(game.after(moments[-1], found))
+            moments.append(game.after(moments[-1], step))
         except StepRefused as error:
             raise _ends(Parted(number, error.what, error.why)) from error
     return tuple(moment.taken for moment in moments)
 
 
 def _named(game: Game, state: State) -> dict[str, Taken]:
-    """The steps out of a state, by what counterexamples call them, and by what pages call them."""
-    found: dict[str, Taken] = {}
+    """Return the enabled steps of a state, keyed both by their text in counterexamples and by their label in
+    the explorer.
+    """
+    steps: dict[str, Taken] = {}
     actions = game.system.declaration.actions
     for index, arguments, _ in game.system.successors(state):
-        found.setdefault(game.system.describe(index, arguments), taken_by(actions[index], arguments))
+        steps.setdefault(game.system.describe(index, arguments), taken_by(actions[index], arguments))
     for choice in game.choices(state):
         if choice.event.at is not None:
-            found.setdefault(f"{show(choice.event.at)}: {choice.event.label}", choice.taken)
-    return found
+            steps.setdefault(f"{show(choice.event.at)}: {choice.event.label}", choice.taken)
+    return steps
 
 
 def _letters(text: str) -> str:
@@ -102,7 +110,7 @@ def _letters(text: str) -> str:
 
 
 def answered_run(game: Game, answer: str) -> tuple[Moment, ...]:
-    """The run of an answer: a link of the explorer, or a file with a saved trace or with a step on each line."""
+    """Return the trace of an answer, which is an explorer link, a saved trace, or a file with one step per line."""
     link = re.search(r"(?:^|#|&)run=([\w-]+)", answer)
     if link is not None:
         return whole(game.follow(read(link[1]).steps)).moments
@@ -125,18 +133,18 @@ def answered_run(game: Game, answer: str) -> tuple[Moment, ...]:
                 instead="Save the trace again.",
             ) from error
         return whole(game.follow(steps_of_file(game, read_trace(data)))).moments
-    found = [step[1] for step in map(STEP.fullmatch, text.splitlines()) if step]
-    if not found:
+    steps = [step[1] for step in map(STEP.fullmatch, text.splitlines()) if step]
+    if not steps:
         raise CallError(
             "exercise/no-run",
             f"the file `{answer}` names no step",
             instead="Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`.",
         )
-    return whole(game.follow(typed(game, found))).moments
+    return whole(game.follow(typed(game, steps))).moments
 
 
 def whole(played: Played) -> Played:
-    """A run to its end; CallError where a step is impossible."""
+    """Return the execution; raise CallError if it stopped at an impossible step."""
     if played.parted is not None:
         raise _ends(played.parted)
     return played
@@ -145,7 +153,7 @@ def whole(played: Played) -> Played:
 def _ends(parted: Parted) -> CallError:
     return CallError(
         "exercise/no-step",
-        f"the run ends before step {parted.step}: the model cannot {parted.what}",
+        f"the trace ends before step {parted.step}: the model cannot {parted.what}",
         why="; ".join(parted.why) + ".",
         instead="Take another step there.",
     )

@@ -1,4 +1,4 @@
-"""Exercises and judgements as a student reads them in a terminal."""
+"""Formats exercises and grades for the terminal."""
 
 from __future__ import annotations
 
@@ -14,30 +14,30 @@ from checker.report.trace import Line, line, wrapped
 from checker.result.trace import Trace
 
 ANSWERS: Mapping[Kind, str] = {
-    "predict": "a value, as the run shows values",
+    "predict": "a value, written as in the trace",
     "reach": "a link of `quorate explore {spec}`, or a file with a step on each line",
     "too late": "the number of a step",
-    "mend": "a file that `quorate exercise {id} --start FILE` begins",
+    "mend": "your edit of the file that `quorate exercise {id} --start FILE` writes",
     "rests on": "numbers of `quorate assumptions {spec}`, as in '1 3'",
 }
-"""What an answer is, by kind."""
+"""The expected form of an answer, by type of exercise."""
 
 
 def list_text(exercises: Iterable[Exercise], width: int = WIDTH, colour: bool = False) -> str:
-    """The exercises, lecture by lecture."""
+    """Format the list of exercises, grouped by lecture."""
     lines: list[Line] = []
-    for lecture, found in groupby(exercises, key=lambda exercise: exercise.lecture):
+    for lecture, group in groupby(exercises, key=lambda exercise: exercise.lecture):
         lines += [line(), line(lecture, "bold")]
-        for exercise in found:
+        for exercise in group:
             lines += wrapped(f"{exercise.id:24}{exercise.title}", width, 2, hang=24)
-    end = "`quorate exercise NAME` shows an exercise, and `quorate exercise NAME ANSWER` judges an answer."
+    end = "`quorate exercise NAME` shows an exercise, and `quorate exercise NAME ANSWER` grades an answer."
     return render_lines([*lines[1:], line(), *wrapped(end, width)], width=width, colour=colour)
 
 
 def exercise_text(
     exercise: Exercise, *, hint: bool, solution: bool, width: int = WIDTH, colour: bool = False
 ) -> str:
-    """The question with its run, and how to answer."""
+    """Format a question with its trace and the instructions for answering."""
     lines = [line(exercise.title, "bold"), line(), *wrapped(exercise.question, width)]
     run = shown_run(exercise)
     above = render_lines(lines, width=width, colour=colour)
@@ -53,16 +53,16 @@ def exercise_text(
     return above + render_lines(below, width=width, colour=colour)
 
 
-def judgement_text(judgement: Judgement, width: int = WIDTH, colour: bool = False) -> str:
-    """Whether an answer is right, and the run that shows it."""
-    head, style = ("right", "green") if judgement.right else ("not yet", "red")
-    lines = [line(head, style), *wrapped(f"{judgement.said}.", width)]
+def judgement_text(grade: Judgement, width: int = WIDTH, colour: bool = False) -> str:
+    """Format a grade with its feedback and trace."""
+    head, style = ("right", "green") if grade.right else ("not yet", "red")
+    lines = [line(head, style), *wrapped(f"{grade.said}.", width)]
     text = render_lines(lines, width=width, colour=colour)
-    if judgement.run is None:
+    if grade.run is None:
         return text
-    return text + "\n" + run_text(judgement.run, width, colour)
+    return text + "\n" + run_text(grade.run, width, colour)
 
 
 def run_text(run: Trace, width: int, colour: bool) -> str:
-    """The steps of a run, with what its nodes are after each."""
+    """Format the steps of a trace, with the state of the nodes after each."""
     return render_lines(trace_lines(run, width, brief=True), width=width, colour=colour)

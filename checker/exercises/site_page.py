@@ -1,6 +1,6 @@
-"""The exercises on the static site: a page that lists them, and what a reader is asked beside the explorer.
+"""Writes the static site's exercise list, and the data for showing each exercise next to the explorer.
 
-Solutions are on neither.
+Neither contains the solutions.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ TITLES = {"consensus": "Consensus", "commitment": "Commitment"}
 
 
 def files_of_course() -> dict[str, str]:
-    """The files of the site that the exercises need, by name."""
+    """Return the site's files for the exercises, by name."""
     exercises = list(course())
     data = {exercise.id: asked_of(exercise) for exercise in exercises}
     return {
@@ -29,7 +29,7 @@ def files_of_course() -> dict[str, str]:
 
 
 def asked_of(exercise: Exercise) -> dict[str, Any]:
-    """An exercise as the page shows it, without its solution."""
+    """Convert an exercise to JSON for the page, without its solution."""
     run = "" if exercise.kind in ("reach", "mend", "rests on") else _link(exercise)
     return {
         "kind": exercise.kind,
@@ -45,22 +45,22 @@ def asked_of(exercise: Exercise) -> dict[str, Any]:
 
 
 def _link(exercise: Exercise) -> str:
-    """The run that a question is about."""
+    """Encode the exercise's trace as a link."""
     moments = given_run(exercise, game_of(exercise))
     return written(Run(tuple(moment.taken for moment in moments), exercise.constants))
 
 
 def _list(exercises: list[Exercise], data: dict[str, Any]) -> str:
     parts = []
-    for lecture, found in groupby(exercises, key=lambda exercise: exercise.lecture):
+    for lecture, group in groupby(exercises, key=lambda exercise: exercise.lecture):
         items = "".join(
-            f'<li class="spec"><h3><a href="{escape(_address(one, data[one.id]))}">{escape(one.title)}</a></h3>\n'
-            f"<p>{escape(data[one.id]['question'])}</p></li>\n"
-            for one in found
+            f'<li class="spec"><h3><a href="{escape(_address(exercise_item, data[exercise_item.id]))}">{escape(exercise_item.title)}</a></h3>\n'
+            f"<p>{escape(data[exercise_item.id]['question'])}</p></li>\n"
+            for exercise_item in group
         )
         title = escape(TITLES.get(lecture, lecture))
         parts.append(f'<section class="family">\n<h2>{title}</h2>\n<ul>\n{items}</ul>\n</section>\n')
-    about = "Answer beside the explorer. The checker judges each answer, so a solution that nobody thought of counts too."
+    about = "Each exercise opens next to the explorer. The model checker grades your answer, so any correct solution counts."
     body = f'<p class="home"><a href="index.html">All protocols</a></p>\n<header>\n<h1>Exercises</h1>\n<p>{about}</p>\n</header>\n'
     return html_page("Quorate: exercises", f"{body}<main>\n{''.join(parts)}</main>\n")
 

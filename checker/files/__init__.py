@@ -1,1 +1,1 @@
-"""Reads files as people have them: encodings, containers, JSON as its standard has it."""
+"""Reads input files within fixed limits: text encodings, archives, strict JSON, JSON logs and TOML."""

@@ -50,7 +50,9 @@ class ExactFloat(float):
 
 
 def parse_decimal(text: str) -> float:
-    """A plain float if that prints as the same number, else an ExactFloat; OverLimit if the number is too long."""
+    """Return a plain float if it prints as the same number, and otherwise an ExactFloat. Raise OverLimit if
+    the number is too long.
+    """
     value = float(text)
     is_safe = abs(value) <= _MAX_SAFE
     if is_safe and repr(value) == text:

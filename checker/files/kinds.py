@@ -1,6 +1,6 @@
-"""Describes a file of an unexpected format, for an error message.
+"""Guesses the format of an unexpected file, for use in error messages.
 
-The rule it keeps: it describes and never decides, so nothing is read otherwise for what stands here.
+Invariant: the guess only affects messages. It never changes how a file is parsed.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ POINTER = "a pointer of Git LFS, in place of the file"
 YAML = "YAML"
 PAIRS = "lines of `name=value`"
 JEPSEN_LOG = "a log of Jepsen"
-"""Kinds for which a reader may have advice of its own."""
+"""Formats for which a caller may give specific advice."""
 
 _TEXTS: Sequence[tuple[str, str]] = (
     (r"\s*\Z", "an empty file"),
@@ -44,7 +44,7 @@ _SHOWN = 40
 
 
 def kind_of_text(text: str) -> str:
-    """What a text looks like that is no JSON."""
+    """Describe the apparent format of a text that is not JSON."""
     start = text[:5000]
     for pattern, kind in _TEXTS:
         if re.match(pattern, start, re.IGNORECASE | re.MULTILINE | re.DOTALL):
@@ -67,14 +67,14 @@ _SCHEMAS = {
 
 
 def kind_of_data(data: Any) -> str:
-    """What the data of a JSON text look like."""
+    """Describe the apparent format of decoded JSON."""
     if isinstance(data, list):
         return "a JSON array"
     if not isinstance(data, dict):
         return "a single value"
-    named = str(data.get("schema", data.get("format", "")))
+    schema = str(data.get("schema", data.get("format", "")))
     for start, kind in _SCHEMAS.items():
-        if named.startswith(start):
+        if schema.startswith(start):
             return kind
     if isinstance(data.get("states"), list) and "vars" in data:
         return "a trace in ITF"

@@ -1,17 +1,19 @@
-"""The limits on input files.  Below them, reading takes time and memory in proportion to the size of the file."""
+"""The limits on input files. Within them, reading takes time and memory proportional to the size of the file."""
 
 from __future__ import annotations
 
 from typing import Any
 
 MAX_LINE = 64 << 20
-"""Characters in one line."""
+"""Maximum number of characters in a line."""
 
 MAX_DEPTH = 100
-"""Levels of nesting.  Code that works on the values may then recurse."""
+"""Maximum nesting depth, so that code can safely recurse over decoded values."""
 
 MAX_DIGITS = 4000
-"""Decimal digits of an integer.  Python converts at most 4,300, and sums of such integers have to be printed too."""
+"""Maximum number of digits in an integer. Python converts at most 4,300, and sums of such integers must be
+printable too.
+"""
 
 _TOO_LARGE: int = 10**MAX_DIGITS
 

@@ -1,6 +1,6 @@
 """Finds objects that a logger nested in another object or in a string, and the `jq` command that extracts them.
 
-The rule it keeps: nothing is taken out unasked.  It does not know what the objects are about.
+The result is only used for advice: nested objects are never extracted automatically.
 """
 
 from __future__ import annotations
@@ -12,10 +12,11 @@ from checker.files.strict_json import DECODER
 
 
 def unwrapped(name: str, data: Any, file: str) -> tuple[Any, str]:
-    """What stands under a name of each object of a file, read once more if it is the text of an object; and how `jq` takes it out.
+    """Return `data`, decoded if it is a string that contains an object, and the `jq` command that extracts
+    field `name` from `file`.
 
     Raises:
-        ValueError: for a text that begins like an object, and is no JSON.
+        ValueError: if the string starts like an object but is not JSON.
     """
     option = "-c"
     if isinstance(data, str) and data.lstrip().startswith("{"):

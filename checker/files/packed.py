@@ -1,6 +1,6 @@
-"""Files inside files: what is compressed, or lies alone in an archive, is taken out; what is no text is called by its name.
+"""Unpacks compressed files and single-file archives, and recognises common binary formats.
 
-The rule it keeps: an archive with several files is not chosen from.  It does not know what the files are about.
+Invariant: an archive with several files is rejected, because picking one would be a guess.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _KINDS = (
     (b"GIF8", "a picture"),
     (b"\x7fELF", "a program"),
 )
-"""How files begin that are no text, and what to say of them."""
+"""The magic numbers of binary formats, each with a description for error messages."""
 
 _OFFICE = {
     "xl/workbook.xml": "an Excel workbook. Save the sheet as CSV",
@@ -45,26 +45,30 @@ _OFFICE = {
     "META-INF/manifest.xml": "an OpenDocument file. Save a sheet as CSV, a text as plain text",
 }
 _DEEPEST = 4
-"""Layers of packing: a compressed archive has two."""
+"""Maximum number of layers of compression and archiving. A compressed archive has two."""
 
 
 def kind_of(content: bytes) -> str | None:
-    """What a file is that is no text, with what to do about it; None if its first bytes do not tell."""
-    return next((words for mark, words in _KINDS if content.startswith(mark)), None)
+    """Describe a binary file by its magic number, with advice for the user; return None if the format is not
+    recognised.
+    """
+    return next((description for magic, description in _KINDS if content.startswith(magic)), None)
 
 
 def unpacked(content: bytes, limit: int) -> bytes:
-    """What is in a compressed file or in an archive of one file; anything else as it is.
+    """Return the content of a compressed file or a single-file archive. Any other content is returned unchanged.
 
-    Unpacking stops soon after `limit` bytes; the caller has to refuse a result that is longer.
+    Unpacking stops soon after `limit` bytes; the caller must reject a longer result.
 
     Raises:
-        ValueError, OSError, EOFError, lzma.LZMAError, zlib.error: if it cannot be taken out.
+        ValueError, OSError, EOFError, lzma.LZMAError, zlib.error: if the content cannot be unpacked.
     """
     for _ in range(_DEEPEST + 1):
         if len(content) > limit:
             return content
-        opener = next((each for mark, each in _COMPRESSED if content.startswith(mark)), None)
+        opener = next(
+            (decompressor for magic, decompressor in _COMPRESSED if content.startswith(magic)), None
+        )
         if opener is not None:
             with opener(BytesIO(content)) as inner:
                 content = _read(inner, limit)
@@ -105,26 +109,26 @@ def _zipped(content: bytes, limit: int) -> bytes:
 def _tarred(content: bytes, limit: int) -> bytes:
     try:
         with tarfile.open(fileobj=BytesIO(content), mode="r:") as archive:
-            inner = archive.extractfile(_only([each.name for each in archive if each.isfile()]))
+            inner = archive.extractfile(_only([member.name for member in archive if member.isfile()]))
             return b"" if inner is None else _read(inner, limit)
     except (tarfile.TarError, RecursionError, OverflowError) as error:
         raise ValueError(f"it is a tar archive that cannot be unpacked: {error}") from error
 
 
 def _only(names: list[str]) -> str:
-    """The one file of an archive, but for those that systems add unasked."""
-    real = [
+    """Return the name of the only file in an archive, ignoring folders, hidden files and macOS metadata."""
+    files = [
         name
         for name in names
         if not name.endswith("/")
         and not name.startswith("__MACOSX/")
         and not name.rpartition("/")[2].startswith(".")
     ]
-    if len(real) != 1:
-        shown = ", ".join(f"`{name}`" for name in real[:5]) + (", ..." if len(real) > 5 else "")
+    if len(files) != 1:
+        listing = ", ".join(f"`{name}`" for name in files[:5]) + (", ..." if len(files) > 5 else "")
         raise ValueError(
-            f"it is an archive of {len(real)} files: {shown}. Unpack it, and give one of them"
-            if real
+            f"it is an archive of {len(files)} files: {listing}. Unpack it, and give one of them"
+            if files
             else "it is an archive without any file"
         )
-    return real[0]
+    return files[0]

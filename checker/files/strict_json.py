@@ -1,6 +1,6 @@
-"""JSON as its standard has it: Python's own decoder also takes NaN, and the last of two values under one name.
+"""Decodes standard JSON. Python's own decoder also accepts NaN, and silently keeps the last of two duplicate keys.
 
-The rule it keeps: what could be read in two ways is refused, unless nobody needs it.  It does not know what the text is about.
+Invariant: ambiguous JSON is rejected, unless it occurs in a field that the caller does not read.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from checker.files.limits import MAX_DEPTH, MAX_DIGITS, TOO_DEEP, TOO_MANY_DIGIT
 
 
 class Unclear(ValueError):
-    """JSON that can be read in two ways, or that only some programs read."""
+    """JSON that is ambiguous or non-standard: a duplicate key, NaN or Infinity."""
 
 
 class NonFinite(Unclear):
@@ -32,7 +32,7 @@ class LimitedDecoder(json.JSONDecoder):
         super().__init__(parse_float=parse_float, **options)
 
     def raw_decode(self, s: str, idx: int = 0) -> tuple[Any, int]:
-        """The value that starts at an index, and where it ends."""
+        """Return the value that starts at `idx`, and the index after it."""
         try:
             value, end = super().raw_decode(s, idx)
         except (json.JSONDecodeError, Unclear, OverLimit):
@@ -47,11 +47,11 @@ class LimitedDecoder(json.JSONDecoder):
 
 
 def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    found = dict(pairs)
-    if len(found) != len(pairs):
-        twice = next(name for name, count in Counter(name for name, _ in pairs).items() if count > 1)
-        raise Unclear(f"it gives {json.dumps(twice)} twice")
-    return found
+    result = dict(pairs)
+    if len(result) != len(pairs):
+        duplicate = next(name for name, count in Counter(name for name, _ in pairs).items() if count > 1)
+        raise Unclear(f"it gives {json.dumps(duplicate)} twice")
+    return result
 
 
 def _no_number(text: str) -> Any:
@@ -59,56 +59,59 @@ def _no_number(text: str) -> Any:
 
 
 DECODER = LimitedDecoder(object_pairs_hook=_once, parse_constant=_no_number)
-"""Raises ValueError for text that is not JSON or exceeds a limit."""
+"""The strict decoder. It raises ValueError for text that is not JSON or exceeds a limit."""
 
 
-def decode_shape(text: str, place: int) -> tuple[Any, int]:
-    """The value at a place of a text, to look at its shape alone, and where it ends: what is unclear in it stays so."""
-    return _TOLERANT.raw_decode(text, place)
+def decode_shape(text: str, offset: int) -> tuple[Any, int]:
+    """Return the value at an offset, and the offset after it. Only its structure is reliable: ambiguous parts
+    become placeholders.
+    """
+    return _TOLERANT.raw_decode(text, offset)
 
 
-def decode_needed(text: str, place: int, needed: Callable[[str], bool]) -> tuple[Any, int]:
-    """The value at a place of a text, and where it ends.  Of an object, fields that are not needed become None if they are unclear.
+def decode_needed(text: str, offset: int, needed: Callable[[str], bool]) -> tuple[Any, int]:
+    """Return the value at an offset, and the offset after it. Ambiguous fields of an object become None
+    unless they are `needed`.
 
-    Loggers write NaN, and some write a name twice, into fields that are for people.
+    Loggers write NaN, and some write duplicate keys, in fields that are only meant for people.
 
     Raises:
-        ValueError: for text that is not JSON or exceeds a limit, or for a needed field that is unclear.
+        ValueError: if the text is not JSON or exceeds a limit, or if a needed field is ambiguous.
     """
     try:
-        return DECODER.raw_decode(text, place)
+        return DECODER.raw_decode(text, offset)
     except Unclear:
-        value, end = _TOLERANT.raw_decode(text, place)
+        value, end = _TOLERANT.raw_decode(text, offset)
         if not isinstance(value, dict):
             raise
-    for name, each in value.items():
-        if (found := _mark(each)) is not None:
+    for name, field in value.items():
+        if (placeholder := _mark(field)) is not None:
             if needed(name):
-                raise found.error
+                raise placeholder.error
             value[name] = None
     return value, end
 
 
 class _Mark:
-    """Stands where something is unclear."""
+    """A placeholder for an ambiguous value."""
 
     def __init__(self, error: Unclear) -> None:
         self.error = error
 
 
 def _marked_once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
-    found: dict[str, Any] = {}
+    result: dict[str, Any] = {}
     for name, value in pairs:
-        found[name] = _Mark(Unclear(f"it gives {json.dumps(name)} twice")) if name in found else value
-    return found
+        result[name] = _Mark(Unclear(f"it gives {json.dumps(name)} twice")) if name in result else value
+    return result
 
 
 def _mark(value: Any) -> _Mark | None:
-    """The first mark in a value."""
+    """Return the first placeholder nested in a value, if any."""
     if isinstance(value, _Mark):
         return value
     parts = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    return next((found for part in parts if (found := _mark(part)) is not None), None)
+    return next((placeholder for part in parts if (placeholder := _mark(part)) is not None), None)
 
 
 _TOLERANT = LimitedDecoder(object_pairs_hook=_marked_once, parse_constant=lambda text: _Mark(NonFinite(text)))

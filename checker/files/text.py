@@ -1,6 +1,7 @@
-"""Text files as people save them: any Unicode encoding, with or without a mark, any ends of lines, perhaps compressed.
+"""Reads text files in any Unicode encoding, with or without a byte order mark, with any line endings, and
+possibly compressed.
 
-The rule it keeps: a text is read in one way or not at all, so no letter is guessed.  It does not know what the text is about.
+Invariant: a file is either decoded unambiguously or rejected. No character is guessed.
 """
 
 from __future__ import annotations
@@ -25,11 +26,11 @@ from checker.files.packed import kind_of, unpacked
 from checker.lang.errors import CallError, Location
 
 LIMIT = 1 << 30
-"""Bytes of a text, unpacked.  A history of a million operations has about a tenth of them."""
+"""Maximum size of a text in bytes, after unpacking. A history of a million operations is about a tenth of this."""
 
 _MARKS = (
     (codecs.BOM_UTF8, "utf-8"),
-    (codecs.BOM_UTF32_LE, "utf-32-le"),  # begins like the mark of UTF-16, so it comes first
+    (codecs.BOM_UTF32_LE, "utf-32-le"),  # starts with the UTF-16 byte order mark, so it is tested first
     (codecs.BOM_UTF32_BE, "utf-32-be"),
     (codecs.BOM_UTF16_LE, "utf-16-le"),
     (codecs.BOM_UTF16_BE, "utf-16-be"),
@@ -39,11 +40,11 @@ _MARKS = (
 def read_text(
     path: str | PathLike[str], code: str, instead: str, *, limit: int = LIMIT, long_lines: bool = False
 ) -> str:
-    """The text of a file, or of standard input for `-`, with `\\n` at the end of each line.
+    """Return the text of a file, or of standard input for `-`, with line endings normalised.
 
     Raises:
-        CallError: with `code`, and `instead` as what to give in its place, if the file cannot be read as text, or
-            has more than `limit` bytes, or a line that is too long, unless `long_lines` allows those.
+        CallError: with the given `code` and the advice `instead`, if the file cannot be read as text, exceeds
+            `limit` bytes, or has an overlong line while `long_lines` is false.
     """
     name = str(path)
     try:
@@ -65,11 +66,11 @@ def read_text(
 
 
 def read_bytes(name: str, limit: int = LIMIT) -> bytes:
-    """The bytes of a file, a pipe, or standard input for `-`.
+    """Return the bytes of a file, a pipe, or standard input for `-`.
 
     Raises:
-        OSError: if they cannot be read.
-        Undecodable: if there are more than `limit`.
+        OSError: if reading fails.
+        Undecodable: if there are more than `limit` bytes.
     """
     if name == "-":
         if sys.stdin is None:
@@ -101,7 +102,7 @@ def _read_stream(stream: Any, limit: int) -> bytes:
 
 
 class Undecodable(ValueError):
-    """Bytes that are no text in a Unicode encoding, and where the first of them stands."""
+    """The content is not Unicode text or exceeds a limit. `line` and `column` locate the first bad byte, if known."""
 
     def __init__(self, what: str, line: int | None = None, column: int = 1, *, instead: str = "") -> None:
         super().__init__(what)
@@ -118,7 +119,7 @@ def _too_long(limit: int) -> Undecodable:
 
 
 def decode(content: bytes, *, limit: int = LIMIT, long_lines: bool = False) -> str:
-    """The text of some bytes.
+    """Decode bytes as Unicode text, and normalise the line endings.
 
     Raises:
         Undecodable: if it is longer than `limit`, has a line that is too long, or is not Unicode text.
@@ -132,13 +133,13 @@ def decode(content: bytes, *, limit: int = LIMIT, long_lines: bool = False) -> s
         text = content[start:].decode(encoding)
     except UnicodeDecodeError as error:
         if encoding == "utf-8" and b"\x00" in content[:1000]:
-            raise Undecodable("it is no text") from error
+            raise Undecodable("it is not a text file") from error
         before = content[start : start + error.start].decode(encoding)
         line = before.count("\n") + 1
         column = len(before) - before.rfind("\n")
-        told = f"byte 0x{content[start + error.start]:02x} is no {encoding.upper()}, so it was saved in another encoding"
-        raise Undecodable(f"{told}. Save it as UTF-8", line, column) from error
-    # Files that were put together have a mark where each of them begins.
+        problem = f"byte 0x{content[start + error.start]:02x} is not {encoding.upper()}, so it was saved in another encoding"
+        raise Undecodable(f"{problem}. Save it as UTF-8", line, column) from error
+    # Concatenated files have a byte order mark at the start of each part.
     text = text.replace("\r\n", "\n").replace("\r", "\n").replace("\n\ufeff", "\n")
     if not long_lines:
         _check_lines(text)
@@ -159,19 +160,21 @@ def _check_lines(text: str) -> None:
 
 
 def places(text: str, name: str) -> Callable[[int], Location]:
-    """From places in a text to lines and columns."""
-    begins = array("I", [0])
-    begins.extend(found.end() for found in re.finditer("\n", text))
+    """Return a function that converts an offset in the text to a line and column."""
+    line_starts = array("I", [0])
+    line_starts.extend(match.end() for match in re.finditer("\n", text))
 
     def where(place: int) -> Location:
-        line = bisect_right(begins, place)
-        return Location(name, line, place - begins[line - 1] + 1)
+        line = bisect_right(line_starts, place)
+        return Location(name, line, place - line_starts[line - 1] + 1)
 
     return where
 
 
 def _encoding(content: bytes) -> tuple[str, int]:
-    """The encoding of a text, and how many bytes its mark has.  UTF-16 without one has a zero beside each ASCII letter."""
+    """Return the encoding and the length of the byte order mark. UTF-16 without a mark is recognised by the
+    zero byte in each ASCII character.
+    """
     for mark, encoding in _MARKS:
         if content.startswith(mark):
             return encoding, len(mark)

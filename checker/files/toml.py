@@ -15,11 +15,11 @@ MAX_BYTES = 4 << 20
 _DEEP_KEY = re.compile(
     rf"""(?:\.[ \t]*+(?:[\w-]++|"(?:[^"\\\n]++|\\.)*+"|'[^'\n]*+')[ \t]*+){{{MAX_DEPTH}}}"""
 )
-"""tomllib needs quadratic time and memory for the parts of a dotted key."""
+"""Matches a dotted key with too many parts, for which tomllib would need quadratic time and memory."""
 
 
 def read_toml(path: str | PathLike[str]) -> dict[str, Any]:
-    """The contents of a TOML file.
+    """Read and parse a TOML file.
 
     Raises:
         OSError: if the file cannot be read.
@@ -29,7 +29,7 @@ def read_toml(path: str | PathLike[str]) -> dict[str, Any]:
 
 
 def parse_toml(text: str) -> dict[str, Any]:
-    """The contents of a TOML text; ValueError if it is not TOML, or exceeds a limit."""
+    """Parse TOML; raise ValueError if the text is malformed or exceeds a limit."""
     if _DEEP_KEY.search(text):
         raise OverLimit(f"a dotted key has more than {MAX_DEPTH} parts")
     try:

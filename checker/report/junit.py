@@ -1,12 +1,12 @@
-"""A result as JUnit XML, in the form that Jenkins' xUnit plugin, GitLab and viewers of GitHub's accept.
+"""Writes JUnit XML that Jenkins' xUnit plugin, GitLab and GitHub's report viewers accept.
 
-One test case for each property, and for each lemma that was judged.  A violation is a failure.  Where nothing is
-violated, what stays open is an error: a build must not go green on a property without a verdict.  Where something is,
-the build is red already, and what stays open is skipped, with the reason: one violation is one failure.  What puts a pass in
-doubt is output of the test that passes, where Jenkins shows it; GitLab shows no output of such tests.
+Each property and each checked lemma is a test case, and a violation is a failure. If nothing is violated, an
+undecided property is an error, because a build must not pass without a verdict. If something is violated, the
+build fails anyway, so undecided properties are skipped, with the reason. Warnings about a pass become the
+output of the passing test, which Jenkins shows and GitLab does not.
 
-The plugin refuses a report with an attribute too many, so `testcase` has no `file`, and `testsuites` no `skipped`.  GitLab
-shows no `message`, so each text begins with what it says.
+The xUnit plugin rejects unknown attributes, so `testcase` has no `file` and `testsuites` has no `skipped`.
+GitLab does not show `message`, so each element's text starts with it.
 """
 
 from __future__ import annotations
@@ -27,76 +27,75 @@ from checker.result.proof import InductionFailure
 from checker.result.result import Evidence, PropertyResult, Result
 
 STRICT = "no_reservations"
-"""The test case that fails where warnings, or bounds, are to end a run with an error."""
+"""The name of the test case that fails if options turn warnings or reached bounds into errors."""
 
 _NOT_XML = re.compile("[^\t\n\r\x20-\x7e\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
 def render(result: Result, exit_code: int | None = None) -> str:
-    """A result as JUnit XML text, in ASCII, so that it is read in the same way whatever encoding it goes through.
+    """Format a result as JUnit XML. The text is pure ASCII, so it survives any re-encoding.
 
-    `exit_code` is what the process ends with.  Where options make that stricter than the verdicts are, a case of its
-    own is an error, so that the failed test is shown by name.
+    `exit_code` is the exit code of the process. If options make it stricter than the verdicts, an extra test
+    case reports the error, so that CI shows a failed test by name.
     """
     return joined([suite(result, exit_code)])
 
 
 def suite(result: Result, exit_code: int | None = None) -> ET.Element:
-    """The test cases of one result."""
+    """Create the test suite for one result."""
     cases = [_case(result, prop) for prop in result.properties] or [_exploration(result)]
     if exit_code not in (None, result.exit_code):
         cases.append(_too_strict(result))
-    made = build_suite(result.spec + _constants(result), cases, f"{result.seconds:.3f}")
-    made.attrib.update(_file(result))
+    element = build_suite(result.spec + _constants(result), cases, f"{result.seconds:.3f}")
+    element.attrib.update(_file(result))
     others = _inductions(result, {failure.conjunct for failure in _failures(result)} - _judged(result))
     if others:
-        add_output(made, others)
-    return made
+        add_output(element, others)
+    return element
 
 
 def _constants(result: Result) -> str:
-    """The constants behind a name, so that two instances of a spec are two tests."""
+    """Format the constants as a suffix for names, so that two instances of a spec are distinct tests."""
     values = ", ".join(f"{name}={show(value)}" for name, value in result.constants)
     return f" ({values})" if values else ""
 
 
 def _file(result: Result) -> dict[str, str]:
-    """The file of the spec, where it lies below the current folder, as in a checkout."""
+    """Return the suite's `file` attribute, if the spec is below the current folder, as in a checkout."""
     at = dict(result.places).get("")
     name = "" if at is None else shorten(at.file)
     return {"file": clean(Path(name).as_posix())} if name and not Path(name).is_absolute() else {}
 
 
 def _blank(result: Result, name: str, time: str = "0") -> ET.Element:
-    """A test case of which nothing is said yet."""
     return build_case(result.spec, name + _constants(result), time)
 
 
 def _case(result: Result, prop: PropertyResult) -> ET.Element:
     case = _blank(result, prop.name, _time(result, prop))
-    said = f"{prop.verdict}: {prop.evidence}" if prop.evidence else str(prop.verdict)
+    message = f"{prop.verdict}: {prop.evidence}" if prop.evidence else str(prop.verdict)
     if prop.verdict.evidence is Evidence.VIOLATED:
-        add_problem(case, "failure", "violated", said, _story(result, prop))
+        add_problem(case, "failure", "violated", message, _story(result, prop))
     elif prop.holds:
-        add_output(case, "\n".join([said, *_reservations(result)]))
+        add_output(case, "\n".join([message, *_reservations(result)]))
     elif result.violated:
         more = _inductions(result, {prop.name}) or _go_on(result)
-        add_problem(case, "skipped", "inconclusive", f"not settled; {said}", more)
+        add_problem(case, "skipped", "inconclusive", f"not settled; {message}", more)
     else:
         more = _inductions(result, {prop.name}) + "\n".join(_reservations(result))
-        add_problem(case, "error", "inconclusive", said, more)
+        add_problem(case, "error", "inconclusive", message, more)
     return case
 
 
 def _go_on(result: Result) -> str:
-    """How the other properties are settled too."""
+    """Explain that a property is undecided because another one was violated, and how to continue."""
     names = ", ".join(one.name for one in result.violated)
     more = " --keep-going looks for further violations." if result.mode == "check" else ""
     return f"This is no pass: {names} ended the run before this was known.{more}"
 
 
 def _too_strict(result: Result) -> ET.Element:
-    """The case of a pass that is not good enough."""
+    """Create the failing test case for a pass whose warnings are treated as errors."""
     case = _blank(result, STRICT)
     message = "every property holds, and what follows puts that in doubt"
     add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
@@ -108,7 +107,7 @@ def _reservations(result: Result) -> list[str]:
 
 
 def _time(result: Result, prop: PropertyResult) -> str:
-    """How long the solver took for one conjunct of a proof; a search takes its time for all together."""
+    """Return the solver time for one conjunct of a proof. A search has no time per property."""
     if result.proof is None:
         return "0"
     return f"{sum(each.seconds for each in result.proof.obligations if each.conjunct == prop.name):.3f}"
@@ -123,7 +122,7 @@ def _judged(result: Result) -> set[str]:
 
 
 def _inductions(result: Result, conjuncts: set[str]) -> str:
-    """The counterexamples to induction of some conjuncts."""
+    """Format the counterexamples to induction of the given conjuncts."""
     lines = [
         each
         for failure in _failures(result)
@@ -134,7 +133,7 @@ def _inductions(result: Result, conjuncts: set[str]) -> str:
 
 
 def _exploration(result: Result) -> ET.Element:
-    """The one case of a run that looked at no property."""
+    """Create the only test case of a run that checked no property."""
     case = _blank(result, "exploration")
     if not result.holds:
         message = f"{result.verdict}: {result.stopped or 'no property was looked at'}"
@@ -144,10 +143,12 @@ def _exploration(result: Result) -> ET.Element:
 
 
 def _story(result: Result, prop: PropertyResult) -> str:
-    """Why a property is violated, of which model, and where it is defined: viewers of failures show little else."""
+    """Format a violation with its model, location, reason and trace, since CI viewers show little else about
+    a failure.
+    """
     places = dict(result.places)
     at = places.get(prop.name) or places.get("")
-    made = f"{prop.name} of {result.spec}{_constants(result)}{_defined(at)}"
+    heading = f"{prop.name} of {result.spec}{_constants(result)}{_defined(at)}"
     why = "\n".join(prop.why)
     trace = (
         ""
@@ -155,7 +156,7 @@ def _story(result: Result, prop: PropertyResult) -> str:
         else render_trace(prop.trace, title=f"{prop.trace.kind} {size_of(prop.trace)}")
     )
     hints = "\n".join(f"hint: {hint}" for hint in prop.hints)
-    return "\n\n".join(part for part in (made, prop.doc, why, trace, hints) if part)
+    return "\n\n".join(part for part in (heading, prop.doc, why, trace, hints) if part)
 
 
 def _defined(at: Location | None) -> str:
@@ -193,18 +194,18 @@ def build_suite(name: str, cases: Sequence[ET.Element], time: str = "0") -> ET.E
 
 
 def joined(suites: Sequence[ET.Element]) -> str:
-    """Suites as one file, with their sums."""
-    sums = {
+    """Serialise test suites as one XML document, with totals."""
+    totals = {
         name: str(sum(int(one.get(name, "0")) for one in suites)) for name in ("tests", "failures", "errors")
     }
     time = f"{sum(float(one.get('time', '0')) for one in suites):.3f}"
-    whole = ET.Element("testsuites", {"name": "quorate", **sums, "time": time})
-    whole.extend(suites)
-    ET.indent(whole)
-    text = ET.tostring(whole, encoding="us-ascii", xml_declaration=False).decode("ascii")
+    root = ET.Element("testsuites", {"name": "quorate", **totals, "time": time})
+    root.extend(suites)
+    ET.indent(root)
+    text = ET.tostring(root, encoding="us-ascii", xml_declaration=False).decode("ascii")
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{text}\n'
 
 
 def clean(text: str) -> str:
-    """Without what XML cannot hold, or only just."""
+    """Replace the characters that XML forbids or discourages."""
     return _NOT_XML.sub("?", text)

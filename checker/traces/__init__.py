@@ -1,6 +1,7 @@
-"""Logs of running systems, held against specs: does some behaviour explain what was logged?
+"""Checks logs of running systems and saved traces against a spec: does some behaviour of the spec explain
+what was recorded?
 
-After Cirstea, Kuppe, Loillier and Merz, "Validating Traces of Distributed Programs Against TLA+
-Specifications" (2024, arXiv:2404.16075): a log says something of each step and not all, and the question
-is one of searching a model whose steps are constrained by the lines.
+The method follows Cirstea, Kuppe, Loillier and Merz, "Validating Traces of Distributed Programs Against TLA+
+Specifications" (2024, arXiv:2404.16075). A log describes each step only in part, so validation searches the
+model with its steps constrained by the log lines.
 """

@@ -1,7 +1,4 @@
-"""Evaluates a property at the end of a replayed behaviour, or on a whole lasso.
-
-For replays: nothing is searched.  It does not know where the behaviour is from.
-"""
+"""Evaluates a property at the end of a replayed trace, or on a whole lasso. No search is involved."""
 
 from __future__ import annotations
 
@@ -22,7 +19,7 @@ from checker.temporal.refinement.mapping import Mapping
 def conclusion(
     declaration: Declaration, behaviour: Sequence[Move], name: str | None, loop: int | None
 ) -> tuple[str, ...]:
-    """Lines on the property of that name; none where there is nothing to say of it."""
+    """Describe whether the named property holds on the behaviour; return no lines if it cannot be evaluated there."""
     if name is None:
         return ()
     system = ReferenceSystem(declaration)
@@ -42,13 +39,13 @@ def conclusion(
 def _judged(
     declaration: Declaration, system: ReferenceSystem, behaviour: Sequence[Move], name: str
 ) -> tuple[str, ...]:
-    """What a property of states or steps is like in the last one."""
+    """Describe the value of a state property in the last state, or of a step property on the last step."""
     last = behaviour[-1].state
     if name == DEADLOCK:
         stuck = is_deadlock(system, last)
         return (f"the last state is {'a deadlock' if stuck else 'no deadlock of this spec'}",)
-    known = (*declaration.properties, *declaration.lemmas)
-    prop = next((prop for prop in known if prop.name == name), None)
+    properties = (*declaration.properties, *declaration.lemmas)
+    prop = next((prop for prop in properties if prop.name == name), None)
     if prop is None:
         return (f"the spec has no property `{name}`",)
     (predicate,) = system.predicates([prop.name])
@@ -60,7 +57,7 @@ def _judged(
 
 
 def _refined(mapping: Mapping, behaviour: Sequence[Move]) -> str:
-    """Whether the last step, or the only state, is one of the abstract model."""
+    """Describe whether the last step, or the initial state if there is no step, is allowed by the abstract model."""
     last = behaviour[-1].state
     if len(behaviour) == 1:
         return f"`{mapping.name}` is {_word(mapping.begins(last))} for the initial state"
@@ -71,7 +68,7 @@ def _refined(mapping: Mapping, behaviour: Sequence[Move]) -> str:
 def _refined_for_ever(
     declaration: Declaration, mapping: Mapping, system: ReferenceSystem, behaviour: Sequence[Move], loop: int
 ) -> tuple[str, ...]:
-    """Whether a lasso is mapped to a behaviour of the abstract model, step by step, and to a fair one."""
+    """Describe whether a lasso maps to a behaviour of the abstract model, and whether that behaviour is fair."""
     states = [move.state for move in behaviour]
     if not mapping.begins(states[0]):
         return (f"`{mapping.name}` is false for the initial state",)

@@ -1,11 +1,11 @@
 """Parses log lines into events, which describe steps of a model.
 
-    {"constants": {…}, "initial": {…}}                                       the first line, if at all
-    {"action": "rm_prepares", "arguments": {"rm": "rm1"}, "state": {…}}      each of which may be missing
-    {…, "time": 12.5, "note": "for people"}
+  {"constants": {…}, "initial": {…}}                                       an optional header line
+  {"action": "rm_prepares", "arguments": {"rm": "rm1"}, "state": {…}}      a step; every key is optional
+  {…, "time": 12.5, "note": "for people"}
 
-The rule it keeps: what may be meant for the spec is never passed over, for what it says would go unchecked; names that loggers
-add are left out (`checker.traces.unknown_names`).  It does not search.
+Invariant: a key that may be meant for the spec is never ignored, because its value would go unchecked. Keys
+that loggers add are ignored (`checker.traces.unknown_keys`).
 """
 
 from __future__ import annotations
@@ -28,15 +28,16 @@ from checker.traces.pieces import Line, Log, Piece, located, polled
 from checker.traces.unknown_names import OF_A_LOG, OF_A_STEP, check_names, is_telling, telling
 
 KnownArguments = Mapping[int, Known]
-"""What is known of the arguments of an action, by the places of its parameters."""
+"""The logged arguments of an action, by parameter index."""
 
 
 @frozen(eq=False)
 class Event:
-    """What a line says of one step: which actions it may be, with what is known of the arguments of each,
-    and what is known of the state after it.
+    """A log line about one step: the candidate actions, each with its logged arguments, and the logged state
+    after the step.
 
-    Where neither an action nor an argument is known, the line may also have been written after no step.
+    A line that has neither an action nor arguments is an observation: it may also report the current state
+    without any step.
     """
 
     line: Line
@@ -46,64 +47,64 @@ class Event:
     time: int | float | None
 
     def meant(self, action: int) -> Callable[[Arguments], bool]:
-        """Whether some arguments of the action may be those that the line speaks of."""
+        """Return a predicate that tests whether arguments of the action match the logged ones."""
         known = self.actions[action].items()
         return lambda arguments: all(fits(part, arguments[place]) for place, part in known)
 
     def shows(self, state: State) -> bool:
-        """Whether the state may have been this one."""
+        """True if a state matches the logged state."""
         return fits(self.state, state)
 
 
-# -- the first line --
+# -- the header --
 
 
 def heading(log: Log) -> Line | None:
-    """The first line of a log where that speaks of the log, and not of a step."""
+    """Return the first line if it is a header, which describes the log and not a step."""
     first = next(iter(telling(log)), None)
-    about = first is not None and any(name in first.data for name in OF_A_LOG if name != "note")
-    return first if about else None
+    is_header = first is not None and any(name in first.data for name in OF_A_LOG if name != "note")
+    return first if is_header else None
 
 
 def model_of(cls: type[Model[Any]], logs: Sequence[Log], assignments: Sequence[str]) -> Model[Any]:
-    """The model with the constants that the logs name; assignments, NAME=VALUE, go before them."""
-    given = constants_of(logs)
+    """Instantiate the model with the constants in the log headers. `assignments` (NAME=VALUE) take precedence."""
+    constants = constants_of(logs)
     try:
-        recorded = {name: piece.data for name, piece in given.items()}
+        recorded = {name: piece.data for name, piece in constants.items()}
         return instantiate_recorded(cls, recorded, assignments)
     except CallError as error:
-        for piece in given.values():
+        for piece in constants.values():
             raise located(error, Piece(None, piece.line, ("constants",)).at) from None
         raise
 
 
 def constants_of(logs: Sequence[Log]) -> dict[str, Piece]:
-    """The constants that the logs name; CallError where two logs differ in one."""
-    found: dict[str, Piece] = {}
+    """Collect the constants in the log headers; raise CallError if two logs disagree."""
+    constants: dict[str, Piece] = {}
     for piece in _given(logs, "constants"):
         for name in piece.data:
-            known = found.setdefault(name, piece[name])
-            if known.data != piece[name].data:
+            earlier = constants.setdefault(name, piece[name])
+            if earlier.data != piece[name].data:
                 raise CallError(
                     "log/constants",
                     f"the constant `{name}` is {json.dumps(piece[name].data)} here, "
-                    f"and {json.dumps(known.data)} in {known.line}",
-                    why="All logs are of one system, and so of one model.",
+                    f"and {json.dumps(earlier.data)} in {earlier.line}",
+                    why="All logs must come from the same system, so they must have the same constants.",
                     instead="Give the logs of one run.",
                     at=piece[name].at,
                 )
-    return found
+    return constants
 
 
 def beginnings(declaration: Declaration, logs: Sequence[Log]) -> list[tuple[Line, Known]]:
-    """What the logs say of the initial state, each with its line."""
+    """Return the logs' constraints on the initial state, each with its line."""
     for line in filter(None, map(heading, logs)):
-        check_names(line.piece, OF_A_LOG, "the first line, which speaks of the log,", declaration)
+        check_names(line.piece, OF_A_LOG, "the header line", declaration)
     return [(piece.line, known_of(piece, declaration.state)) for piece in _given(logs, "initial")]
 
 
 def _given(logs: Sequence[Log], name: str) -> Iterator[Piece]:
-    """What the first lines say under a name."""
+    """Yield the value of a key in each log header that has it."""
     for log in logs:
         line = heading(log)
         if line is not None and name in line.data:
@@ -116,26 +117,26 @@ def _given(logs: Sequence[Log], name: str) -> Iterator[Piece]:
 def events_of(
     declaration: Declaration, logs: Sequence[Log], poll: Callable[[], None] = lambda: None
 ) -> list[list[Event]]:
-    """The steps of each log; a located CallError for a line that cannot be understood."""
-    found = []
+    """Parse the events of each log; raise CallError, with its location, for a malformed line."""
+    events = []
     for log in logs:
         for line in polled(log.lines, poll):
             if not is_telling(line):
                 check_names(line.piece, OF_A_STEP, "a line", declaration)
         lines = telling(log)[heading(log) is not None :]
-        found.append([_event(declaration, line) for line in polled(lines, poll)])
-    if not any(found):
+        events.append([_event(declaration, line) for line in polled(lines, poll)])
+    if not any(events):
         raise CallError(
             "log/empty",
             f"no step is logged in {', '.join(f'`{log.file}`' for log in logs)}",
-            why="Every spec explains a log that says nothing." + _looks(logs),
+            why="An empty log would match every spec." + _looks(logs),
             instead='Write one line for each step, as in {"action": "tm_commits"}.',
         )
-    return found
+    return events
 
 
 def _looks(logs: Sequence[Log]) -> str:
-    """What logs without steps look like, where they hold something else."""
+    """Return a sentence that guesses the format of logs that contain no steps, or an empty string."""
     first = next(
         (line.data for log in logs for line in log.lines if not set(line.data) <= {*OF_A_LOG, *OF_A_STEP}),
         None,
@@ -165,7 +166,7 @@ def _object(piece: Piece) -> Piece:
     if not isinstance(piece.data, dict):
         raise CallError(
             "log/no-object",
-            f"`{piece.name}` is no object",
+            f"`{piece.name}` is not an object",
             instead=f'Write {{"{piece.name}": {{"name": value, …}}}}, with what is known.',
             at=piece.at,
         )
@@ -178,55 +179,59 @@ def _action(declaration: Declaration, piece: Piece) -> int:
         raise CallError(
             "log/unknown-action",
             f"`{declaration.name}` has no action {json.dumps(piece.data)} under these constants",
-            why="A line names the step of the spec that it was written at.",
+            why="`action` must name the action of the spec that the logged step corresponds to.",
             instead=f"{suggestion(str(piece.data), names)} Leave `action` out where it is not known.",
             at=piece.at,
         )
     return names.index(piece.data)
 
 
-def _arguments(action: Action, given: Piece | None) -> KnownArguments:
-    """What a line says of the arguments of an action."""
-    places = {parameter.name: place for place, parameter in enumerate(action.parameters)}
-    found = {}
-    for name in () if given is None else given.data:
-        assert given is not None
-        if name not in places:
+def _arguments(action: Action, logged: Piece | None) -> KnownArguments:
+    """Parse the logged arguments of an action."""
+    positions = {parameter.name: place for place, parameter in enumerate(action.parameters)}
+    arguments = {}
+    for name in () if logged is None else logged.data:
+        assert logged is not None
+        if name not in positions:
             raise CallError(
                 "log/unknown-argument",
                 f"`{action.name}` has no parameter `{name}`",
-                instead=suggestion(name, places),
-                at=given[name].key_at,
+                instead=suggestion(name, positions),
+                at=logged[name].key_at,
             )
-        found[places[name]] = known_of(given[name], action.parameters[places[name]].type)
-    return found
+        arguments[positions[name]] = known_of(logged[name], action.parameters[positions[name]].type)
+    return arguments
 
 
-def _any_action(declaration: Declaration, given: Piece | None) -> dict[int, KnownArguments]:
-    """Every action that may have had these arguments; CallError where none can."""
-    found: dict[int, KnownArguments] = {}
-    why: CallError | None = None
+def _any_action(declaration: Declaration, logged: Piece | None) -> dict[int, KnownArguments]:
+    """Return every action that accepts these arguments; raise CallError if none does."""
+    candidates: dict[int, KnownArguments] = {}
+    failure: CallError | None = None
     for index, action in enumerate(declaration.actions):
         try:
-            found[index] = _arguments(action, given)
+            candidates[index] = _arguments(action, logged)
         except CallError as error:
             if error.problem.code == "trace/outside-type":
                 raise  # with larger bounds it might be this action
-            why = why if why is not None and error.problem.code == "log/unknown-argument" else error
-    if not found and why is not None:
-        raise why
-    return found
+            failure = (
+                failure if failure is not None and error.problem.code == "log/unknown-argument" else error
+            )
+    if not candidates and failure is not None:
+        raise failure
+    return candidates
 
 
 def _time(piece: Piece) -> int | float | None:
-    """The time that orders a line; None for the texts that loggers write, of clocks that nobody has compared."""
+    """Return a line's numeric timestamp. A textual timestamp gives None, since the loggers' clocks may not be
+    synchronised.
+    """
     if isinstance(piece.data, str):
         return None
     if isinstance(piece.data, bool) or not isinstance(piece.data, int | float):
         raise CallError(
             "log/bad-time",
-            f"`time` is {json.dumps(piece.data)}, which is no number",
-            why="Times put the lines of several logs in one order, so they are compared.",
+            f"`time` is {json.dumps(piece.data)}, which is not a number",
+            why="Timestamps are compared to merge several logs into one order.",
             instead="Write a number, in any unit that all logs share, or leave `time` out.",
             at=piece.at,
         )
@@ -234,7 +239,9 @@ def _time(piece: Piece) -> int | float | None:
 
 
 def in_time(events: Sequence[Sequence[Event]]) -> bool:
-    """Whether times order the lines: all have one.  CallError where a log then goes back in time."""
+    """True if every line has a timestamp, which then orders the lines. Raise CallError if the timestamps of a
+    log decrease.
+    """
     if any(event.time is None for log in events for event in log):
         return False
     for log in events:
@@ -243,7 +250,7 @@ def in_time(events: Sequence[Sequence[Event]]) -> bool:
                 raise CallError(
                     "log/time-goes-back",
                     f"this line is from {after.time}, and the one before it from {before.time}",
-                    why="Every line has a `time`, so times order them, as the lines of a log do.",
+                    why="Every line has a `time`, so the timestamps must agree with the order of the lines.",
                     instead="Sort the lines, or leave `time` out where clocks cannot be trusted.",
                     at=after.line.piece["time"].at,
                 )

@@ -1,7 +1,7 @@
-"""Selects the validator for a log: `format` in the first line names the kind of the log.
+"""Validates logs whose lines describe steps of a model: is there a behaviour that explains all of them?
 
-A kind is a module with a function `judge(asked) -> Validation`.  It is imported when a log of its kind is
-there, and knows no other.
+`checker.traces.search` finds such a behaviour. This module also looks for one that satisfies the safety
+properties, and builds the result.
 """
 
 from __future__ import annotations
@@ -30,20 +30,20 @@ from checker.traces.search import Allows, Search, Way, anything, described
 from checker.traces.unknown_names import left_out, telling
 
 FORMAT = "quorate-log"
-"""The kind of logs that do not say of which they are: lines about steps of a model."""
+"""The only value that `format` may have in a log's header."""
 
 SKIP = 2
-"""So many steps may be missing before each line, if nothing else is said and a line names no action."""
+"""Default number of unlogged steps allowed before each line, if some line names no action."""
 
 MISSING = 2
-"""So many steps are tried, where none may be missing, to say which would have explained a line."""
+"""Number of unlogged steps tried after a failure, to suggest which missing steps would explain the line."""
 
 
 @frozen
 class ValidationRequest:
-    """What is to be validated: logs against a model, with constants as on the command line, NAME=VALUE.
+    """The logs to validate, the model class, and constants given as NAME=VALUE.
 
-    `skip` is how many steps may be missing from the logs before each line; None leaves that to the kind.
+    `skip` is the number of unlogged steps allowed before each line; None selects the default.
     """
 
     cls: type[Model[Any]]
@@ -53,11 +53,11 @@ class ValidationRequest:
     meter: Meter
 
 
-def validate(asked: ValidationRequest) -> Validation:
-    """Whether the model explains the logs; CallError for a log that cannot be understood."""
-    for log in asked.logs:
+def validate(request: ValidationRequest) -> Validation:
+    """Check whether the model explains the logs; raise CallError for a malformed log."""
+    for log in request.logs:
         _check_format(log)
-    return Watchdog(asked.meter.budget.timeout_s, asked.meter.stopped).run(lambda: _validate(asked))
+    return Watchdog(request.meter.budget.timeout_s, request.meter.stopped).run(lambda: _validate(request))
 
 
 def _check_format(log: Log) -> None:
@@ -73,20 +73,19 @@ def _check_format(log: Log) -> None:
         )
 
 
-def _validate(asked: ValidationRequest) -> Validation:
-    """Whether some behaviour of the model explains the logs."""
-    declaration = declare(model_of(asked.cls, asked.logs, asked.constants))
-    system = ReferenceSystem(declaration, poll=asked.meter.poll)
-    begun = beginnings(declaration, asked.logs)
-    events = events_of(declaration, asked.logs, asked.meter.poll)
-    named = all(not event.observes for log in events for event in log)
-    skip = asked.skip if asked.skip is not None else 0 if named else SKIP
-    return _Case(asked, declaration, system, begun, events, skip, in_time(events)).validation()
+def _validate(request: ValidationRequest) -> Validation:
+    declaration = declare(model_of(request.cls, request.logs, request.constants))
+    system = ReferenceSystem(declaration, poll=request.meter.poll)
+    initial = beginnings(declaration, request.logs)
+    events = events_of(declaration, request.logs, request.meter.poll)
+    names_actions = all(not event.observes for log in events for event in log)
+    skip = request.skip if request.skip is not None else 0 if names_actions else SKIP
+    return _Case(request, declaration, system, initial, events, skip, in_time(events)).validation()
 
 
 @frozen(eq=False)
 class _Case:
-    """Logs that are understood, and the model that may explain them."""
+    """The validation of parsed logs against one model."""
 
     asked: ValidationRequest
     declaration: Declaration
@@ -97,22 +96,22 @@ class _Case:
     timed: bool
 
     def validation(self) -> Validation:
-        """Search, and search again where the behaviour that was found violates a property."""
+        """Search for a matching behaviour. If it violates a property, search again for one that does not."""
         search = self._search()
-        way = search.run()
-        if way is None:
+        path = search.run()
+        if path is None:
             with self.asked.meter.patient():
                 return self._stuck(search)
-        promises = Promises(self.declaration, self.system)
-        broken = promises.broken(way)
-        if broken is None:
-            return self._report(way)
-        other = self._search(allows=promises.kept)
+        checker = Promises(self.declaration, self.system)
+        violation = checker.broken(path)
+        if violation is None:
+            return self._report(path)
+        other = self._search(allows=checker.kept)
         better = other.run()
         if better is not None:
             return self._report(better)
         sure = not (other.stopped or other.bounds)
-        return evolve(self._report(way), verdict="violated", broken=evolve(broken, sure=sure))
+        return evolve(self._report(path), verdict="violated", broken=evolve(violation, sure=sure))
 
     def _search(self, *, skip: int | None = None, allows: Allows = anything) -> Search:
         return Search(
@@ -127,52 +126,54 @@ class _Case:
 
     # -- reports --
 
-    def _report(self, way: Way) -> Validation:
-        """The fields of the report that every behaviour has."""
-        moves = [taken.move for taken in way if taken.move is not None]
-        alone = [taken.event is None for taken in way if taken.move is not None]
+    def _report(self, path: Way) -> Validation:
+        """Build a passing result for a path. Callers override the verdict as needed."""
+        moves = [taken.move for taken in path if taken.move is not None]
+        is_unlogged = [taken.event is None for taken in path if taken.move is not None]
         return Validation(
             spec=identify(type(self.declaration.model)),
             constants=tuple((constant.name, constant.value) for constant in self.declaration.constants),
             verdict="explained",
             lines=sum(map(len, self.events)),
-            explained=sum(taken.event is not None for taken in way),
+            explained=sum(taken.event is not None for taken in path),
             skip=self.skip,
             trace=trace_of(self.declaration, moves, "behaviour") if moves else None,
             unlogged=tuple(
                 (number, described(self.system, move))
                 for number, move in enumerate(moves)
-                if number and alone[number]
+                if number and is_unlogged[number]
             ),
             notes=self._notes(),
         )
 
     def _stuck(self, search: Search) -> Validation:
-        """How far the logs are explained, and why no further."""
-        found = evolve(
+        """Build the result for logs that are only partly explained."""
+        result = evolve(
             self._report(search.way_to(search.furthest[0]) if search.furthest else ()),
             verdict="unknown" if search.stopped or search.bounds else "not explained",
             bounds=tuple(search.bounds.items()),
             stopped=search.stopped,
         )
         if search.stopped:
-            return found  # the next line may well be explained; nobody has looked
+            return result  # the search ended early, so the next line may still be explainable
         if not search.furthest:
-            return evolve(found, refusals=no_beginning(self.system, self.beginnings))
+            return evolve(result, refusals=no_beginning(self.system, self.beginnings))
         try:
-            return self._refused(search, found)
-        except OutOfBudget as spent:
-            return evolve(found, notes=(*found.notes, f"why it is not explained is left out: {spent.reason}"))
+            return self._refused(search, result)
+        except OutOfBudget as error:
+            return evolve(
+                result, notes=(*result.notes, f"why it is not explained is left out: {error.reason}")
+            )
 
-    def _refused(self, search: Search, found: Validation) -> Validation:
-        """What keeps the next lines from being explained."""
+    def _refused(self, search: Search, result: Validation) -> Validation:
+        """Add to a result the reasons why the next line of each log is not explained."""
         node = search.furthest[0]
         heads = [event for _, event in search.next_lines(node)]
         refusals = [refusal(self.system, event, node.state) for event in heads]
         if self.skip < MISSING:
             refusals = missing_steps(self._search(skip=MISSING), node, refusals)
         return evolve(
-            found,
+            result,
             refusals=tuple(refusals),
             state=what_matters(self.declaration, node.state, refusals),
             available=available_instead(self.system, node.state),
@@ -180,13 +181,13 @@ class _Case:
         )
 
     def _notes(self) -> tuple[str, ...]:
-        """What was left out, and that times are there and order nothing."""
+        """Return notes on ignored input, and on timestamps that could not be used."""
         return (*left_out(self.asked.logs), *self._times())
 
     def _times(self) -> Iterator[str]:
         events = [event for log in self.events for event in log]
-        without = next((event for event in events if event.time is None), None)
-        if len(self.events) < 2 or without is None or not any("time" in event.line.data for event in events):
+        untimed = next((event for event in events if event.time is None), None)
+        if len(self.events) < 2 or untimed is None or not any("time" in event.line.data for event in events):
             return
-        lacks = "has text there" if "time" in without.line.data else "has none"
-        yield f"`time` orders nothing here, since {without.line} {lacks}"
+        lacks = "has text there" if "time" in untimed.line.data else "has none"
+        yield f"`time` orders nothing here, since {untimed.line} {lacks}"

@@ -1,12 +1,7 @@
-"""From the text of a log to the objects in it: one on each line, over several lines, in an array, or after what others wrote.
+"""Reads a log file into numbered JSON objects. `checker.files.json_log` lists the accepted layouts.
 
-    {"action": "tm_commits"}                                  JSON lines
-    2026-01-01T12:00:00Z stdout F {"action": "tm_commits"}    the same, as a container, a service manager or a logger hands it on
-    [{"action": …}, {"action": …}]                            an array, in whichever lines
-    listening on port 80                                      a line of another program
-
-The rule it keeps: a line is left out only if nothing in it seems to be meant for a spec, and then it is kept to be told.  What was
-torn off is refused, for it could have said anything.
+Invariant: a line is skipped only if nothing in it seems to be meant for a spec, and skipped lines are kept
+for the report.
 """
 
 from __future__ import annotations
@@ -22,27 +17,27 @@ from checker.lang.errors import CallError
 from checker.traces.pieces import Line, Log, place_in
 
 _MEANT = re.compile(r"""["'](action|arguments|state)["']\s*:""")
-"""What says something of a step."""
+"""Matches a key that describes a step."""
 _PRINTED = re.compile(r"\{\s*'\w+'\s*:")
-"""A dictionary of Python."""
+"""Matches the `repr` of a Python dict."""
 
 SPOKEN = ("action", "arguments", "state", "time", "format", "constants", "initial")
-"""Names under which lines speak of a spec."""
+"""The keys whose values are read, and must therefore be standard JSON."""
 
 EXAMPLE = 'Write each step as an object, as in {"action": "tm_commits"}.'
 
 
 def read_log(file: str) -> Log:
-    """What a file holds, or standard input for `-`.
+    """Read a log from a file, or from standard input for `-`.
 
     Raises:
-        CallError: if the file cannot be read, or if a line holds a part of an object.
+        CallError: if the file cannot be read, or if a line contains a truncated object.
     """
     return log_of(file, read_text(file, "log/no-file", "Give a text file with one JSON object on each line."))
 
 
 def log_of(file: str, text: str) -> Log:
-    """What a text holds; `file` is what messages call it."""
+    """Parse the text of a log. `file` is the name used in messages."""
     objects: list[Line] = []
     others: list[tuple[int, str]] = []
     number, previous, line_start = 1, 0, 0
@@ -57,30 +52,32 @@ def log_of(file: str, text: str) -> Log:
     except BadJson as error:
         raise _syntax_error(file, text, error) from None
     if others and not objects:
-        begin = len(text) - len(text.lstrip())
+        start = len(text) - len(text.lstrip())
         raise CallError(
             "log/not-json",
             f"the log holds no JSON object: it looks like {_kind(text)}",
-            why="What a log says of steps can only be read from JSON.",
+            why="Steps must be logged as JSON.",
             instead=EXAMPLE,
-            at=place_in(file, others[0][0], text, begin, begin + 1, text.rfind("\n", 0, begin) + 1),
+            at=place_in(file, others[0][0], text, start, start + 1, text.rfind("\n", 0, start) + 1),
         )
     return Log(file, tuple(objects), tuple(others))
 
 
 def by_container(log: Log) -> tuple[Log, ...]:
-    """The lines of each container by themselves, where several of them stand in one log: nobody has put them in order."""
-    found: dict[str, list[Line]] = {}
+    """Split a log that interleaves several containers into one log per container, since their relative order
+    is unknown.
+    """
+    groups: dict[str, list[Line]] = {}
     line_start, container = -1, None
     for line in log.lines:
         if line.line_start != line_start:
             line_start, container = line.line_start, find_container(line.text[line.line_start : line.start])
         if container is None:
             return (log,)
-        found.setdefault(container, []).append(line)
-    if len(found) < 2:
+        groups.setdefault(container, []).append(line)
+    if len(groups) < 2:
         return (log,)
-    first, *others = (tuple(lines) for lines in found.values())
+    first, *others = (tuple(lines) for lines in groups.values())
     return Log(log.file, first, log.others), *(Log(log.file, lines) for lines in others)
 
 

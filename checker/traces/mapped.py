@@ -1,8 +1,8 @@
-"""Whether a protocol explains the logs of a system that knows nothing of it, by a mapping from its lines to steps.
+"""Validates the logs of an existing system against a protocol, using a mapping from log lines to steps.
 
-The mapping is a class (`checker.lang.logged_node`).  Each node takes the steps that its lines speak of, in their order.  A
-message has to be sent before it is received: a node whose message has not been sent yet waits, and the lines of the
-others go on.  So one file with all nodes serves, and one file for each node.  Each line is looked at once.
+The mapping is a class (`checker.lang.logged_node`). Each node replays its own lines in order. A message must
+be sent before it is received, so a node whose next message has not been sent yet waits while the other nodes
+continue. The input can therefore be one merged file or one file per node. Each line is processed once.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ Kind = type[LoggedNode[Any, Any]]
 
 @frozen(eq=False)
 class Told:
-    """A line that speaks of a node: its place among all, and the node's next one."""
+    """A log line about a node, with its position among all lines and its parsed event."""
 
     place: int
     line: Line
@@ -44,38 +44,38 @@ class Told:
 
 
 def judge(mapping: Kind, logs: Sequence[Log], meter: Meter) -> Validation:
-    """Whether the protocol of a mapping explains all lines, or else the first that it does not explain."""
+    """Check that the mapping's protocol explains every line, and report the first line that it does not."""
     return Watchdog(meter.budget.timeout_s, meter.stopped).run(lambda: _judge(mapping, logs, meter))
 
 
 def _judge(mapping: Kind, logs: Sequence[Log], meter: Meter) -> Validation:
-    told, names, left_out = _told(mapping, logs, meter)
-    run = _Run(mapping, told, names, meter)
+    entries, names, notes = _told(mapping, logs, meter)
+    run = _Run(mapping, entries, names, meter)
     stopped: str | None = None
     refusal: Refusal | None = None
     try:
         refusal = run.refusal()
-    except OutOfBudget as spent:
-        stopped = spent.reason
+    except OutOfBudget as error:
+        stopped = error.reason
     return Validation(
         spec=identify(mapping.model),
         constants=(),
         verdict="unknown" if stopped else "explained" if refusal is None else "not explained",
-        lines=len(told),
+        lines=len(entries),
         explained=run.explained,
         skip=0,
         refusals=() if refusal is None else (refusal,),
         stopped=stopped,
-        notes=(*left_out, *_differences(mapping)),
+        notes=(*notes, *_differences(mapping)),
         steps=sum(node.steps for node in run.nodes.values()),
     )
 
 
 def _told(mapping: Kind, logs: Sequence[Log], meter: Meter) -> tuple[list[Told], list[str], list[str]]:
-    """The lines that the mapping knows; the names of all nodes, in their order; and what to say of the other lines."""
-    told: list[Told] = []
+    """Return the lines that the mapping recognises, the sorted names of all nodes, and notes on the ignored lines."""
+    entries: list[Told] = []
     names: set[str] = set()
-    left_out: list[str] = []
+    notes: list[str] = []
     for log in logs:
         unknown = [*log.others]
         for line in polled(log.lines, meter.poll):
@@ -88,31 +88,31 @@ def _told(mapping: Kind, logs: Sequence[Log], meter: Meter) -> tuple[list[Told],
             except Exception as error:
                 raise CallError(
                     "log/unknown-part",
-                    f"the mapping cannot read who is meant here: {type(error).__name__}: {error}",
+                    f"the mapping cannot determine the node of this line: {type(error).__name__}: {error}",
                     instead="Give the line as the system wrote it.",
                     at=line.piece.at,
                 ) from error
             names.update((own, *others))
-            told.append(Told(len(told), line, event, own))
+            entries.append(Told(len(entries), line, event, own))
         if unknown:
-            left_out.append(_left_out(log, unknown))
-    if not told:
+            notes.append(_left_out(log, unknown))
+    if not entries:
         raise CallError(
             "log/empty",
             f"no line of {', '.join(f'`{log.file}`' for log in logs)} is one that the mapping knows",
             instead=f"See `event_in` of {mapping.__module__}.{mapping.__qualname__}: it says what a line looks like.",
         )
-    return told, sorted(names, key=lambda name: (len(name), name)), left_out
+    return entries, sorted(names, key=lambda name: (len(name), name)), notes
 
 
 def _differences(mapping: Kind) -> Iterator[str]:
-    """Where the rules follow the system and not the spec."""
+    """Yield a note on where the mapping's rules follow the system instead of the spec."""
     if mapping.differences:
         yield f"the rules follow the system where it differs from the spec: {'; '.join(mapping.differences)}"
 
 
 def _left_out(log: Log, others: Sequence[tuple[int, str]]) -> str:
-    """How many lines of a log say nothing of the nodes."""
+    """Format a note on the lines of a log that the mapping ignores."""
     number, text = min(others)
     return (
         f"left out: {len(others):,} line{'s' * (len(others) != 1)} of {log.file} that the mapping does not know; "
@@ -122,7 +122,7 @@ def _left_out(log: Log, others: Sequence[tuple[int, str]]) -> str:
 
 @define(eq=False)
 class _Run:
-    """All nodes, each with the lines that it has not explained yet."""
+    """Replays the lines of all nodes, and tracks the lines that each node has left."""
 
     mapping: Kind
     told: Sequence[Told]
@@ -139,48 +139,50 @@ class _Run:
         together = Together(
             self.mapping.protocol(len(known)), known, {node: name for name, node in known.items()}
         )
-        for told in self.told:
-            if told.node not in self.nodes:
-                self.nodes[told.node] = self.mapping(told.node, together)
-            self.ahead.setdefault(told.node, deque()).append(told)
+        for entry in self.told:
+            if entry.node not in self.nodes:
+                self.nodes[entry.node] = self.mapping(entry.node, together)
+            self.ahead.setdefault(entry.node, deque()).append(entry)
 
     def refusal(self) -> Refusal | None:
-        """The first line that is not explained."""
-        for told in self.told:
-            if self.meter.due() and (stopped := self.meter.look(told.place, told.place, self.explained, 0)):
+        """Replay all lines, and return the first one that is not explained, or None."""
+        for entry in self.told:
+            if self.meter.due() and (stopped := self.meter.look(entry.place, entry.place, self.explained, 0)):
                 raise OutOfBudget(stopped)
-            names = [told.node]
+            names = [entry.node]
             while names:
-                wrong = self._catch_up(names.pop(), told.place)
+                wrong = self._catch_up(names.pop(), entry.place)
                 if wrong is not None:
                     return self._first(*wrong)
                 names += self._released()
         return self._first(None, None) if self.waiting else None
 
     def _catch_up(self, name: str, until: int) -> tuple[Told, Exception] | None:
-        """Explain the lines of a node up to a place; a line that is not explained, with the reason."""
+        """Replay a node's lines up to position `until`. If a line fails, return it with the error."""
         node, lines = self.nodes[name], self.ahead[name]
         while name not in self.waiting and lines and lines[0].place <= until:
-            told = lines.popleft()
+            entry = lines.popleft()
             try:
-                node.explain(told.event, lines[0].event if lines else None)
+                node.explain(entry.event, lines[0].event if lines else None)
             except NotSent as missing:
-                lines.appendleft(told)
+                lines.appendleft(entry)
                 self.waiting[name] = missing
             except OutOfBudget:
                 raise
             except Incomplete as error:
-                raise _incomplete(str(error), told) from error
+                raise _incomplete(str(error), entry) from error
             except (AttributeError, NameError) as error:
-                raise _mistaken(node, error, told) from error
-            except Exception as error:  # a line may say anything, and a rule need not stand what no node says
-                return told, error
+                raise _mistaken(node, error, entry) from error
+            except (
+                Exception
+            ) as error:  # a log may contain anything, and rules need not handle impossible input
+                return entry, error
             else:
                 self.explained += 1
         return None
 
     def _released(self) -> list[str]:
-        """The nodes that waited, and need not any more."""
+        """Wake the waiting nodes whose message has now been sent, and return their names."""
         ready = [name for name, missing in self.waiting.items() if self.nodes[name].was_sent(missing.said)]
         for name in ready:
             del self.waiting[name]
@@ -188,76 +190,82 @@ class _Run:
 
     # -- reasons --
 
-    def _first(self, told: Told | None, error: Exception | None) -> Refusal:
-        """The line that is to blame: one that is not explained, or an earlier one with a message that nobody ever sends."""
-        blamed = [] if told is None else [told]
+    def _first(self, entry: Told | None, error: Exception | None) -> Refusal:
+        """Choose the line to blame: the line that failed, or an earlier one that receives a message that is
+        never sent.
+        """
+        blamed = [] if entry is None else [entry]
         blamed += [
             self.ahead[name][0]
             for name, missing in self.waiting.items()
             if self._is_never_said(name, missing)
         ]
-        first = min(blamed or [self.ahead[name][0] for name in self.waiting], key=lambda each: each.place)
-        if first is told and error is not None:
+        first = min(
+            blamed or [self.ahead[name][0] for name in self.waiting], key=lambda candidate: candidate.place
+        )
+        if first is entry and error is not None:
             return self._refused(first, error)
         silent = [name for name in self.mapping.names_in(first.event) if name not in self.nodes]
         if silent:
             raise _incomplete(f"a message is received, and no line is of node {silent[0]}", first)
-        return _refusal(first, "a message is received that nobody has sent before")
+        return _refusal(first, "a message is received before any node has sent it")
 
     def _is_never_said(self, name: str, missing: NotSent) -> bool:
-        """Whether no other node has a line with a message that a node waits for."""
+        """True if no remaining line of another node contains the message that a node is waiting for."""
         if missing.said not in self.ahead[name][0].event.values():
-            return False  # it waits for something else than a message
-        left = (told for other, lines in self.ahead.items() if other != name for told in lines)
-        return not any(missing.said in told.event.values() for told in left)
+            return False  # the node is not waiting for a message
+        remaining = (entry for other, lines in self.ahead.items() if other != name for entry in lines)
+        return not any(missing.said in entry.event.values() for entry in remaining)
 
-    def _refused(self, told: Told, error: Exception) -> Refusal:
-        """A line that the rules do not explain, with the conditions that say no."""
-        node = self.nodes[told.node]
+    def _refused(self, entry: Told, error: Exception) -> Refusal:
+        """Build the refusal for a line that the protocol does not explain, with the guards that were false."""
+        node = self.nodes[entry.node]
         why = () if node.asked is None else _find_false_guards(node.asked)
         if not isinstance(error, NotExplained):
-            place = traceback.extract_tb(error.__traceback__)[-1]
-            at = f"{place.filename.rpartition('/')[2]}:{place.lineno}"
+            frame = traceback.extract_tb(error.__traceback__)[-1]
+            at = f"{frame.filename.rpartition('/')[2]}:{frame.lineno}"
             return _refusal(
-                told, f"the rules can make nothing of this line: {type(error).__name__}: {error} ({at})", why
+                entry, f"the rules raise an error on this line: {type(error).__name__}: {error} ({at})", why
             )
-        ours, logged = dict(_flat(error.ours)), dict(_flat(error.logged))
+        expected, logged = dict(_flat(error.ours)), dict(_flat(error.logged))
         changes = [
-            Change(path, logged.get(path), value) for path, value in ours.items() if logged.get(path) != value
+            Change(path, logged.get(path), value)
+            for path, value in expected.items()
+            if logged.get(path) != value
         ]
-        return _refusal(told, error.why, (*why, *([SEEN_FROM_THE_LOG] if changes else [])), changes)
+        return _refusal(entry, error.why, (*why, *([SEEN_FROM_THE_LOG] if changes else [])), changes)
 
 
-def _incomplete(what: str, told: Told) -> CallError:
-    """Logs that lack what came before a line."""
+def _incomplete(what: str, entry: Told) -> CallError:
+    """Build the error for logs that lack the events leading up to a line."""
     return CallError(
         "log/empty",
         what,
-        why="What a node did before, and what others have sent, decides what it may do.",
+        why="What a node may do depends on its earlier steps and on the messages that it was sent.",
         instead="Give the logs of all nodes, from their first start on.",
-        at=told.line.piece.at,
+        at=entry.line.piece.at,
     )
 
 
-def _mistaken(node: LoggedNode[Any, Any], error: Exception, told: Told) -> SpecError:
-    """The error for a mapping that names something that does not exist.  The log is not at fault."""
+def _mistaken(node: LoggedNode[Any, Any], error: Exception, entry: Told) -> SpecError:
+    """Build the error for a mapping that refers to an undefined name. The log is not at fault."""
     return SpecError(
         "action/raises",
         f"`{type(node).__name__}` raises {type(error).__name__}: {error}",
-        why=f"It does so at {told.line}.",
-        instead="Mend the mapping, or the rules that it uses, in the line shown here.",
+        why=f"It does so at {entry.line}.",
+        instead="Fix the mapping, or the rules that it uses, in the line shown here.",
         at=source.at_raise(error, lambda name: not name.startswith("<")),
     )
 
 
-def _refusal(told: Told, what: str, why: Sequence[str] = (), differences: Sequence[Change] = ()) -> Refusal:
-    text = json.dumps(told.event, ensure_ascii=False)
-    return Refusal(told.line.file, told.line.number, text, what, tuple(why), tuple(differences))
+def _refusal(entry: Told, what: str, why: Sequence[str] = (), differences: Sequence[Change] = ()) -> Refusal:
+    text = json.dumps(entry.event, ensure_ascii=False)
+    return Refusal(entry.line.file, entry.line.number, text, what, tuple(why), tuple(differences))
 
 
-def _flat(said: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
-    """The parts of what is said, each under its path."""
-    for name, value in said.items():
+def _flat(data: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
+    """Flatten nested mappings into (dotted path, value) pairs."""
+    for name, value in data.items():
         if isinstance(value, Mapping):
             yield from _flat(value, f"{path}{name}.")
         else:
@@ -265,32 +273,32 @@ def _flat(said: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
 
 
 MAX_ARGUMENT_LENGTH = 60
-"""Letters of an argument that is shown; states and logs are longer."""
+"""Maximum length of an argument shown in a guard. This omits states and logs."""
 MAX_GUARDS = 4
-"""So many conditions are named."""
+"""Maximum number of false guards that are reported."""
 
 
 def _find_false_guards(rule: Callable[[], Any]) -> tuple[str, ...]:
-    """The conditions that are false when a rule is asked, each with its arguments, innermost first."""
-    found: dict[str, None] = {}
+    """Call a protocol rule again, and report the protocol methods that returned False, innermost first."""
+    calls: dict[str, None] = {}
 
     def listen(frame: FrameType, event: str, result: Any) -> None:
         if event == "return" and result is False and isinstance(frame.f_locals.get("self"), NodeProtocol):
-            found[_call(frame)] = None
+            calls[_call(frame)] = None
 
     before = sys.getprofile()
     sys.setprofile(listen)
     try:
         rule()
-    except Exception:  # noqa: S110 - whatever it is, the line has been refused for it
+    except Exception:  # noqa: S110 - the line has already been rejected for this error
         pass
     finally:
         sys.setprofile(before)
-    return tuple(f"{call} is false" for call in [*found][:MAX_GUARDS])
+    return tuple(f"{call} is false" for call in [*calls][:MAX_GUARDS])
 
 
 def _call(frame: FrameType) -> str:
-    """A call as a reader writes it, without what is too long to read."""
+    """Format the call of a stack frame, omitting long arguments."""
     code = frame.f_code
     names = code.co_varnames[1 : code.co_argcount]
     shown = [(name, show(frame.f_locals[name])) for name in names if name in frame.f_locals]

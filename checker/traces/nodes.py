@@ -1,13 +1,14 @@
 """Checks that the journals of running nodes are a behaviour of their protocol.
 
-Each node is followed by itself: the protocol's own `step` must do upon each event what the log says, timers fire only if
-they are set, and a restart finds what was written, after which each instance begins with its start.  Then the logs are put
-together: a message is received after it was sent.  That is enough: whatever nodes do in this way, they may do in
-`checker.lang.cluster`, where messages are lost, late or repeated, and timers fire at any time.
+Each node is first replayed on its own: the protocol's `step` must handle each event as the journal records, a
+timer may fire only if it is set, and a restart must find the state that was written, after which each
+instance begins with a Start event. Then the journals are merged, to check that each message is sent before it
+is received. These checks suffice, because `checker.lang.cluster` lets messages be lost, delayed or
+duplicated, and timers fire at any time.
 
-A crash may lose the last turn: its steps happened, or did not; what the restart finds tells which.  The messages of its early
-steps may arrive in either case.  Where a log lacks something the node may have done anything, and have sent anything.  Nothing
-here knows how logs are stored.
+Nodes write their steps in batches, called turns. A crash may lose the last turn, and the state found at
+restart shows whether it did. Messages that were sent before the write may arrive either way. Where a journal
+has a gap, the node may have done and sent anything.
 """
 
 from __future__ import annotations
@@ -21,14 +22,16 @@ from checker.lang import CancelTimer, NodeProtocol, Receive, Send, SetTimer, Sta
 from checker.lang.journal import Noted, Started, Stepped
 
 Digest = Callable[[Any], Any]
-"""What a log has in place of a state."""
+"""A function that gives the digest that a journal records in place of a state."""
 Protocol = NodeProtocol[Any, Any, Any, Any, Any, Any]
 TIMING = (SetTimer, CancelTimer)
 
 
 @frozen
 class Explained:
-    """The logs are a behaviour; of `unseen` messages no log tells that they were sent, as it is not there or lacks something."""
+    """The journals are a behaviour of the protocol. `unseen` counts received messages whose sender's journal
+    is absent or has a gap.
+    """
 
     steps: int
     unseen: int
@@ -36,7 +39,7 @@ class Explained:
 
 @frozen
 class Unexplained:
-    """The protocol does not do what a log says at a place (counted from 0); everything before is explained."""
+    """The first journal entry that the protocol does not explain, by node and zero-based index."""
 
     node: Any
     place: int
@@ -48,60 +51,60 @@ class Unexplained:
 def validate(
     protocol: Protocol, logs: Mapping[Any, Sequence[Noted]], digest: Digest = lambda state: state
 ) -> Explained | Unexplained:
-    """Hold the logs of some nodes against their protocol."""
-    followed = {}
+    """Check the journals of some nodes against their protocol."""
+    followers = {}
     for node, log in logs.items():
         follower = Follower(protocol, node, digest)
-        wrong = follower.follow(log)
-        if wrong is not None:
-            return wrong
-        followed[node] = follower
-    return in_order(followed)
+        failure = follower.follow(log)
+        if failure is not None:
+            return failure
+        followers[node] = follower
+    return in_order(followers)
 
 
 @define
 class Follower:
-    """Takes the steps of one node again."""
+    """Replays the journal of one node."""
 
     protocol: Protocol
     me: Any
     digest: Digest
     states: dict[str, Any] = field(factory=dict)
-    begun: set[str] = field(factory=set)  # instances that have started since the node has
+    begun: set[str] = field(factory=set)  # instances started since the last restart
     timers: set[tuple[str, Any]] = field(factory=set)
-    turns: list[list[tuple[int, Stepped]]] = field(factory=list)  # that were written; [] for what is missing
+    turns: list[list[tuple[int, Stepped]]] = field(factory=list)  # written turns; [] marks a gap
     before: dict[str, Any] = field(factory=dict)  # the states before the last turn
-    over: set[str] = field(factory=set)  # instances that the node has forgotten
+    over: set[str] = field(factory=set)  # instances that the node has discarded
 
     def follow(self, log: Sequence[Noted]) -> Unexplained | None:
-        """The first thing that the protocol does not do."""
+        """Replay a journal, and return the first entry that the protocol does not explain, or None."""
         turn = None
-        for place, noted in enumerate(log):
-            if isinstance(noted, Started):
-                wrong, turn = self._start(place, noted), None
+        for index, entry in enumerate(log):
+            if isinstance(entry, Started):
+                failure, turn = self._start(index, entry), None
             else:
-                if noted.turn != turn:
-                    turn, self.before = noted.turn, dict(self.states)
+                if entry.turn != turn:
+                    turn, self.before = entry.turn, dict(self.states)
                     self.turns.append([])
-                wrong = self._step(place, noted)
-            if wrong is not None:
-                return wrong
+                failure = self._step(index, entry)
+            if failure is not None:
+                return failure
         return None
 
-    def _start(self, place: int, started: Started) -> Unexplained | None:
-        """A start finds what was written, with the last turn or without it."""
+    def _start(self, index: int, started: Started) -> Unexplained | None:
+        """Check that a restart finds the written state, with or without the last turn."""
         if started.missing:
             self.turns.append([])
-        elif place:
+        elif index:
             with_last, without = self._kept(self.states), self._kept(self.before)
-            found = {name: state for name, state in started.states.items() if state != self._fresh()}
-            if found not in (with_last, without):
+            recovered = {name: state for name, state in started.states.items() if state != self._fresh()}
+            if recovered not in (with_last, without):
                 return Unexplained(
-                    self.me, place, "it starts with other states than it had written", with_last, found
+                    self.me, index, "it starts with other states than it had written", with_last, recovered
                 )
-            if found != with_last:
+            if recovered != with_last:
                 lost = self.turns.pop()
-                if left := [(place, noted) for place, noted in lost if noted.early]:
+                if left := [(index, entry) for index, entry in lost if entry.early]:
                     self.turns.append(left)  # others may have received these messages
         self.states = dict(started.states)
         self.before = dict(self.states)
@@ -111,148 +114,158 @@ class Follower:
         return None
 
     def _kept(self, states: Mapping[str, Any]) -> dict[str, Any]:
-        """What stable storage keeps of some states; none is kept of an instance in which nothing durable has changed."""
+        """Return the states that survive a crash. Instances whose durable fields are unchanged are omitted."""
         kept = {name: self.protocol.recover(self.me, state) for name, state in states.items()}
         return {name: state for name, state in kept.items() if state != self._fresh()}
 
     def _fresh(self) -> Any:
         return self.protocol.recover(self.me, self.protocol.boot(self.me))
 
-    def _step(self, place: int, noted: Stepped) -> Unexplained | None:
-        """The protocol does the same."""
-        event, which = noted.event, noted.instance
-        if which in self.over:
-            return Unexplained(self.me, place, f"it takes a step in {which}, which it has forgotten")
-        if which in self.begun and isinstance(event, Start):
-            return Unexplained(self.me, place, "an instance starts again, and the node has not")
-        if which not in self.begun and not isinstance(event, Start):
-            return Unexplained(self.me, place, f"an instance begins with {event} and not with its start")
-        self.begun.add(which)
-        self.states.setdefault(which, self.protocol.boot(self.me))
+    def _step(self, index: int, entry: Stepped) -> Unexplained | None:
+        """Check that the protocol produces the journalled effects and state for an event."""
+        event, instance = entry.event, entry.instance
+        if instance in self.over:
+            return Unexplained(self.me, index, f"it takes a step in {instance}, which it has forgotten")
+        if instance in self.begun and isinstance(event, Start):
+            return Unexplained(self.me, index, "an instance starts again, and the node has not")
+        if instance not in self.begun and not isinstance(event, Start):
+            return Unexplained(self.me, index, f"an instance begins with {event} and not with its start")
+        self.begun.add(instance)
+        self.states.setdefault(instance, self.protocol.boot(self.me))
         if isinstance(event, Timeout):
-            if (which, event.timer) not in self.timers:
-                return Unexplained(self.me, place, f"{event.timer} fires, and is not set")
-            self.timers.remove((which, event.timer))
-        before = self.states[which]
+            if (instance, event.timer) not in self.timers:
+                return Unexplained(self.me, index, f"{event.timer} fires, and is not set")
+            self.timers.remove((instance, event.timer))
+        before = self.states[instance]
         try:
             step = self.protocol.step(self.me, before, event)
         except (
             Exception
-        ) as error:  # the log may hold anything, and a protocol need not stand what no node says
-            why = f"the protocol can make nothing of {event} in this state: {type(error).__name__}: {error}"
-            return Unexplained(self.me, place, why, None, noted.effects)
+        ) as error:  # a journal may contain anything, and a protocol need not handle impossible input
+            why = f"the protocol raises an error on {event} in this state: {type(error).__name__}: {error}"
+            return Unexplained(self.me, index, why, None, entry.effects)
         if step is None:
             return Unexplained(
-                self.me, place, f"the protocol refuses {event} in this state", None, noted.effects
+                self.me, index, f"the protocol refuses {event} in this state", None, entry.effects
             )
-        self.states[which], effects = step
-        if not self._same(which, effects, noted.effects):
+        self.states[instance], effects = step
+        if not self._same(instance, effects, entry.effects):
             return Unexplained(
-                self.me, place, f"the protocol answers {event} otherwise", effects, noted.effects
+                self.me, index, f"the protocol answers {event} otherwise", effects, entry.effects
             )
-        if self.digest(self.states[which]) != noted.after:
+        if self.digest(self.states[instance]) != entry.after:
             return Unexplained(
                 self.me,
-                place,
+                index,
                 f"{event} leads to another state",
-                changed(before, self.states[which]),
-                noted.after,
+                changed(before, self.states[instance]),
+                entry.after,
             )
-        self.timers = self._timers_after(which, effects)
-        self.turns[-1].append((place, noted))
-        return self._forget(place, noted.forgotten)
+        self.timers = self._timers_after(instance, effects)
+        self.turns[-1].append((index, entry))
+        return self._forget(index, entry.forgotten)
 
-    def _forget(self, place: int, instances: Sequence[str]) -> Unexplained | None:
-        """A node may forget instances that wait for nothing, and takes no more steps in them."""
+    def _forget(self, index: int, instances: Sequence[str]) -> Unexplained | None:
+        """Discard finished instances, checking that none of them has a timer set."""
         self.over.update(instances)
-        for which in instances:
-            if any(waiting == which for waiting, _ in self.timers):
-                return Unexplained(self.me, place, f"it forgets {which}, which still waits")
-            self.states.pop(which, None)
+        for instance in instances:
+            if any(waiting == instance for waiting, _ in self.timers):
+                return Unexplained(self.me, index, f"it forgets {instance}, which still waits")
+            self.states.pop(instance, None)
         return None
 
-    def _same(self, which: str, effects: Sequence[Any], others: Sequence[Any]) -> bool:
-        """Whether effects do the same: the same messages and answers in their order, and the same timers are set afterwards."""
+    def _same(self, instance: str, effects: Sequence[Any], others: Sequence[Any]) -> bool:
+        """True if two lists of effects have the same messages and replies in the same order, and leave the
+        same timers set.
+        """
         if effects == others:
             return True
-        said, theirs = ([one for one in each if not isinstance(one, TIMING)] for each in (effects, others))
-        return said == theirs and self._timers_after(which, effects) == self._timers_after(which, others)
+        outputs, other_outputs = (
+            [effect for effect in group if not isinstance(effect, TIMING)] for group in (effects, others)
+        )
+        return outputs == other_outputs and self._timers_after(instance, effects) == self._timers_after(
+            instance, others
+        )
 
-    def _timers_after(self, which: str, effects: Iterable[Any]) -> set[tuple[str, Any]]:
-        """The timers that are set after some effects.  To set one again, or to cancel one that is not set, changes nothing."""
+    def _timers_after(self, instance: str, effects: Iterable[Any]) -> set[tuple[str, Any]]:
+        """Return the timers that are set after the effects. Setting a timer twice or cancelling an unset
+        timer has no effect.
+        """
         timers = set(self.timers)
         for effect in effects:
             if isinstance(effect, SetTimer):
-                timers.add((which, effect.timer))
+                timers.add((instance, effect.timer))
             elif isinstance(effect, CancelTimer):
-                timers.discard((which, effect.timer))
+                timers.discard((instance, effect.timer))
         return timers
 
 
 def changed(before: Any, after: Any) -> dict[str, Any]:
-    """The fields in which a state differs from the one before."""
+    """Return the fields of `after` that differ from `before`."""
     names = [attribute.name for attribute in fields(type(after))]
     return {name: getattr(after, name) for name in names if getattr(after, name) != getattr(before, name)}
 
 
-def in_order(followed: Mapping[Any, Follower]) -> Explained | Unexplained:
-    """Whether the turns of all nodes have an order in which every message is sent before it is received."""
-    left = {node: [*reversed(follower.turns)] for node, follower in followed.items()}
-    telling = {*followed}  # nodes whose logs lack nothing so far
+def in_order(followers: Mapping[Any, Follower]) -> Explained | Unexplained:
+    """Check that the turns of all nodes can be ordered so that every message is sent before it is received."""
+    remaining = {node: [*reversed(follower.turns)] for node, follower in followers.items()}
+    complete = {*followers}  # nodes whose journals have no gap so far
     sent: set[tuple[Any, Any, str, Any]] = set()
     steps = unseen = 0
-    while any(left.values()):
+    while any(remaining.values()):
         ready = [
-            node for node, turns in left.items() if turns and missing(node, turns[-1], telling, sent) is None
+            node
+            for node, turns in remaining.items()
+            if turns and missing(node, turns[-1], complete, sent) is None
         ]
         if not ready:
-            return never_sent(left, telling, sent)
+            return never_sent(remaining, complete, sent)
         for node in ready:
-            turn = left[node].pop()
+            turn = remaining[node].pop()
             if not turn:
-                telling.discard(node)
+                complete.discard(node)
             steps += len(turn)
-            for _, noted in turn:
-                unseen += isinstance(noted.event, Receive) and received(node, noted) not in sent
+            for _, entry in turn:
+                unseen += isinstance(entry.event, Receive) and received(node, entry) not in sent
                 sent.update(
-                    (node, out.to, noted.instance, out.message)
-                    for out in noted.effects
+                    (node, out.to, entry.instance, out.message)
+                    for out in entry.effects
                     if isinstance(out, Send)
                 )
     return Explained(steps, unseen)
 
 
-def received(node: Any, noted: Stepped) -> tuple[Any, Any, str, Any]:
-    """The message that a node has received in a step, as its sender has sent it."""
-    return noted.event.sender, node, noted.instance, noted.event.message
+def received(node: Any, entry: Stepped) -> tuple[Any, Any, str, Any]:
+    """Return the key of the message that a step receives: (sender, receiver, instance, message)."""
+    return entry.event.sender, node, entry.instance, entry.event.message
 
 
 def missing(
-    node: Any, turn: Sequence[tuple[int, Stepped]], telling: Container[Any], sent: Container[Any]
+    node: Any, turn: Sequence[tuple[int, Stepped]], complete: Container[Any], sent: Container[Any]
 ) -> int | None:
-    """The place of the first message in a turn that nobody has sent yet."""
-    for place, noted in turn:
-        if not isinstance(noted.event, Receive) or noted.event.sender not in telling:
+    """Return the journal index of the first message in a turn that has not been sent yet, or None."""
+    for index, entry in turn:
+        if not isinstance(entry.event, Receive) or entry.event.sender not in complete:
             continue
-        if received(node, noted) not in sent:
-            return place
+        if received(node, entry) not in sent:
+            return index
     return None
 
 
-def never_sent(left: Mapping[Any, Any], telling: Container[Any], sent: set[Any]) -> Unexplained:
-    """Every node waits for a message: the first of one that nobody ever sends, if there is one."""
+def never_sent(remaining: Mapping[Any, Any], complete: Container[Any], sent: set[Any]) -> Unexplained:
+    """Choose the entry to blame when every node waits for a message, preferring a message that is never sent at all."""
     later = {
-        (node, out.to, noted.instance, out.message)
-        for node, turns in left.items()
+        (node, out.to, entry.instance, out.message)
+        for node, turns in remaining.items()
         for turn in turns
-        for _, noted in turn
-        for out in noted.effects
+        for _, entry in turn
+        for out in entry.effects
         if isinstance(out, Send)
     }
-    for known in (sent | later, sent):
-        for node, turns in left.items():
-            place = missing(node, turns[-1], telling, known) if turns else None
-            if place is not None:
-                event = dict(turns[-1])[place].event
-                return Unexplained(node, place, f"{event} is received, and was not sent before", None, event)
+    for messages in (sent | later, sent):
+        for node, turns in remaining.items():
+            index = missing(node, turns[-1], complete, messages) if turns else None
+            if index is not None:
+                event = dict(turns[-1])[index].event
+                return Unexplained(node, index, f"{event} is received, and was not sent before", None, event)
     raise AssertionError("some node waits for a message")

@@ -1,4 +1,4 @@
-"""What validation finds out, as frozen data: reports are functions of it, whatever kind of log it was."""
+"""The result of validating logs, as immutable data. Reports are built from it for every log format."""
 
 from __future__ import annotations
 
@@ -16,11 +16,11 @@ EXIT_CODES: dict[Verdict, int] = {"explained": 0, "violated": 1, "not explained"
 
 @frozen
 class Refusal:
-    """A line that nothing explains where the explained part ends, and why.
+    """The first line of a log that no step explains, with the reason.
 
-    `differences` lead from what was logged to what the spec gives.  `missing` are steps that no line speaks
-    of, and that would explain this one if they came before it; `others` are steps that lead to what was
-    logged, but are not what the line names.
+    `differences` lead from the logged state to the spec's state. `missing` are unlogged steps that would
+    explain the line if they came before it. `others` are steps that reach the logged state but are not the
+    action that the line names.
     """
 
     file: str
@@ -37,8 +37,11 @@ class Refusal:
 
 @frozen
 class Broken:
-    """A property that is false along the behaviour that explains a log: after which step, and at which
-    line, if one speaks of it.  `sure` says that no behaviour explains the log and keeps every property."""
+    """A property that is violated by the behaviour that explains a log, with the step and, if the step was
+    logged, its line.
+
+    `sure` is true if no behaviour both explains the log and satisfies every property.
+    """
 
     name: str
     doc: str
@@ -50,13 +53,13 @@ class Broken:
 
 @frozen
 class Validation:
-    """Whether a spec explains logs.
+    """The result of validating logs against a spec.
 
-    `lines` counts those that speak of steps, `explained` those of the longest part that some behaviour
-    explains; `trace` is this behaviour, and `unlogged` its steps that no line speaks of, as (number,
-    step).  `refusals` has the next line of each log, `state` what matters of the state there,
-    `available` what the spec could do in it, and `others` in how many other states the explained part may
-    have ended.  `bounds` are pairs of a bound that was met and the step that would have left it.
+    `lines` counts the lines that describe steps, and `explained` those in the longest prefix that some
+    behaviour explains. `trace` is that behaviour, and `unlogged` lists its steps that have no line, as
+    (number, step). At the end of the prefix, `refusals` has the next line of each log, `state` the relevant
+    fields, and `available` the enabled steps; `others` counts the other states in which the prefix may end.
+    `bounds` pairs each bound that was reached with the step that would exceed it.
     """
 
     spec: str
@@ -76,12 +79,12 @@ class Validation:
     stopped: str | None = None
     notes: tuple[str, ...] = ()
     steps: int | None = None
-    """How many steps were taken, where no trace has them."""
+    """The number of steps taken, if there is no `trace`."""
 
     def __bool__(self) -> bool:
         return self.exit_code == 0
 
     @property
     def exit_code(self) -> int:
-        """0: explained, and no property is violated; 1: not so; 3: inconclusive."""
+        """0 if the logs are explained and no property is violated, 3 if the result is inconclusive, and otherwise 1."""
         return EXIT_CODES[self.verdict]

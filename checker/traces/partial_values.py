@@ -1,12 +1,12 @@
-"""What a log says of a value: all of it, or only some of its parts.
+"""Parses logged values, which may be partial, and compares them with the values of a model.
 
-    record           {"field": …}, with some of the fields
-    Map              {"rm1": …} or {"#map": [[key, value], …]}, with some of the keys
-    sequence, tuple  all items, each of which may be known in part
-    set, Bag         all members, or {"#has": […]}: these and maybe others; a set may be a plain list
-    anything else    as `checker.result.codec` writes it
+  record           {"field": …}, with some of the fields
+  Map              {"rm1": …} or {"#map": [[key, value], …]}, with some of the keys
+  sequence, tuple  all items, each of which may be partial
+  set, Bag         all members, or {"#has": […]} for a subset; a set may be a plain list
+  anything else    as `checker.result.codec` writes it
 
-The rule it keeps: what is not said is not asked.  It does not know steps.
+Invariant: a part that is not logged matches any value.
 """
 
 from __future__ import annotations
@@ -42,12 +42,12 @@ from checker.result.tags import is_nothing, optional, tags
 from checker.traces.pieces import Piece, located
 
 HAS = "#has"
-"""Marks members that a set or a bag holds, maybe with others."""
+"""The key that lists a subset of the members of a set or bag."""
 
 
 @frozen
 class Written:
-    """What a log says of a value of which it does not say all, for messages."""
+    """The text of a partial value, for use in messages."""
 
     text: str
 
@@ -57,24 +57,24 @@ class Written:
 
 @frozen
 class Exactly:
-    """The whole value."""
+    """A fully logged value."""
 
     value: Any
 
     def differences(self, value: Any, path: str) -> Iterator[Change]:
-        """What differs, from the logged value to this one."""
+        """Yield the changes from the logged value to `value`."""
         return iter(changes(self.value, value, path))
 
 
 @frozen
 class Parts:
-    """Some fields of a record, or some keys of a map: each with the path that it adds."""
+    """Some fields of a record or entries of a map, each as (key, path suffix, logged value)."""
 
     parts: tuple[tuple[Any, str, Known], ...]
     record: bool
 
     def differences(self, value: Any, path: str) -> Iterator[Change]:
-        """What differs in the parts that are known."""
+        """Yield the differences in the logged fields or entries."""
         for key, step, part in self.parts:
             below = f"{path}{step}" if path else step.removeprefix(".")
             if self.record or key in value:
@@ -85,43 +85,43 @@ class Parts:
 
 @frozen
 class Items:
-    """The items of a sequence or a tuple, some of them known in part."""
+    """The items of a sequence or tuple, some of which are partial."""
 
     items: tuple[Known, ...]
     written: Written
 
     def differences(self, value: Any, path: str) -> Iterator[Change]:
-        """What differs in the items; of another length, all does."""
+        """Yield the differences item by item, or one for the whole value if the lengths differ."""
         if len(value) != len(self.items):
             yield Change(path, self.written, value)
             return
-        for place, (item, inner) in enumerate(zip(self.items, value, strict=True)):
-            yield from item.differences(inner, f"{path}[{place}]")
+        for index, (item, inner) in enumerate(zip(self.items, value, strict=True)):
+            yield from item.differences(inner, f"{path}[{index}]")
 
 
 @frozen
 class Members:
-    """Members that a set or a bag holds, maybe with others."""
+    """A subset of the members of a set or bag."""
 
     members: Bag[Any]
 
     def differences(self, value: Any, path: str) -> Iterator[Change]:
-        """The members that are missing."""
-        there = value if isinstance(value, Bag) else Bag(value)
-        for member in sorted((self.members - there).elements(), key=order):
+        """Yield the logged members that `value` lacks."""
+        actual = value if isinstance(value, Bag) else Bag(value)
+        for member in sorted((self.members - actual).elements(), key=order):
             yield Change(path, member, ABSENT, member=True)
 
 
 @frozen
 class Option:
-    """A value of one option of a union, known in part."""
+    """A partial value of one alternative of a union."""
 
     option: FiniteType
     inner: Known
     written: Written
 
     def differences(self, value: Any, path: str) -> Iterator[Change]:
-        """What differs; of another option, all does."""
+        """Yield the differences within the alternative, or one for the whole value if it is another alternative."""
         if self.option.fault(value) is None:
             yield from self.inner.differences(value, path)
         else:
@@ -131,16 +131,18 @@ class Option:
 Known = Exactly | Parts | Items | Members | Option
 
 NOTHING_KNOWN = Parts((), record=True)
-"""What a log says of a value of which it says nothing."""
+"""The partial value that matches everything."""
 
 
 def fits(known: Known, value: Any) -> bool:
-    """Whether a value is as a log says."""
+    """True if a value matches the logged partial value."""
     return next(known.differences(value, ""), None) is None
 
 
 def known_of(piece: Piece, kind: FiniteType) -> Known:
-    """What a piece of a log says of a value of a type; a located CallError where it says nothing of one."""
+    """Parse logged JSON as a partial value of a type; raise CallError, with its location, if it does not fit
+    the type.
+    """
     data = piece.data
     match kind:
         case RecordType() if isinstance(data, dict):
@@ -161,7 +163,7 @@ def known_of(piece: Piece, kind: FiniteType) -> Known:
 
 
 def _instead(piece: Piece, data: Any, kind: FiniteType) -> Any:
-    """The value that other JSON stands for, which says the same as the piece."""
+    """Decode `data`, a rewritten form of `piece`, and report errors at the location of `piece`."""
     try:
         return decode(data, kind, piece.name)
     except CallError as error:
@@ -175,34 +177,34 @@ def _fields(piece: Piece, kind: RecordType) -> Known:
             raise CallError(
                 "log/unknown-part",
                 f"`{kind}` has no field `{name}`",
-                why="A part that is not known would go unchecked.",
+                why="The value of an unknown field would go unchecked.",
                 instead=suggestion(name, types),
                 at=piece[name].key_at,
             )
     parts = {name: known_of(piece[name], types[name]) for name in piece.data}
     if len(parts) == len(types) and (values := _whole(parts.values())) is not None:
-        aliases = {each.name: each.alias or each.name for each in attrs.fields(kind.cls)}
+        aliases = {attribute.name: attribute.alias or attribute.name for attribute in attrs.fields(kind.cls)}
         return Exactly(kind.cls(**{aliases[name]: value for name, value in zip(parts, values, strict=True)}))
     return Parts(tuple((name, f".{name}", part) for name, part in parts.items()), record=True)
 
 
 def _whole(parts: Any) -> list[Any] | None:
-    """The values of parts that are all known as a whole; None where one is not."""
-    found = list(parts)
-    return [part.value for part in found] if all(isinstance(part, Exactly) for part in found) else None
+    """Return the values of the parts if all are fully logged, and otherwise None."""
+    items = list(parts)
+    return [part.value for part in items] if all(isinstance(part, Exactly) for part in items) else None
 
 
 def _entries(piece: Piece, kind: MapType) -> Known:
     if set(piece.data) == {"#map"}:
         pairs = piece["#map"]
         if not isinstance(pairs.data, list) or any(not _is_pair(pair) for pair in pairs.data):
-            piece.decode(kind)  # says what is wrong
-        given = [(pairs[n][0].decode(kind.key), pairs[n][1]) for n in range(len(pairs.data))]
+            piece.decode(kind)  # raises the appropriate error
+        entries = [(pairs[n][0].decode(kind.key), pairs[n][1]) for n in range(len(pairs.data))]
     else:
-        given = [(_key(piece[name], name, kind.key), piece[name]) for name in piece.data]
-    parts = {key: known_of(inner, kind.value) for key, inner in given}
-    if len(parts) != len(given):
-        piece.decode(kind)  # a key is there twice
+        entries = [(_key(piece[name], name, kind.key), piece[name]) for name in piece.data]
+    parts = {key: known_of(inner, kind.value) for key, inner in entries}
+    if len(parts) != len(entries):
+        piece.decode(kind)  # raises an error for the duplicate key
     if len(parts) == kind.key.count() and (values := _whole(parts.values())) is not None:
         return Exactly(Map(zip(parts, values, strict=True)))
     return Parts(tuple((key, f"[{show(key)}]", part) for key, part in parts.items()), record=False)
@@ -213,7 +215,7 @@ def _is_pair(data: Any) -> bool:
 
 
 def _key(piece: Piece, name: str, kind: FiniteType) -> Any:
-    """The key of a map that stands as a name in an object."""
+    """Decode the key of a JSON object as the key of a map."""
     data: Any = name
     if isinstance(kind, IntType | BoolType):
         try:
@@ -224,7 +226,7 @@ def _key(piece: Piece, name: str, kind: FiniteType) -> Any:
         raise CallError(
             "log/bad-key",
             f"a name in a JSON object cannot be a key of the type {kind}",
-            why="Only identities, members of an Enum, numbers and truth values have such names.",
+            why="Only sort members, Enum members, integers and booleans can be written as JSON keys.",
             instead='Write {"#map": [[key, value], …]}, with the keys that are known.',
             at=piece.key_at,
         )
@@ -238,12 +240,12 @@ def _option(piece: Piece, kind: UnionType) -> Known:
     data = piece.data
     if is_nothing(data):
         return Exactly(piece.decode(kind))
-    known = dict(zip(tags(kind), kind.options, strict=True))
-    tagged = isinstance(data, dict) and set(data) == {"tag", "value"} and data["tag"] in [*known]
+    options = dict(zip(tags(kind), kind.options, strict=True))
+    tagged = isinstance(data, dict) and set(data) == {"tag", "value"} and data["tag"] in [*options]
     single = optional(kind)
     if not tagged and single is None:
         return Exactly(piece.decode(kind))
-    option = known[data["tag"]] if tagged else cast(FiniteType, single)
+    option = options[data["tag"]] if tagged else cast(FiniteType, single)
     inner = known_of(piece["value"] if tagged else piece, option)
     return inner if isinstance(inner, Exactly) else Option(option, inner, _written(data))
 
@@ -264,7 +266,7 @@ def _items(piece: Piece, kind: FiniteType, items: list[FiniteType]) -> Known:
 
 
 def _bounded(piece: Piece, value: Any, kind: FiniteType) -> Any:
-    """A value within the bounds of its type; a located CallError for one beyond them."""
+    """Return the value; raise CallError, with its location, if it exceeds the bounds of its type."""
     try:
         return within(value, kind, piece.name)
     except CallError as error:
@@ -273,7 +275,7 @@ def _bounded(piece: Piece, value: Any, kind: FiniteType) -> Any:
 
 def _members(piece: Piece, kind: SetType | BagType) -> Known:
     if not isinstance(piece.data[HAS], list):
-        piece.decode(kind)  # says what is wrong
+        piece.decode(kind)  # raises the appropriate error
     if isinstance(kind, SetType):
         return Members(Bag(_instead(piece, {"#set": piece.data[HAS]}, kind)))
     members = Bag(piece[HAS][place].decode(kind.item) for place in range(len(piece.data[HAS])))

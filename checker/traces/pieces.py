@@ -1,7 +1,6 @@
-"""The parsed objects of a log, with the position in the file of every part.
+"""The parsed JSON objects of a log, with source locations.
 
-The rule it keeps: whatever is read from a log can be pointed at, down to the column.  It does not know what the objects mean,
-nor in which forms logs have them (`checker.traces.lines`).
+Invariant: every value read from a log can be located by line and column.
 """
 
 from __future__ import annotations
@@ -19,13 +18,14 @@ from checker.lang.types import FiniteType
 from checker.result.codec import decode
 
 Route = tuple[str | int, ...]
-"""The names and places that lead to a part of a JSON text."""
+"""The keys and indices that lead to a value nested in JSON."""
 
 
 @frozen(eq=False)
 class Line:
-    """An object in a log: its file, the number of its first line, from 1, a text that holds it, its data, and where in
-    the text it begins.  `line_start` is where its first line begins."""
+    """A JSON object in a log. `number` is its first line, counted from 1; `start` is its offset in `text`,
+    and `line_start` the offset of that line.
+    """
 
     file: str
     number: int
@@ -39,19 +39,19 @@ class Line:
 
     @property
     def piece(self) -> Piece:
-        """All of it, as a piece to take apart."""
+        """The whole object, as a located value."""
         return Piece(self.data, self)
 
     @property
     def shown(self) -> str:
-        """The object alone, in one line."""
+        """The object's source text on a single line."""
         begin = _blank(self.text, self.start)
         return " ".join(self.text[begin : decode_shape(self.text, begin)[1]].split("\n"))
 
 
 @frozen(eq=False)
 class Piece:
-    """A part of a line: its data, and the names and places that lead to it."""
+    """A value nested in a log line, with the path that leads to it."""
 
     data: Any
     line: Line
@@ -62,18 +62,18 @@ class Piece:
 
     @property
     def name(self) -> str:
-        """The path to it, as messages show it."""
+        """The dotted path, as shown in messages."""
         return ".".join(map(str, self.path))
 
     @property
     def at(self) -> Location:
-        """Where it stands."""
+        """The source location of the value."""
         _, start, end = _stretch(self.line.text, self.path, self.line.start)
         return self._location(start, end)
 
     @property
     def key_at(self) -> Location:
-        """Where the name stands under which it is given."""
+        """The source location of the value's key."""
         start, end = _stretch(self.line.text, self.path, self.line.start)[0]
         return self._location(start, end)
 
@@ -84,7 +84,7 @@ class Piece:
         return place_in(self.line.file, number, self.line.text, start, end, begin)
 
     def decode(self, kind: FiniteType) -> Any:
-        """The value of a type that it stands for; a located CallError where it is none."""
+        """Decode the value as the given type; raise CallError, with its location, if it does not fit."""
         try:
             return decode(self.data, kind, self.name)
         except CallError as error:
@@ -93,7 +93,7 @@ class Piece:
 
 @frozen(eq=False)
 class Log:
-    """What one file holds: its objects in order, and the lines that hold none, each with its number."""
+    """The content of a log file: its JSON objects in order, and the remaining lines with their numbers."""
 
     file: str
     lines: tuple[Line, ...]
@@ -109,7 +109,7 @@ def polled(lines: Iterable[Line], poll: Callable[[], None]) -> Iterator[Line]:
 
 
 def located(error: QuorateError, at: Location) -> CallError:
-    """The same mistake, with its place."""
+    """Return a copy of an error with the location `at`, unless the error already has one."""
     problem = evolve(error.problem, at=error.problem.at or at)
     return CallError(
         problem.code,
@@ -122,21 +122,21 @@ def located(error: QuorateError, at: Location) -> CallError:
 
 
 LONG = 2000
-"""Of a line with more characters a message shows only the surroundings of the place."""
+"""Maximum length of a line that a message shows in full. Longer lines are cut to an excerpt."""
 
 
 def place_in(file: str, number: int, text: str, start: int, end: int, begin: int) -> Location:
-    """Where a stretch of a text stands, in the line of that number that starts at `begin`; it is told as far as that line goes."""
+    """Return the location of `text[start:end]`, clipped to line `number`, which starts at offset `begin`."""
     stop = text.find("\n", start, start + LONG + 1)
     stop = min(len(text), start + LONG + 1) if stop < 0 else stop
     column, end = start - begin + 1, min(end, stop + 1) - begin + 1
     if stop - begin > LONG:
-        from_here = max(begin, start - 40)
-        source, shift = text[from_here : min(stop, start + 60)], from_here - begin
+        excerpt_start = max(begin, start - 40)
+        source, shift = text[excerpt_start : min(stop, start + 60)], excerpt_start - begin
         return Location(f"{file}:{number}:{column}", number, column - shift, end - shift, source)
     cached = linecache.getline(file, number) if file in linecache.cache else None
     if cached is None or cached.rstrip("\n") != text[begin:stop]:
-        # The file may be a pipe, compressed or in UTF-16, and the message is to show the line all the same.
+        # Cache the text, so that messages can quote the line even from a pipe, an archive or a UTF-16 file.
         before = [""] * (number - 1 - text.count("\n", 0, begin))
         linecache.cache[file] = (0, None, before + text.split("\n"), file)
     return Location(file, number, column, end)
@@ -146,25 +146,25 @@ _BETWEEN = re.compile(r"[\s,:]*")
 
 
 def _stretch(text: str, path: Route, begin: int = 0) -> tuple[tuple[int, int], int, int]:
-    """Where the value at a path stands in a JSON text, after where its name stands; ends are exclusive."""
+    """Locate the value at `path` in JSON text: return the span of its key, its start and its exclusive end."""
     start = _blank(text, begin)
     key = (start, start + 1)
     for step in path:
-        place, inside = 0, _blank(text, start + 1)
+        index, offset = 0, _blank(text, start + 1)
         while True:
-            name: str | int = place
+            name: str | int = index
             if isinstance(step, str):
-                begun = inside
-                name, inside = decode_shape(text, inside)
-                key, inside = (begun, inside), _blank(text, inside)
+                key_start = offset
+                name, offset = decode_shape(text, offset)
+                key, offset = (key_start, offset), _blank(text, offset)
             if name == step:
                 break
-            place, inside = place + 1, _blank(text, decode_shape(text, inside)[1])
-        start = inside
+            index, offset = index + 1, _blank(text, decode_shape(text, offset)[1])
+        start = offset
     return key, start, decode_shape(text, start)[1]
 
 
 def _blank(text: str, start: int) -> int:
-    """The next place that holds neither a blank nor a mark between two values."""
-    found = _BETWEEN.match(text, start)
-    return start if found is None else found.end()
+    """Return the next offset that is not whitespace, a comma or a colon."""
+    match = _BETWEEN.match(text, start)
+    return start if match is None else match.end()

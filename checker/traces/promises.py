@@ -1,6 +1,6 @@
-"""Checks the `always` properties of a spec along a behaviour that explains a log.
+"""Checks a spec's invariants and step properties along a behaviour that explains a log.
 
-Temporal properties and refinements are not asked: a log ends somewhere, and a behaviour does not.
+Temporal properties and refinements are not checked, because a log is only a finite prefix of a behaviour.
 """
 
 from __future__ import annotations
@@ -15,22 +15,22 @@ from checker.traces.search import Way
 
 
 class Promises:
-    """The `always` properties of a model."""
+    """Evaluates the invariants and step properties of a model."""
 
     def __init__(self, declaration: Declaration, system: ReferenceSystem) -> None:
         self._declaration = declaration
         properties = [prop for prop in declaration.properties if prop.kind in ("always", "step")]
         predicates = system.predicates([prop.name for prop in properties])
-        self._asked = list(zip(properties, predicates, strict=True))
+        self._predicates = list(zip(properties, predicates, strict=True))
 
     def kept(self, before: State | None, after: State) -> bool:
-        """Whether a step, or the choice of an initial state, keeps them all."""
+        """True if a step satisfies all the properties. For an initial state, `before` is None."""
         return self._false(before, after) is None
 
-    def broken(self, way: Way) -> Broken | None:
-        """The first that an explanation does not keep, and why it is false."""
+    def broken(self, path: Way) -> Broken | None:
+        """Return the first violation along a path, with its explanation, or None."""
         behaviour: list[Move] = []
-        for taken in way:
+        for taken in path:
             if taken.move is None:
                 continue
             prop = self._false(behaviour[-1].state if behaviour else None, taken.move.state)
@@ -43,8 +43,8 @@ class Promises:
         return None
 
     def _false(self, before: State | None, after: State) -> Property | None:
-        """The first property that is false; one of steps is not asked of a step that changes nothing."""
-        for prop, predicate in self._asked:
+        """Return the first property that is false. Step properties are not evaluated on stuttering steps."""
+        for prop, predicate in self._predicates:
             if prop.kind == "always":
                 holds = predicate.holds(after)
             else:

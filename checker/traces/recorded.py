@@ -1,10 +1,11 @@
-"""Saved traces: what a file holds, as steps that a spec may take, whichever form it has.
+"""Reads saved traces in every supported format, independently of any spec.
 
-`quorate check` writes traces alone, in whole results, and in ITF, the format of Apalache and Quint.  An editor may have saved
-them again, so an integer may have become 1.0.  A run has the actions with their arguments and no states.  ITF has no actions: ours has them in the `#meta` of states, as text; where there is
-none, any action may have led to a state.
+`quorate check` writes a trace on its own, inside a result, or in ITF, the format of Apalache and Quint. An
+editor may have rewritten the file, so an integer may appear as 1.0. A run file has actions and arguments but
+no states. ITF has no actions: Quorate stores them as text in each state's `#meta`, and without them any
+action may lead to a state.
 
-The rule it keeps: a trace is read whole or refused, with what the file looks like.  It does not know specs.
+Invariant: a trace is either read completely or rejected, with a guess at the file's format.
 """
 
 from __future__ import annotations
@@ -25,15 +26,15 @@ from checker.result.codec import whole
 RESULT_SCHEMA = "quorate.result/1"
 TRACE_SCHEMA = "quorate.trace/1"
 RUN_SCHEMA = "quorate.run/1"
-"""What our files say that they are; `checker.report.as_json` writes them."""
+"""The schema identifiers that `checker.report.as_json` writes."""
 
 
 @frozen
 class Recorded:
-    """A trace as it was read: not yet known to fit any spec.
+    """A trace read from a file, not yet checked against a spec.
 
-    `loop` is the place where that of a lasso begins.  A step whose `action` is None, after the first, may be any.  A step
-    without a `state` leads wherever the spec says.
+    `loop` is the index at which a lasso's loop starts. After the first step, an `action` of None matches any
+    action. A step without a `state` leads to whatever state the spec computes.
     """
 
     spec: str
@@ -44,7 +45,7 @@ class Recorded:
 
 
 def parse(text: str) -> Any:
-    """The data of a JSON text.
+    """Decode the JSON of a trace file.
 
     Raises:
         ValueError: for text that is not JSON or exceeds a limit.
@@ -58,18 +59,19 @@ def _parse_number(text: str) -> int | float:
 
 
 def read_trace(data: Any, property_name: str | None = None) -> Recorded:
-    """The trace in a trace file, or the one of a property in a result; by default the first violated one.
+    """Extract the trace from a trace file, or a property's trace from a result. The default is the first
+    violated property.
 
-    Raises CallError where there is none, or where the file's schema is not one that is known here.
+    Raises CallError if there is no such trace, or if the file's schema is unknown.
     """
     if not isinstance(data, dict):
-        raise _no_trace(f"it is {kind_of_data(data)}, and no JSON object")
+        raise _no_trace(f"it is {kind_of_data(data)}, not a JSON object")
     if "states" in data and "steps" not in data and "schema" not in data:
         return _alone(_of_itf(data), property_name)
     schema = data.get("schema")
     if schema not in (None, RESULT_SCHEMA, TRACE_SCHEMA, RUN_SCHEMA):
-        known = f"{TRACE_SCHEMA}, {RUN_SCHEMA} and {RESULT_SCHEMA}"
-        raise _no_trace(f"its schema is {json.dumps(schema)}, and this version reads {known}")
+        schemas = f"{TRACE_SCHEMA}, {RUN_SCHEMA} and {RESULT_SCHEMA}"
+        raise _no_trace(f"its schema is {json.dumps(schema)}, and this version reads {schemas}")
     if "steps" in data:
         return _alone(data, property_name)
     properties = data.get("properties")
@@ -86,51 +88,51 @@ def read_trace(data: Any, property_name: str | None = None) -> Recorded:
         chosen = traced[property_name]
     else:
         violated = [prop for prop in traced.values() if prop.get("verdict") == "violated"]
-        found = [*violated, *traced.values()]
-        if not found:
+        candidates = [*violated, *traced.values()]
+        if not candidates:
             raise _no_trace("none of its properties has a trace")
-        chosen = found[0]
+        chosen = candidates[0]
     return _recorded(data, chosen["trace"], str(chosen.get("name")))
 
 
 def _alone(data: dict[str, Any], property_name: str | None) -> Recorded:
-    """The trace of a trace file, which has one property at most."""
-    of = data.get("property")
-    if property_name is not None and property_name != of:
+    """Extract the trace from a trace file, which belongs to at most one property."""
+    recorded_name = data.get("property")
+    if property_name is not None and property_name != recorded_name:
         raise CallError(
             "replay/no-such-property",
-            f"the trace is of `{of}`, not of `{property_name}`"
-            if isinstance(of, str)
+            f"the trace is of `{recorded_name}`, not of `{property_name}`"
+            if isinstance(recorded_name, str)
             else f"the file does not say that its trace is of `{property_name}`",
             why="A trace file holds one trace; `--property` chooses among those of a whole result.",
             instead="Leave out `--property`, or give the result that `quorate check --format json` wrote.",
         )
-    return _recorded(data, data, of)
+    return _recorded(data, data, recorded_name)
 
 
 def _recorded(head: dict[str, Any], trace: Any, property_name: Any) -> Recorded:
     steps = trace.get("steps") if isinstance(trace, dict) else None
     if not isinstance(steps, list) or not steps:
         raise _no_trace("its trace has no steps")
-    actions_alone = head.get("schema") == RUN_SCHEMA
-    for place, step in enumerate(steps):
-        if not isinstance(step, dict) or "action" not in step or not (actions_alone or "state" in step):
+    is_run_file = head.get("schema") == RUN_SCHEMA
+    for index, step in enumerate(steps):
+        if not isinstance(step, dict) or "action" not in step or not (is_run_file or "state" in step):
             raise _no_trace(
-                f"`steps[{place}]` is no object with an action{'' if actions_alone else ' and a state'}"
+                f"`steps[{index}]` is not an object with an action{'' if is_run_file else ' and a state'}"
             )
-        if "state" not in step and place and step["action"] is None:
-            raise _no_trace(f"`steps[{place}]` has neither an action nor a state")
+        if "state" not in step and index and step["action"] is None:
+            raise _no_trace(f"`steps[{index}]` has neither an action nor a state")
         if not isinstance(step.get("arguments", {}), dict):
-            raise _no_trace(f"`steps[{place}].arguments` is no object")
+            raise _no_trace(f"`steps[{index}].arguments` is not an object")
     constants = head.get("constants", {})
     if not isinstance(constants, dict):
-        raise _no_trace("its constants are no object")
+        raise _no_trace("its constants are not an object")
     name = property_name if isinstance(property_name, str) else None
     return Recorded(str(head.get("spec", "")), constants, name, tuple(steps), _loop(trace, len(steps)))
 
 
 def _loop(trace: dict[str, Any], steps: int) -> int | None:
-    """Where the loop of a lasso begins; None for a trace that is none."""
+    """Return the index at which a lasso's loop starts, or None for a finite trace."""
     loop = trace.get("loop")
     if loop is None:
         return None
@@ -142,53 +144,53 @@ def _loop(trace: dict[str, Any], steps: int) -> int | None:
 # -- ITF --
 
 _ABOUT = re.compile(r"(?:counterexample|witness|behaviour) of ([\w.]+)")
-"""How our traces in ITF have always said which property they are of."""
+"""Matches the description in Quorate's ITF traces, which names the property."""
 
 
 def _of_itf(data: dict[str, Any]) -> dict[str, Any]:
-    """A trace in ITF as a trace file of ours has it."""
-    about, states = data.get("#meta", {}), data["states"]
-    if not isinstance(about, dict) or not isinstance(states, list):
-        raise _no_trace("it looks like ITF, and its `states` are no list, or its `#meta` is no object")
-    for place, state in enumerate(states):
+    """Convert an ITF trace to the layout of a Quorate trace file."""
+    meta, states = data.get("#meta", {}), data["states"]
+    if not isinstance(meta, dict) or not isinstance(states, list):
+        raise _no_trace("it looks like ITF, but `states` is not a list or `#meta` is not an object")
+    for index, state in enumerate(states):
         if not isinstance(state, dict) or not isinstance(state.get("#meta", {}), dict):
-            raise _no_trace(f"`states[{place}]` is no object, or its `#meta` is none")
-    steps = [_itf_step(place, state) for place, state in enumerate(states)]
+            raise _no_trace(f"`states[{index}]` or its `#meta` is not an object")
+    steps = [_itf_step(index, state) for index, state in enumerate(states)]
     loop = _loop(data, len(steps))
     if loop is not None and all(step["action"] is None for step in steps):
-        # Others leave it open whether the state at which the loop begins stands at its end once more.
+        # Other tools may or may not repeat the loop's first state at the end.
         steps += [steps[loop]] * (steps[-1]["state"] != steps[loop]["state"])
-    named = _ABOUT.fullmatch(str(about.get("description", "")))
+    match = _ABOUT.fullmatch(str(meta.get("description", "")))
     return {
-        "spec": about.get("source", ""),
-        "constants": _object_in(about.get("constants", {}), "#meta.constants"),
-        "property": about.get("property", named and named[1]),
+        "spec": meta.get("source", ""),
+        "constants": _object_in(meta.get("constants", {}), "#meta.constants"),
+        "property": meta.get("property", match and match[1]),
         "steps": steps,
         "loop": loop,
     }
 
 
-def _itf_step(place: int, state: dict[str, Any]) -> dict[str, Any]:
-    """A state of a trace in ITF with the action that led there; `mbt::` are variables that Quint adds for tests."""
-    about = state.get("#meta", {})
+def _itf_step(index: int, state: dict[str, Any]) -> dict[str, Any]:
+    """Convert an ITF state to a step. The `mbt::` variables, which Quint adds for testing, are dropped."""
+    meta = state.get("#meta", {})
     return {
-        "action": about.get("action"),
-        "arguments": _object_in(about.get("arguments", {}), f"states[{place}].#meta.arguments"),
+        "action": meta.get("action"),
+        "arguments": _object_in(meta.get("arguments", {}), f"states[{index}].#meta.arguments"),
         "state": {
             name: value for name, value in state.items() if name != "#meta" and not name.startswith("mbt::")
         },
     }
 
 
-def _object_in(given: Any, where: str) -> dict[str, Any]:
-    """An object that stands in the `#meta` of ITF, as text, or as it is in files of before."""
+def _object_in(value: Any, where: str) -> dict[str, Any]:
+    """Return an object from ITF's `#meta`, where it is stored as a JSON string or, in older files, directly."""
     try:
-        found = parse(given) if isinstance(given, str) else given
+        decoded = parse(value) if isinstance(value, str) else value
     except ValueError:
-        found = None
-    if not isinstance(found, dict):
-        raise _no_trace(f"`{where}` is no object, nor text that holds one")
-    return found
+        decoded = None
+    if not isinstance(decoded, dict):
+        raise _no_trace(f"`{where}` is neither an object nor a string that contains one")
+    return decoded
 
 
 def _no_trace(why: str) -> CallError:

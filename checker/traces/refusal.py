@@ -1,4 +1,4 @@
-"""Why the next line of a log is not explained, seen from the state in which the explained part ends."""
+"""Explains why no step matches the next line of a log, starting from the state at the end of the explained prefix."""
 
 from __future__ import annotations
 
@@ -22,38 +22,38 @@ from checker.traces.pieces import Line
 from checker.traces.search import Node, Search, described
 
 MAX_OTHERS = 3
-"""So many steps are named that would have led to what was logged."""
+"""Maximum number of alternative steps listed that would reach the logged state."""
 
-SEEN_FROM_THE_LOG = "what the spec gives, seen from what was logged:"
+SEEN_FROM_THE_LOG = "differences, from the logged value to the spec's:"
 
 
 def refusal(system: ReferenceSystem, event: Event, state: State) -> Refusal:
-    """Why a line is not explained by a step out of this state."""
-    nearest = min(_nearly(system, event, state), key=lambda found: len(found[1]), default=None)
+    """Explain why no step from `state` matches a line."""
+    nearest = min(_nearly(system, event, state), key=lambda result: len(result[1]), default=None)
     if nearest is None:
         return _not_enabled(system, event, state)
     what, differences = nearest
     if not differences:
         return _refused(event.line, what, [])
-    found = _refused(event.line, what, [SEEN_FROM_THE_LOG], differences)
-    return evolve(found, others=_would_do(system, event, state))
+    result = _refused(event.line, what, [SEEN_FROM_THE_LOG], differences)
+    return evolve(result, others=_would_do(system, event, state))
 
 
 def _would_do(system: ReferenceSystem, event: Event, state: State) -> tuple[str, ...]:
-    """The steps that do lead to what was logged, though the line names another."""
-    found = (
+    """Describe the steps that reach the logged state, although the line names a different action."""
+    steps = (
         system.describe(index, arguments)
         for index, arguments, after in system.successors(state)
         if system.fault(after, state) is None and event.shows(after)
     )
-    return tuple(islice(dict.fromkeys(found), MAX_OTHERS))
+    return tuple(islice(dict.fromkeys(steps), MAX_OTHERS))
 
 
 def _nearly(system: ReferenceSystem, event: Event, state: State) -> Iterator[tuple[str, tuple[Change, ...]]]:
-    """The steps that the line may speak of, each with what it gives instead of what was logged."""
+    """Yield the steps that match the line's action and arguments, each with its differences from the logged state."""
     if event.observes:
-        as_it_is = tuple(event.state.differences(state, ""))
-        yield "the state is not as it was logged, and no step makes it so", as_it_is
+        unchanged = tuple(event.state.differences(state, ""))
+        yield "the state is not as it was logged, and no step makes it so", unchanged
     for index in event.actions:
         for arguments, after in system.transitions(index, state, event.meant(index)):
             step, fault = system.describe(index, arguments), system.fault(after, state)
@@ -81,49 +81,49 @@ def _not_enabled(system: ReferenceSystem, event: Event, state: State) -> Refusal
     return evolve(_refused(event.line, what, why), guard_attributes=attributes)
 
 
-def _may_be(known: KnownArguments, place: int, value: Any) -> bool:
-    return place not in known or fits(known[place], value)
+def _may_be(known: KnownArguments, position: int, value: Any) -> bool:
+    return position not in known or fits(known[position], value)
 
 
 def _refused(line: Line, what: str, why: Sequence[str], differences: Sequence[Change] = ()) -> Refusal:
     return Refusal(line.file, line.number, line.shown, what, tuple(why), tuple(differences))
 
 
-def no_beginning(system: ReferenceSystem, said: Sequence[tuple[Line, Known]]) -> tuple[Refusal, ...]:
-    """Why no initial state is as the logs say: for each log, what the nearest one has instead."""
-    found = []
-    for line, known in said:
+def no_beginning(system: ReferenceSystem, headers: Sequence[tuple[Line, Known]]) -> tuple[Refusal, ...]:
+    """Explain why no initial state matches the log headers, by comparing each header with the closest initial state."""
+    refusals = []
+    for line, known in headers:
         nearest = min((tuple(known.differences(state, "")) for state in system.initial()), key=len)
-        found.append(_refused(line, "no initial state is as logged", [SEEN_FROM_THE_LOG], nearest))
-    return tuple(found)
+        refusals.append(_refused(line, "no initial state is as logged", [SEEN_FROM_THE_LOG], nearest))
+    return tuple(refusals)
 
 
 def missing_steps(search: Search, node: Node, refusals: Sequence[Refusal]) -> list[Refusal]:
-    """The refusals, one of them with the fewest steps that would have to come before its line.
+    """Return the refusals, adding to one of them the fewest unlogged steps that would explain its line.
 
-    `search` is one that fills in more steps than the logs were allowed to leave out.
+    `search` must allow more unlogged steps than the search that failed.
     """
     try:
-        way, _ = next(search.onward(node), ((), None))
+        path, _ = next(search.onward(node), ((), None))
     except OutOfBudget:
         return list(refusals)
-    if not way or way[-1].event is None:
+    if not path or path[-1].event is None:
         return list(refusals)
-    line = way[-1].event.line
-    moves = [taken.move for taken in way[:-1] if taken.move is not None]
+    line = path[-1].event.line
+    moves = [taken.move for taken in path[:-1] if taken.move is not None]
     steps = tuple(described(search.system, move) for move in moves)
     return [
-        evolve(one, missing=steps) if (one.file, one.line) == (line.file, line.number) else one
-        for one in refusals
+        evolve(item, missing=steps) if (item.file, item.line) == (line.file, line.number) else item
+        for item in refusals
     ]
 
 
 def what_matters(
     declaration: Declaration, state: State, refusals: Sequence[Refusal]
 ) -> tuple[tuple[str, Any], ...]:
-    """The fields of a state that the reasons speak of, or all of them where they speak of none."""
-    guarded = {name for one in refusals for name in one.guard_attributes}
-    differing = {re.split(r"[.\[]", change.path)[0] for one in refusals for change in one.differences}
+    """Return the state fields that the failed guards or the differences mention, or all fields if they mention none."""
+    guarded = {name for item in refusals for name in item.guard_attributes}
+    differing = {re.split(r"[.\[]", change.path)[0] for item in refusals for change in item.differences}
     fields = [(name, getattr(state, name)) for name, _ in declaration.state.fields]
     chosen = [(n, v) for n, v in fields if n in differing or n in guarded]
     return tuple(chosen or fields)

@@ -1,7 +1,7 @@
-"""Replay: does a recorded trace still do, step by step, what this spec does?
+"""Replays a recorded trace against a spec, step by step.
 
-`replay` runs a trace against a model and stops at the first step that the model does not make, with what it could not
-do, why, and what it could have done instead.  A lasso must also come round, as it says.  Engines are asked as a search asks them; nothing here draws a report.
+`replay` stops at the first step that the model cannot take, and reports the step, the reason and the enabled
+alternatives. The loop of a lasso must also close.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ from checker.traces.recorded import read_trace as read_trace
 
 @frozen
 class Divergence:
-    """Where a trace and the spec part: the number of the step, what could not be done, and why.
+    """The step at which a trace diverges from the spec, with what went wrong and why.
 
-    `differences` lead from the recorded state to the one that the spec gives; `available` are
-    transitions that the spec has instead.  `refused` says that the spec cannot take the step at all.
+    `differences` lead from the recorded state to the spec's state, and `available` lists the steps that are
+    enabled instead. `refused` is true if the spec cannot take the step at all.
     """
 
     step: int
@@ -54,9 +54,10 @@ class Divergence:
 
 @frozen
 class Replay:
-    """How far a trace could be followed; `conclusion` says what its property is like at the end.
+    """The result of a replay. `behaviour` is the part that was replayed, and `conclusion` describes the
+    trace's property at its end.
 
-    A lasso has a `loop`, the place where it begins, and `round`, its steps in words.  `behaviour` is what was followed.
+    For a lasso, `loop` is the index at which the loop starts, and `round` describes the loop's steps.
     """
 
     model: str
@@ -77,21 +78,19 @@ class Replay:
 
 @in_time
 def replay(declaration: Declaration, recorded: Recorded) -> Replay:
-    """Follow a trace through a model; CallError where the trace does not fit its types."""
+    """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
     return _Run(declaration, recorded).run()
 
 
 class _Run:
-    """One replay."""
+    """The state of a replay in progress."""
 
     def __init__(self, declaration: Declaration, recorded: Recorded) -> None:
         self.declaration = declaration
         self.recorded = recorded
         self.system = ReferenceSystem(declaration)
         self.behaviour: list[Move] = []
-        self.loop: int | None = (
-            None  # where the loop begins in the behaviour, which has no step that changes nothing
-        )
+        self.loop: int | None = None  # an index into `behaviour`, which omits stuttering
 
     def run(self) -> Replay:
         for number, step in enumerate(self.recorded.steps):
@@ -136,9 +135,9 @@ class _Run:
             self.behaviour.append(Move(state))
             return None
         closest = min((tuple(changes(state, other)) for other in initial), key=len, default=())
-        few = "the nearest initial state" if len(initial) > 1 else "the initial state"
+        subject = "the nearest initial state" if len(initial) > 1 else "the initial state"
         return Divergence(
-            0, "the recorded state is no initial state", (f"{few} of the spec differs:",), closest
+            0, "the recorded state is not an initial state", (f"{subject} of the spec differs:",), closest
         )
 
     def _next(self, number: int, step: Mapping[str, Any], state: State | None) -> Divergence | None:
@@ -170,13 +169,13 @@ class _Run:
             state = successor
         if successor != state:
             what = f"{self.system.describe(index, arguments)} does not lead to the recorded state"
-            differs = ("what the spec gives, seen from what was recorded:",)
+            differs = ("differences, from the recorded value to the spec's:",)
             return Divergence(number, what, differs, tuple(changes(state, successor)))
         self.behaviour.append(Move(state, index, arguments))
         return None
 
     def _take_any(self, number: int, state: State) -> Divergence | None:
-        """Take whichever step leads to a state; a behaviour may also stay where it is."""
+        """Take any step that leads to `state`. A stuttering step is also allowed."""
         before = self.behaviour[-1].state
         if state == before:
             return None
@@ -194,15 +193,15 @@ class _Run:
     # -- lassos --
 
     def _not_for_ever(self) -> Divergence | None:
-        """Why a lasso cannot go on as it says: its loop does not close, or a step of it is none."""
+        """Check that a lasso has no stuttering step and that its loop closes; return the divergence if not."""
         loop = self.loop
         if loop is None:
             return None
         states = [move.state for move in self.behaviour]
         for number, (before, after) in enumerate(pairwise(states), start=1):
             if before == after:
-                what = f"{self._described(number)} changes nothing, so it is no step of a lasso"
-                return Divergence(number, what, ("a behaviour goes on only by steps that change the state",))
+                what = f"{self._described(number)} changes nothing, so it cannot be a step of a lasso"
+                return Divergence(number, what, ("every step of a lasso must change the state",))
         if states[loop] == states[-1]:
             return None
         why = f"the last state should be state {loop} again; from that one, it differs in this:"
@@ -216,7 +215,7 @@ class _Run:
         return self.system.describe(move.action, move.arguments)
 
     def _round(self) -> tuple[str, ...]:
-        """The steps of the loop in words."""
+        """Describe the steps of the loop."""
         if self.loop is None:
             return ()
         return tuple(self._described(n) for n in range(self.loop + 1, len(self.behaviour)))

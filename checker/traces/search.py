@@ -1,13 +1,12 @@
-"""The search for a behaviour that explains logs: depth first, with a memory of what was tried.
+"""A memoised depth-first search for a behaviour that explains logs.
 
-A node is how far each log is explained, and the state of the spec there.  From it, the next line of
-any log is explained by a step that is as the line says, after up to `skip` steps that no line speaks
-of, fewest first.  Each node is visited once: what follows from it does not depend on how it was
-reached.
+Each search node is a position in each log together with a state of the spec. Its successors explain the next
+line of some log with a matching step, after up to `skip` unlogged steps, fewest first. Each node is visited
+once, because its successors do not depend on the path to it.
 
-The rule it keeps: "not explained" is only ever said of a search that left nothing out.  Bounds that a
-step would have left, and budgets that ran out, are kept to be told.  The boundary of a model is not
-asked: it limits searches, and a state beyond it is one of the spec.
+Invariant: the verdict "not explained" requires an exhaustive search, so every bound or budget that cuts the
+search short is recorded. The model's boundary is ignored: it only limits model checking, and states beyond it
+are still states of the spec.
 """
 
 from __future__ import annotations
@@ -28,22 +27,22 @@ from checker.traces.partial_values import Known, fits
 
 @frozen
 class Node:
-    """So many lines of each log are explained, and the spec is in this state."""
+    """A search node: the number of explained lines in each log, and the state of the spec."""
 
     places: tuple[int, ...]
     state: State
 
     @property
     def explained(self) -> int:
-        """How many lines are explained, of all logs."""
+        """The total number of explained lines."""
         return sum(self.places)
 
 
 @frozen
 class Taken:
-    """A part of an explanation: a step and the line that speaks of it.
+    """One element of a path: a step and the line that describes it.
 
-    The line is None where no line does, the step None for a line that was written after no step.
+    `event` is None for an unlogged step, and `move` is None for a line that only observes the state.
     """
 
     move: Move | None
@@ -52,25 +51,27 @@ class Taken:
 
 Way = tuple[Taken, ...]
 Allows = Callable[[State | None, State], bool]
-"""Whether a behaviour may go from one state to another, or begin in it."""
+"""A filter on steps. For an initial state, the first argument is None."""
 
 
 def anything(before: State | None, after: State) -> bool:
-    """Allows every behaviour."""
+    """The filter that allows every step."""
     return True
 
 
 def described(system: ReferenceSystem, move: Move) -> str:
-    """A step as a reader wants it."""
+    """Format a step with its arguments."""
     return system.describe(-1 if move.action is None else move.action, move.arguments)
 
 
 SPENDING = {"network_loses": ("requests",), "node_crashes_while_sending": ("crashes", "requests")}
-"""Actions of the environment that a budget keeps from having arguments, where no bound of a type tells."""
+"""The environment actions that a used-up budget disables without reaching the bound of a type, each with its
+budgets.
+"""
 
 
 class Search:
-    """One search; `furthest` are the nodes with the most explained lines, in the order they were found."""
+    """A single search. `furthest` lists the nodes that explain the most lines, in order of discovery."""
 
     def __init__(
         self,
@@ -97,42 +98,44 @@ class Search:
         self._everything = range(len(system.action_names))
 
     def run(self) -> Way | None:
-        """A behaviour that explains every line, or None; `stopped` and `bounds` say what was left out."""
+        """Return a path that explains every line, or None. `stopped` and `bounds` record why a search was not
+        exhaustive.
+        """
         try:
             last = self._depth_first()
-        except OutOfBudget as spent:
-            self.stopped, last = spent.reason, None
+        except OutOfBudget as error:
+            self.stopped, last = error.reason, None
         return None if last is None else self.way_to(last)
 
     def way_to(self, node: Node) -> Way:
-        """How a node was reached, from an initial state."""
+        """Return the path from an initial state to a node."""
         parts: list[Way] = []
-        place: Node | None = node
-        while place is not None:
-            place, way = self._before[place]
-            parts.append(way)
-        return tuple(taken for way in reversed(parts) for taken in way)
+        current: Node | None = node
+        while current is not None:
+            current, segment = self._before[current]
+            parts.append(segment)
+        return tuple(taken for segment in reversed(parts) for taken in segment)
 
     # -- nodes --
 
     def _depth_first(self) -> Node | None:
         ends = tuple(len(log) for log in self.logs)
-        waiting: list[tuple[Node | None, Iterator[tuple[Way, Node]]]] = [(None, self._beginnings())]
-        while waiting:
-            parent, onward = waiting[-1]
-            way, node = next(onward, ((), None))
+        stack: list[tuple[Node | None, Iterator[tuple[Way, Node]]]] = [(None, self._beginnings())]
+        while stack:
+            parent, successors = stack[-1]
+            path, node = next(successors, ((), None))
             if node is None:
-                waiting.pop()
+                stack.pop()
             elif node not in self._before:
-                self._before[node] = parent, way
+                self._before[node] = parent, path
                 self._measure(node)
                 if node.places == ends:
                     return node
-                waiting.append((node, self.onward(node)))
+                stack.append((node, self.onward(node)))
         return None
 
     def _measure(self, node: Node) -> None:
-        """Remember the nodes that explain most, and look at the budgets."""
+        """Update `furthest`, and check the budget."""
         most = self.furthest[0].explained if self.furthest else -1
         if node.explained > most:
             self.furthest.clear()
@@ -144,17 +147,17 @@ class Search:
                 raise OutOfBudget(stopped)
 
     def _beginnings(self) -> Iterator[tuple[Way, Node]]:
-        """The initial states that are as the logs say."""
-        nothing = (0,) * len(self.logs)
+        """Yield the initial states that match the log headers."""
+        start = (0,) * len(self.logs)
         for state in self.system.initial():
             fault = self.system.fault(state, None)
             if fault is not None:
                 raise self.system.not_in_type(fault, state, None, -1, ())
             if all(fits(known, state) for known in self._initial) and self._allows(None, state):
-                yield (Taken(Move(state), None),), Node(nothing, state)
+                yield (Taken(Move(state), None),), Node(start, state)
 
     def onward(self, node: Node) -> Iterator[tuple[Way, Node]]:
-        """Every way to explain one more line, those with the fewest steps in between first."""
+        """Yield every way to explain one more line, those with the fewest unlogged steps first."""
         lines = list(self.next_lines(node))
         for unlogged, state in self._filled(node.state):
             for log, event in lines:
@@ -163,7 +166,9 @@ class Search:
                     yield (*unlogged, taken), Node(places, after)
 
     def next_lines(self, node: Node) -> Iterator[tuple[int, Event]]:
-        """The next line of each log, with its log; where times order them, only the earliest ones."""
+        """Return the next line of each log, with the log's index. If the lines have timestamps, return only
+        the earliest.
+        """
         heads = [
             (n, log[at])
             for n, (log, at) in enumerate(zip(self.logs, node.places, strict=True))
@@ -175,20 +180,20 @@ class Search:
     # -- steps --
 
     def _filled(self, state: State) -> Iterator[tuple[Way, State]]:
-        """The states after steps that are not logged, each with the fewest that lead there."""
-        known, layer = {state}, [((), state)]  # type: tuple[set[State], list[tuple[Way, State]]]
+        """Yield the states reachable within `skip` unlogged steps, each with a shortest path."""
+        seen, layer = {state}, [((), state)]  # type: tuple[set[State], list[tuple[tuple[Taken, ...], State]]]
         for steps in range(self.skip + 1):
             yield from layer
-            further: list[tuple[Way, State]] = []
-            for way, before in layer if steps < self.skip else ():
+            next_layer: list[tuple[Way, State]] = []
+            for path, before in layer if steps < self.skip else ():
                 for move in self._moves(before):
-                    if move.state not in known:
-                        known.add(move.state)
-                        further.append(((*way, Taken(move, None)), move.state))
-            layer = further
+                    if move.state not in seen:
+                        seen.add(move.state)
+                        next_layer.append(((*path, Taken(move, None)), move.state))
+            layer = next_layer
 
     def _explaining(self, event: Event, state: State) -> Iterator[tuple[Taken, State]]:
-        """The steps that a line may speak of, and none where it may only say how things are."""
+        """Yield the steps that match a line, and the empty step if the line only observes a matching state."""
         if event.observes and event.shows(state):
             yield Taken(None, event), state
         for move in self._moves(state, event):
@@ -196,7 +201,9 @@ class Search:
                 yield Taken(move, event), move.state
 
     def _moves(self, state: State, event: Event | None = None) -> Iterator[Move]:
-        """The steps out of a state that stay within bounds; with a line, those of its action and arguments."""
+        """Yield the steps from a state that stay within bounds. With `event`, only its actions and arguments
+        are tried.
+        """
         for index in self._everything if event is None else event.actions:
             self._spent(index, state)
             for arguments, after in self.system.transitions(
@@ -208,7 +215,7 @@ class Search:
     # -- bounds --
 
     def _within(self, state: State, index: int, arguments: Arguments, after: State) -> bool:
-        """Whether a successor lies within its types; a bound that it leaves is kept."""
+        """True if a successor is within the bounds of its types. Otherwise, record the bound that it exceeds."""
         try:
             hash(after)
         except TypeError:
@@ -222,10 +229,10 @@ class Search:
         return False
 
     def _spent(self, index: int, state: State) -> None:
-        """Keep the budgets of the environment that are used up and may keep an action from happening."""
+        """Record the used-up environment budgets that may be disabling an action."""
         model, name = self.system.model, self.system.action_names[index]
         if isinstance(model, Cluster):
             for budget in SPENDING.get(name, ()):
-                most = getattr(model, budget)
-                if getattr(state, budget) >= most:
-                    self.bounds.setdefault(f"{budget}: 0..{most} ({budget})", name)
+                limit = getattr(model, budget)
+                if getattr(state, budget) >= limit:
+                    self.bounds.setdefault(f"{budget}: 0..{limit} ({budget})", name)

@@ -1,8 +1,8 @@
-"""Exports the journals of running nodes for ShiViz, which draws causality: each event has a vector clock.
+"""Exports the journals of running nodes for ShiViz, which visualises causality from vector clocks.
 
-A clock counts the steps of each node that a step can know of.  A message brings the clock of its sender.  The journals
-have no common time, so steps are put in an order in which messages are sent before they arrive, where the journals
-tell that they were sent.  The first two lines are the expression by which ShiViz reads the rest, and a blank one.
+The vector clock of a step counts the steps of each node that causally precede it, and a message carries its
+sender's clock. The journals share no clock, so steps are ordered such that each journalled send precedes its
+receipt. The output starts with the regular expression that ShiViz parses it with, and a blank line.
 """
 
 from __future__ import annotations
@@ -19,57 +19,63 @@ from checker.lang.show import show
 from checker.traces.nodes import received
 
 EXPRESSION = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)"
-"""How ShiViz reads an event; GoVector writes the same."""
+"""The regular expression with which ShiViz parses an event. GoVector uses the same one."""
 
 LONGEST = 200
-"""Letters of an event: a message may have thousands of entries."""
+"""Maximum length of an event's text. A message may contain thousands of entries."""
 
 Clock = dict[Any, int]
 
 
 def shiviz(logs: Mapping[Any, Sequence[Noted]], names: Mapping[Any, str]) -> str:
-    """The log for ShiViz; `names` are those of the nodes."""
+    """Format journals as a ShiViz log. `names` gives the display name of each node."""
     lines = [EXPRESSION, ""]
-    for node, noted, clock in in_causal_order(logs):
-        known = json.dumps({names.get(other, show(other)): count for other, count in clock.items()})
-        lines += [f"{names[node]} {known}", _said(noted, names)]
+    for node, entry, clock in in_causal_order(logs):
+        clock_text = json.dumps({names.get(other, show(other)): count for other, count in clock.items()})
+        lines += [f"{names[node]} {clock_text}", _said(entry, names)]
     return "\n".join(lines) + "\n"
 
 
 def in_causal_order(logs: Mapping[Any, Sequence[Noted]]) -> Iterator[tuple[Any, Stepped, Clock]]:
-    """Every step with its node and its clock, each after all that its node could know of then."""
-    left = {node: deque(each for each in log if isinstance(each, Stepped)) for node, log in logs.items()}
-    whole = {node for node, log in logs.items() if not any(isinstance(n, Started) and n.missing for n in log)}
+    """Yield every step with its node and vector clock, in an order consistent with causality."""
+    remaining = {node: deque(item for item in log if isinstance(item, Stepped)) for node, log in logs.items()}
+    complete = {
+        node for node, log in logs.items() if not any(isinstance(n, Started) and n.missing for n in log)
+    }
     clocks: dict[Any, Clock] = {node: {} for node in logs}
     sent: dict[Any, deque[Clock]] = {}
-    while any(left.values()):
-        ready = [node for node, steps in left.items() if steps and _may_come(node, steps[0], sent, whole)]
-        if not ready:  # a message that no journal has: the order is as good without it
-            ready = [next(node for node, steps in left.items() if steps)]
+    while any(remaining.values()):
+        ready = [
+            node for node, steps in remaining.items() if steps and _may_come(node, steps[0], sent, complete)
+        ]
+        if not ready:  # no journal has the send, so any order will do
+            ready = [next(node for node, steps in remaining.items() if steps)]
         for node in ready:
-            noted = left[node].popleft()
+            entry = remaining[node].popleft()
             clock = clocks[node]
-            if isinstance(noted.event, Receive) and (brought := sent.get(received(node, noted))):
-                # a message may arrive again, so the last clock stays
-                for other, count in (brought.popleft() if len(brought) > 1 else brought[0]).items():
+            if isinstance(entry.event, Receive) and (sender_clocks := sent.get(received(node, entry))):
+                # keep the last clock, since the message may be duplicated
+                for other, count in (
+                    sender_clocks.popleft() if len(sender_clocks) > 1 else sender_clocks[0]
+                ).items():
                     clock[other] = max(clock.get(other, 0), count)
             clock[node] = clock.get(node, 0) + 1
-            yield node, noted, dict(clock)
-            for effect in noted.effects:
+            yield node, entry, dict(clock)
+            for effect in entry.effects:
                 if isinstance(effect, Send):
-                    key = (node, effect.to, noted.instance, effect.message)
+                    key = (node, effect.to, entry.instance, effect.message)
                     sent.setdefault(key, deque()).append(dict(clock))
 
 
-def _may_come(node: Any, noted: Stepped, sent: Mapping[Any, Any], whole: set[Any]) -> bool:
-    """Whether a step needs no message that is still to be sent."""
-    event = noted.event
-    return not isinstance(event, Receive) or event.sender not in whole or received(node, noted) in sent
+def _may_come(node: Any, entry: Stepped, sent: Mapping[Any, Any], complete: set[Any]) -> bool:
+    """True unless a step receives a message that has yet to be sent."""
+    event = entry.event
+    return not isinstance(event, Receive) or event.sender not in complete or received(node, entry) in sent
 
 
-def _said(noted: Stepped, names: Mapping[Any, str]) -> str:
-    """An event on one line, in the words of charts."""
-    match noted.event:
+def _said(entry: Stepped, names: Mapping[Any, str]) -> str:
+    """Format an event on one line, as sequence charts label it."""
+    match entry.event:
         case Receive(sender, message):
             text = f"{show(message)} from {names.get(sender, show(sender))}"
         case Timeout(timer):
@@ -80,5 +86,5 @@ def _said(noted: Stepped, names: Mapping[Any, str]) -> str:
             text = "starts"
         case other:
             text = show(other)
-    text = " ".join(f"{noted.instance}: {text}".removeprefix(": ").split())
+    text = " ".join(f"{entry.instance}: {text}".removeprefix(": ").split())
     return text if len(text) <= LONGEST else f"{text[: LONGEST - 1]}…"

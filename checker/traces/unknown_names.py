@@ -1,9 +1,11 @@
-"""Names in a log that mean nothing to a spec: what loggers add to each line, or what was meant for the spec and is misnamed.
+"""Classifies unknown keys in a log: fields that a logger adds are ignored, while misspelt or misplaced keys
+are errors.
 
-    {"time": "2026-01-01T12:00:00Z", "level": "info", "msg": "done", "action": "tm_commits"}    level, msg: left out, and told
-    {"level": "info", "acton": "tm_commits"}                                                    a slip: refused
+  {"time": "2026-01-01T12:00:00Z", "level": "info", "msg": "done", "action": "tm_commits"}    level, msg:
+      ignored, with a note
+  {"level": "info", "acton": "tm_commits"}                                                    a typo: rejected
 
-The rule it keeps: what fits the spec is not left out, wherever it stands.  It does not search.
+Invariant: data that fits the spec is never ignored, under whichever key it appears.
 """
 
 from __future__ import annotations
@@ -23,22 +25,22 @@ from checker.traces.pieces import Line, Log, Piece
 OF_A_LOG = ("format", "constants", "initial", "note")
 OF_A_STEP = ("action", "arguments", "state", "time", "note")
 TELLING = ("action", "arguments", "state", "format", "constants", "initial")
-"""The keys that mark a line as one for a spec, in a log with lines of other programs."""
+"""The keys that distinguish a line for the spec from the output of other programs."""
 OBJECTS = ("arguments", "state", "constants", "initial")
 
 
 def is_telling(line: Line) -> bool:
-    """Whether a line is for a spec: it has a name that tells something, or none that another program may have written."""
+    """True if a line is meant for the spec: it has one of the marker keys, or only keys that a step may have."""
     return any(name in line.data for name in TELLING) or all(name in OF_A_STEP for name in line.data)
 
 
 def telling(log: Log) -> tuple[Line, ...]:
-    """The lines of a log that are for a spec."""
+    """Return the lines of a log that are meant for the spec."""
     return tuple(line for line in log.lines if is_telling(line))
 
 
 def left_out(logs: Sequence[Log]) -> Iterator[str]:
-    """What was left out, and what is not known of the order, in sentences."""
+    """Yield notes on ignored lines and keys, and on containers whose relative order is unknown."""
     names: dict[str, None] = {}
     for file, count in Counter(log.file for log in logs).items():
         if count > 1:
@@ -47,10 +49,10 @@ def left_out(logs: Sequence[Log]) -> Iterator[str]:
         if log.others:
             number, text = log.others[0]
             yield f"left out: {_lines(len(log.others))} of {log.file} without an object; {_first(number, text)}"
-        aside = [line for line in log.lines if not is_telling(line)]
-        if aside:
-            first = _first(aside[0].number, aside[0].shown)
-            yield f"left out: {_lines(len(aside))} of {log.file} about no step; {first}"
+        foreign = [line for line in log.lines if not is_telling(line)]
+        if foreign:
+            first = _first(foreign[0].number, foreign[0].shown)
+            yield f"left out: {_lines(len(foreign))} of {log.file} about no step; {first}"
         for line in telling(log):
             names |= dict.fromkeys(name for name in line.data if name not in (*OF_A_STEP, *OF_A_LOG))
     if names:
@@ -66,13 +68,13 @@ def _first(number: int, text: str) -> str:
     return f"the first is line {number}: {shown if len(shown) <= 60 else shown[:59] + '…'}"
 
 
-# -- slips --
+# -- misspelt and misplaced keys --
 
 
 def check_names(piece: Piece, names: Sequence[str], what: str, declaration: Declaration) -> None:
-    """See that no name of a line but `names` says anything; a located CallError for one that does."""
+    """Raise CallError if a line has a key outside `names` that seems to be meant for the spec."""
     for name in piece.data:
-        if name in names or name == "time":  # which loggers write into each line, also into the first
+        if name in names or name == "time":  # loggers add `time` to every line, including the header
             continue
         if name in (*OF_A_LOG, *OF_A_STEP):
             advice: str | None = suggestion(name, names)
@@ -82,18 +84,18 @@ def check_names(piece: Piece, names: Sequence[str], what: str, declaration: Decl
             raise CallError(
                 "log/unknown-name",
                 f"{what} has no `{name}`",
-                why="What it says would go unchecked.",
-                instead=f"{advice} Remarks for people belong under `note`.",
+                why="Its value would go unchecked.",
+                instead=f"{advice} Comments belong under `note`.",
                 at=piece[name].key_at,
             )
 
 
 def _meant(line: Piece, name: str, declaration: Declaration) -> str | None:
-    """What to write in place of a name that seems to be meant for the spec; None where it is not."""
+    """Suggest a correction for a key that seems to be meant for the spec; return None for any other key."""
     data = line.data[name]
-    for known in TELLING:
-        if known not in line.data and is_slip(name, known) and isinstance(data, dict) is (known in OBJECTS):
-            return f"Did you mean `{known}`?"
+    for key in TELLING:
+        if key not in line.data and is_slip(name, key) and isinstance(data, dict) is (key in OBJECTS):
+            return f"Did you mean `{key}`?"
     actions = {action.name: action for action in declaration.actions}
     if "action" not in line.data and isinstance(data, str) and data in actions:
         return f"`{data}` is an action: write it under `action`."
@@ -101,35 +103,36 @@ def _meant(line: Piece, name: str, declaration: Declaration) -> str | None:
 
 
 def _belongs(line: Piece, name: str, declaration: Declaration) -> str | None:
-    """Where to write what fits the spec, and stands beside `arguments` and `state` in place of inside them.
+    """Suggest moving a top-level key into `arguments` or `state`, if its value fits there.
 
-    A line that is not for the spec may mention a node, or a term: it counts only if all that it says fits.
+    Another program's line may happen to mention a node or a term, so such a line counts only if all its keys
+    fit.
     """
     types = {"arguments": _parameters(declaration, line), "state": dict(declaration.state.fields)}
     if not is_telling(line.line) and not all(
-        _place(line, each, types) for each in line.data if each not in ("time", "note")
+        _place(line, key, types) for key in line.data if key not in ("time", "note")
     ):
         return None
-    found = _place(line, name, types)
-    return found and f"What it says fits the spec: write it under `{found}`."
+    section = _place(line, name, types)
+    return section and f"What it says fits the spec: write it under `{section}`."
 
 
 def _place(line: Piece, name: str, types: Mapping[str, Mapping[str, FiniteType]]) -> str | None:
-    """The part of a line that a name belongs under, or the names that it holds do."""
-    given, data = line[name], line.data[name]
-    for place, known in types.items():
-        said = line.data.get(place, {})
-        meant = [each for each in known if each not in said and is_slip(name, each)]
-        if any(_fits(given, known[each]) for each in meant):
-            return place
-        inside = isinstance(data, dict) and data and place not in line.data and set(data) <= set(known)
-        if inside and all(_fits(given[each], known[each]) for each in data):
-            return place
+    """Return "arguments" or "state" if a key, or the keys nested in it, belong there; otherwise None."""
+    piece, data = line[name], line.data[name]
+    for section, fields in types.items():
+        logged = line.data.get(section, {})
+        similar = [key for key in fields if key not in logged and is_slip(name, key)]
+        if any(_fits(piece, fields[key]) for key in similar):
+            return section
+        inside = isinstance(data, dict) and data and section not in line.data and set(data) <= set(fields)
+        if inside and all(_fits(piece[key], fields[key]) for key in data):
+            return section
     return None
 
 
 def _step_inside(data: Any, name: str, actions: Mapping[str, Action]) -> str | None:
-    """What to do about a step that a logger has wrapped in an object, or in a text."""
+    """Suggest how to extract a step that a logger wrapped in an object or a string."""
     try:
         inner, command = unwrapped(name, data, "LOG")
     except ValueError:
@@ -140,13 +143,13 @@ def _step_inside(data: Any, name: str, actions: Mapping[str, Action]) -> str | N
 
 
 def _parameters(declaration: Declaration, line: Piece) -> dict[str, FiniteType]:
-    """The parameters of the action that a line names."""
+    """Return the parameter types of the action that a line names."""
     actions = [action for action in declaration.actions if action.name == line.data.get("action")]
     return {parameter.name: parameter.type for action in actions for parameter in action.parameters}
 
 
 def _fits(piece: Piece, kind: FiniteType) -> bool:
-    """Whether a part of a log says something of a value of a type."""
+    """True if logged JSON is a valid partial value of a type."""
     try:
         known_of(piece, kind)
     except CallError:
@@ -156,14 +159,16 @@ def _fits(piece: Piece, kind: FiniteType) -> bool:
 
 @cache
 def is_slip(given: str, known: str) -> bool:
-    """Whether a name is another one but for capitals and, from four characters on, one that is wrong, missing, too much or swapped."""
+    """True if two names are equal ignoring case, or have at least four characters and differ by one edit or
+    transposition.
+    """
     given, known = given.lower(), known.lower()
     if given == known or min(len(given), len(known)) < 4:
         return given == known
-    begin = 0
-    while given[begin : begin + 1] == known[begin : begin + 1] != "":
-        begin += 1
-    given, known = given[begin:], known[begin:]
+    common = 0
+    while given[common : common + 1] == known[common : common + 1] != "":
+        common += 1
+    given, known = given[common:], known[common:]
     return (
         given[1:] == known[1:]
         or given[1:] == known

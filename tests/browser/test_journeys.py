@@ -204,7 +204,7 @@ def test_a_link_that_does_not_fit_says_where_and_why(serve: Serve, opened: Calla
     page = opened(serve("two-phase-commit"))
     press(page, "^rm3: rm prepares", 1)
     other = opened(serve("two-phase-commit", "rms=2") + "#" + page.url.partition("#")[2])
-    told = other.locator("[role=alert]", has_text="The run ends before step 1.")
+    told = other.locator("[role=alert]", has_text="The trace ends before step 1.")
     told.wait_for()
     assert "rm3" in told.inner_text()
 
@@ -218,7 +218,7 @@ def test_a_search_adds_its_run_and_the_correct_protocol_parts_from_it(
     assert page.locator(".rows .broken").count() == 1
     page.get_by_text("The same steps in another protocol").click()
     page.get_by_label("protocol").select_option("two-phase-commit")
-    page.locator(".answer", has_text="They part at step").wait_for()
+    page.locator(".answer", has_text="They diverge at step").wait_for()
 
 
 def test_a_saved_page_goes_through_the_run_without_a_server(

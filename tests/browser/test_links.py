@@ -25,7 +25,7 @@ def test_a_run_is_read_as_it_was_written() -> None:
 @pytest.mark.parametrize("cut", [1, 2, 5, 20])
 def test_a_link_that_was_cut_off_is_refused(cut: int) -> None:
     """A run that lacks its end would be another run."""
-    with pytest.raises(CallError, match="holds no run"):
+    with pytest.raises(CallError, match="does not contain a valid trace"):
         read(written(RUN)[:-cut])
 
 

@@ -34,7 +34,7 @@ def test_a_violation_is_found_from_the_state_on_the_screen_and_can_be_seen() -> 
 def test_where_nothing_is_found_the_answer_says_how_far_that_goes() -> None:
     """With all states seen it is a no; with bounds reached, a no within them."""
     explorer = explorer_of("two-phase-commit")
-    assert hunted(explorer, explorer.look({}))["said"].startswith("No: whatever happens from here")
+    assert hunted(explorer, explorer.look({}))["said"].startswith("No: no further safety property")
     explorer = explorer_of("paxos")
     answer = hunted(explorer, explorer.look({}))
     assert not answer["found"]
@@ -57,7 +57,7 @@ def test_a_search_that_was_stopped_excludes_nothing() -> None:
     assert explorer._hunt is not None
     answer = explorer._hunt.wait()
     assert not answer["found"]
-    assert answer["said"].startswith("Nothing was found, and nothing is excluded")
+    assert answer["said"].startswith("Inconclusive. No violation was found")
 
 
 @pytest.mark.slow
@@ -80,7 +80,7 @@ def test_beyond_the_boundary_nothing_is_looked_at_and_the_answer_says_so() -> No
     assert hunted(explorer, view)["more"] == ["bound reached: the declared boundary, first by counts()"]
     for _ in range(2):
         view = explorer.look({"run": view["run"], "take": ["counts", {}]})
-    assert hunted(explorer, view)["said"].startswith("Nothing was looked at")
+    assert hunted(explorer, view)["said"].startswith("Inconclusive. Nothing was explored")
     assert explorer.refused({"run": view["run"]})["forbidden"][0]["steps"] == ["every step"]
     assert [light["state"] for light in view["lights"]] == ["holds"]
 
@@ -104,7 +104,7 @@ def test_the_correct_protocol_parts_from_the_run_and_says_why() -> None:
     beside = explorer.beside({"run": link, "other": "raft"})
     assert beside["differs"]["step"] < beside["parted"]["step"]
     assert any("voted_for" in one["where"] for one in beside["differs"]["changes"])
-    assert "no such message is under way" in beside["parted"]["why"][0]
+    assert "no such message is in flight" in beside["parted"]["why"][0]
     assert [light for light in beside["lights"] if light["state"] == "violated"] == []
 
 

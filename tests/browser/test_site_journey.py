@@ -106,7 +106,7 @@ def test_a_student_breaks_a_protocol_sees_the_run_and_mends_it(page: Any, addres
     page.get_by_role("button", name="Back to the original").click()
     check.click()
     page.locator(".verdict", has_text="Every property holds: 288 states in 80 orbits.").wait_for()
-    page.locator("[role=alert]", has_text="The run ends before step").wait_for()
+    page.locator("[role=alert]", has_text="The trace ends before step").wait_for()
 
     page.get_by_role("button", name=re.compile("Can it still go wrong")).click()
     page.locator(".hunt .answer").wait_for()
@@ -118,7 +118,7 @@ def test_an_exercise_is_judged_beside_its_run(page: Any, address: str) -> None:
     page.get_by_role("link", name="Exercises of the course").click()
     page.get_by_role("link", name="What the manager knows").click()
     page.get_by_label("your answer").fill("{rm1}")
-    page.get_by_role("button", name="Judge my answer").click()
+    page.get_by_role("button", name="Submit my answer").click()
     page.locator(".verdict.bad", has_text="Not yet").wait_for()
     page.locator("#bar span", has_text="step 2 of 2").wait_for()
     page.get_by_label("your answer").fill("{rm2}")

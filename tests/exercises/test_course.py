@@ -58,9 +58,9 @@ def test_every_lecture_has_each_kind_that_it_needs() -> None:
 @pytest.mark.parametrize(
     ("name", "given", "said"),
     [
-        ("lost-patience", "late", "is no number of a step"),
+        ("lost-patience", "late", "is not a step number"),
         ("lost-update", "run", "is neither a file nor a link"),
-        ("lost-update", "http://127.0.0.1/#xyz", "the address holds no run"),
+        ("lost-update", "http://127.0.0.1/#xyz", "the link does not contain a valid trace"),
         ("what-it-rests-on", "7", "there is no assumption 7"),
         ("who-must-be-asked", "two-phase-commit", "is no subclass of `TwoPhaseCommitDecidesEarly`"),
     ],

@@ -81,7 +81,7 @@ ALTERED = {
     "a log that loses committed entries": ("example", 1507, set_to(37, "log"), ""),
     "another configuration": ("example", 1248, set_to(["3", "4", "5"], "prop", "cc", "newconf"), "applies"),
     "other entries than the leader has": ("example", 112, set_to(2, "msg", "entries"), ""),
-    "a message that nobody has sent": ("example", 112, set_to(4, "msg", "index"), "nobody has sent"),
+    "a message that before any node has sent": ("example", 112, set_to(4, "msg", "index"), "before any node has sent"),
     "a leader that sends entries to itself": ("example", 105, set_to("2", "msg", "to"), "entries_for"),
     "a message for somebody else": (
         "elections",

@@ -1,4 +1,4 @@
-// Brings the parts together: one view at a time, its link in the address, and what buttons and keys do.
+// The page's controller: holds the current view, mirrors it in the URL, and handles buttons and keys.
 import { fill, h, words } from "./dom.js";
 import { ask, saved } from "./source.js";
 import { stateParts } from "./state.js";
@@ -8,9 +8,9 @@ import { asked, forget, hunt, toolParts } from "./tools.js";
 
 let view = null;
 let opened = { name: null, said: "", lines: [] };
-let turn = 0; // of several questions on their way, the last one counts
-let aim = null; // where quick presses of a key want to go, before the page is there
-let told = null; // the run whose decisive step the reader has asked for: exercises ask for that step too
+let turn = 0; // request counter: only the response to the latest request is shown
+let aim = null; // the step that repeated key presses are heading for while a request is in flight
+let revealed = null; // the trace whose decisive step is revealed; hidden by default because exercises ask for it
 
 const act = {
   take: (step) => change("look", { take: step }),
@@ -18,8 +18,8 @@ const act = {
   begin: (step) => change("look", { take: step, anew: true }),
   choose: (constants) => change("choose", { constants }),
   refuse(why, bound) {
-    news(why);
-    const written = bound.slice(bound.lastIndexOf("(")); // the bound as the spec has it; before that stands the field
+    announce(why);
+    const written = bound.slice(bound.lastIndexOf("(")); // the bound as written in the spec, without the field name before it
     const constant = view.about.constants.find((one) => new RegExp(`\\b${one.name}\\b`).test(written));
     if (!constant) return;
     document.querySelector('[data-keep="constants"]').open = true;
@@ -40,61 +40,61 @@ const act = {
         const longer = await ask("append", { run: view.run, at, steps: answer.steps });
         show(await ask("look", { run: longer.run, at }), true);
       } else tools();
-      news(answer.said);
+      announce(answer.said);
     } catch (error) {
       asked.hunting = false;
-      trouble(error);
+      showError(error);
     }
   },
   endHunt: () => ask("hunted", { stop: true }),
   async relatives() {
     if (asked.relatives) return;
-    asked.relatives = (await quiet("relatives", {}))?.relatives || [];
+    asked.relatives = (await tryAsk("relatives", {}))?.relatives || [];
     tools();
   },
   async beside(other) {
     asked.other = other;
-    asked.beside = other ? await quiet("beside", { run: view.run, other }) : null;
+    asked.beside = other ? await tryAsk("beside", { run: view.run, other }) : null;
     tools();
   },
   async forbidden() {
     if (asked.forbidden) return;
-    asked.forbidden = (await quiet("refused", { run: view.run, at: view.at }))?.forbidden || [];
+    asked.forbidden = (await tryAsk("refused", { run: view.run, at: view.at }))?.forbidden || [];
     tools();
   },
 };
 
-async function quiet(question, data) {
-  return ask(question, data).catch((error) => trouble(error));
+async function tryAsk(question, data) {
+  return ask(question, data).catch((error) => showError(error));
 }
 
 async function change(question, data) {
-  const mine = ++turn;
+  const request = ++turn;
   aim = null;
   try {
     const next = await ask(question, { run: view.run, at: view.at, ...data });
-    if (mine !== turn) return;
+    if (request !== turn) return;
     forget();
     show(next, true);
     const row = view.chart.rows[view.at];
     const broken = row.broken.length ? ` Violated: ${row.broken.map(words).join(", ")}.` : "";
-    news(`Step ${view.at}: ${row.at ? row.at + " " : ""}${words(row.label)}.${broken}`);
+    announce(`Step ${view.at}: ${row.at ? row.at + " " : ""}${words(row.label)}.${broken}`);
   } catch (error) {
-    trouble(error);
+    showError(error);
   }
 }
 
 async function go(at) {
   if (!view || at < 0 || at >= view.chart.rows.length || at === here()) return;
-  const mine = ++turn;
+  const request = ++turn;
   aim = at;
-  const next = await quiet("look", { run: view.run, at });
-  if (mine !== turn) return;
+  const next = await tryAsk("look", { run: view.run, at });
+  if (request !== turn) return;
   aim = null;
   if (!next) return;
   forget();
   show(next, false);
-  news(`Step ${at} of ${view.chart.rows.length - 1}`);
+  announce(`Step ${at} of ${view.chart.rows.length - 1}`);
 }
 
 function here() {
@@ -103,7 +103,7 @@ function here() {
 
 function show(next, push) {
   view = next;
-  trouble(null);
+  showError(null);
   if (!saved) {
     const last = view.chart.rows.length - 1;
     const link = "#" + (view.at === last ? "" : `at=${view.at}&`) + "run=" + view.run;
@@ -114,9 +114,9 @@ function show(next, push) {
 }
 
 async function explain(name) {
-  const mine = turn;
-  const answer = await quiet("why", { run: view.run, at: view.at, property: name });
-  if (!answer || mine !== turn) return;
+  const request = turn;
+  const answer = await tryAsk("why", { run: view.run, at: view.at, property: name });
+  if (!answer || request !== turn) return;
   opened = { name, ...answer };
   lights();
 }
@@ -130,15 +130,15 @@ function toggle(name) {
 // -- drawing --
 
 function lights() {
-  keeping("lights", () => lightParts(view, opened, toggle));
+  redraw("lights", () => lightParts(view, opened, toggle));
 }
 
 function tools() {
-  keeping("tools", () => toolParts(view, act));
+  redraw("tools", () => toolParts(view, act));
 }
 
-// What a reader has folded open stays open when a part is drawn anew.
-function keeping(id, parts) {
+// Redraw a section, keeping its expanded <details> elements open.
+function redraw(id, parts) {
   const open = new Set([...document.querySelectorAll(`#${id} details[open][data-keep]`)].map((one) => one.dataset.keep));
   const made = [parts()].flat(4).filter(Boolean);
   for (const part of made) for (const one of [part, ...part.querySelectorAll("details")]) if (open.has(one.dataset.keep)) one.open = true;
@@ -151,15 +151,15 @@ function draw() {
   document.title = `${about.spec} – step ${at} – Quorate`;
   fill("head", h("div", {}, h("h1", {}, about.spec, about.broken && h("span", { class: "mark bad" }, "broken on purpose")), h("p", {}, about.doc.split("\n\n")[0].replace(/^Broken:\s*/, ""))), h("button", { type: "button", class: "live", "data-key": "copy", onclick: copy }, "Copy link"));
   lights();
-  keeping("state", () => [last === 0 && welcome(), decisive(), view.parted && partedPart(), view.starts.length > 1 && startsPart(), ...stateParts(view, act)]);
-  keeping("run", () => chartParts(view, go, isTold() ? null : tell));
+  redraw("state", () => [last === 0 && welcome(), decisive(), view.parted && refusalPart(), view.starts.length > 1 && startsPart(), ...stateParts(view, act)]);
+  redraw("run", () => chartParts(view, go, isRevealed() ? null : revealDecisive));
   tools();
   const button = (key, label, said, to, steps) => h("button", { type: "button", "data-key": key, "aria-label": said, disabled: to < 0 || to > last || to === at, onclick: () => go(steps ? here() + steps : to) }, label);
-  fill("bar", button("first", "|◀", "to the beginning", 0), button("back", "◀", "one step back", at - 1, -1), h("span", {}, `step ${at} of ${last}`), button("on", "▶", "one step on", at + 1, 1), button("last", "▶|", "to the end", last));
+  fill("bar", button("first", "|◀", "to the beginning", 0), button("back", "◀", "one step back", at - 1, -1), h("span", {}, `step ${at} of ${last}`), button("on", "▶", "one step forward", at + 1, 1), button("last", "▶|", "to the end", last));
   showRow();
 }
 
-// The chart scrolls to the step on the screen, and the page stays where it is.
+// Scroll the chart to the current step without scrolling the page.
 function showRow() {
   const chart = document.querySelector("#run .chart");
   const row = chart.querySelector("li.here");
@@ -168,41 +168,41 @@ function showRow() {
   else if (above + 3 * row.offsetHeight > chart.scrollTop + chart.clientHeight) chart.scrollTop = above + 3 * row.offsetHeight - chart.clientHeight;
 }
 
-const isTold = () => Boolean(saved) || told === view.run;
+const isRevealed = () => Boolean(saved) || revealed === view.run;
 
-function tell() {
-  told = view.run;
+function revealDecisive() {
+  revealed = view.run;
   const place = view.chart.rows.findIndex((row) => row.late);
   if (place === view.at) draw();
   else go(place);
 }
 
-// Below what the correct protocol does stands what the variant itself says about its mistake.
+// Show what the correct protocol would do, followed by the variant's own description of its bug.
 function decisive() {
   const { late } = view.chart.rows[view.at];
-  if (!late || !isTold()) return null;
+  if (!late || !isRevealed()) return null;
   const why = view.about.doc.split("\n\n").slice(1);
-  return h("div", { class: "welcome" }, h("p", {}, h("strong", {}, "This is the decisive step. "), `Otherwise than here, ${late}. All later steps are steps of the correct protocol too.`), why.map((text) => h("p", {}, text)));
+  return h("div", { class: "welcome" }, h("p", {}, h("strong", {}, "This is the decisive step. "), `The correct protocol behaves differently: ${late}. It could take all the later steps.`), why.map((text) => h("p", {}, text)));
 }
 
 function welcome() {
-  return h("p", { class: "welcome live" }, "This is the beginning. Press any button on a card: each is a step that may happen now. Try to make a light turn red.", view.stories.map((story) => h("a", { href: `#at=0&run=${story.run}` }, "Or watch a run: " + story.name.replaceAll("-", " "))));
+  return h("p", { class: "welcome live" }, "This is the initial state. Each button on a card is an enabled step. Try to violate a property.", view.stories.map((story) => h("a", { href: `#at=0&run=${story.run}` }, "Or watch an example: " + story.name.replaceAll("-", " "))));
 }
 
-function partedPart() {
+function refusalPart() {
   const { step, what, why } = view.parted;
-  return h("div", { class: "panel answer bad", role: "alert" }, h("p", {}, h("strong", {}, `The run ends before step ${step}. `), `The protocol cannot ${what} here.`), h("pre", {}, why.join("\n")));
+  return h("div", { class: "panel answer bad", role: "alert" }, h("p", {}, h("strong", {}, `The trace ends before step ${step}. `), `The protocol cannot ${what} here.`), h("pre", {}, why.join("\n")));
 }
 
 function startsPart() {
-  return h("p", { class: "live" }, h("label", {}, "Begin with ", h("select", { "data-key": "start", onchange: (event) => act.begin(view.starts[event.target.value].do) }, view.starts.map((start, place) => h("option", { value: place, selected: start.label === view.chart.rows[0].label }, words(start.label))))));
+  return h("p", { class: "live" }, h("label", {}, "Initial state ", h("select", { "data-key": "start", onchange: (event) => act.begin(view.starts[event.target.value].do) }, view.starts.map((start, place) => h("option", { value: place, selected: start.label === view.chart.rows[0].label }, words(start.label))))));
 }
 
-function news(text) {
+function announce(text) {
   document.getElementById("news").textContent = text;
 }
 
-function trouble(error) {
+function showError(error) {
   const place = document.getElementById("trouble");
   place.hidden = !error;
   if (error) place.scrollIntoView({ block: "nearest" });
@@ -211,7 +211,7 @@ function trouble(error) {
 
 async function copy(event) {
   const button = event.target;
-  await navigator.clipboard.writeText(location.href).catch(() => trouble({ what: "The browser does not let this page copy.", instead: "Copy the address itself: it holds the run." }));
+  await navigator.clipboard.writeText(location.href).catch(() => showError({ what: "The browser denied access to the clipboard.", instead: "Copy the URL instead: it contains the trace." }));
   button.textContent = "Copied";
   setTimeout(() => (button.textContent = "Copy link"), 1500);
 }
@@ -227,22 +227,22 @@ document.addEventListener("keydown", (event) => {
 });
 
 document.querySelector(".skip").addEventListener("click", (event) => {
-  event.preventDefault(); // the part after # is the run
+  event.preventDefault(); // the URL fragment holds the trace
   document.getElementById("state").focus();
 });
 
 async function open() {
   const given = new URLSearchParams(location.hash.slice(1));
-  const mine = ++turn;
+  const request = ++turn;
   try {
     const next = await ask("look", saved ? { at: 0 } : { run: given.get("run") || "", at: given.has("at") ? Number(given.get("at")) : null });
-    if (mine === turn) {
+    if (request === turn) {
       forget();
       show(next, false);
     }
   } catch (error) {
-    trouble(error);
-    if (!view && given.get("run")) show(await ask("look", {}), true), trouble(error);
+    showError(error);
+    if (!view && given.get("run")) show(await ask("look", {}), true), showError(error);
   }
 }
 

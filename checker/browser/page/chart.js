@@ -1,4 +1,4 @@
-// The run as a sequence chart: a line for each node, a row for each step, and arrows from where messages were sent.
+// Draws the trace as a sequence chart: a lane per node, a row per step, and an arrow per message.
 import { h, svg, words } from "./dom.js";
 
 const ROW = 40;
@@ -6,7 +6,7 @@ const NARROW = 34;
 const WIDE = 72;
 const LETTER = 8;
 
-// `tell` marks the decisive step; it is null once that is marked.
+// `tell` reveals the decisive step; it is null once the step is revealed.
 export function chartParts(view, go, tell) {
   const { lanes } = view.chart;
   const rows = tell ? view.chart.rows.map((row) => ({ ...row, late: "" })) : view.chart.rows;
@@ -33,7 +33,7 @@ export function chartParts(view, go, tell) {
   );
   for (const room of list.querySelectorAll(".lanes")) room.style.width = lanes.length * lane + "px";
   return [
-    h("h2", {}, "The run", h("span", { class: "count" }, `${rows.length - 1} step${rows.length === 2 ? "" : "s"}`)),
+    h("h2", {}, "Trace", h("span", { class: "count" }, `${rows.length - 1} step${rows.length === 2 ? "" : "s"}`)),
     tell && view.chart.rows.some((row) => row.late) && h("p", {}, h("button", { type: "button", "data-key": "late", onclick: tell }, "When was it too late?")),
     h("div", { class: "chart" }, lanes.length ? namesOf(lanes, lane) : null, h("div", { class: "drawn" }, lanes.length ? picture(view, lanes, rows, lane) : null, list)),
   ];

@@ -1,4 +1,4 @@
-// Elements from plain data. Texts are set as texts, so that nothing a user wrote can become markup.
+// DOM helpers. Strings become text nodes, so user input is never parsed as markup.
 
 export function h(tag, options, ...children) {
   const element = document.createElement(tag);
@@ -18,12 +18,12 @@ export function svg(tag, options, ...children) {
   return element;
 }
 
-// `timer_fires ELECTION` as a reader wants it: only names in lower case are taken apart.
+// Make a label such as `timer_fires ELECTION` readable. Only lower-case names are split into words.
 export function words(text) {
   return text.replace(/\b[a-z][a-z0-9]*(_[a-z0-9]+)+\b/g, (name) => name.replaceAll("_", " ")).replace(/\(\)$/, "");
 }
 
-// Fill a part of the page anew, and let the keyboard stay where it was.
+// Replace the content of a section, preserving the keyboard focus.
 export function fill(id, ...children) {
   const place = document.getElementById(id);
   const active = place.contains(document.activeElement) ? document.activeElement : null;
@@ -33,7 +33,7 @@ export function fill(id, ...children) {
   if (!active) return;
   const same = key && place.querySelector(`[data-key="${CSS.escape(key)}"]:not(:disabled)`);
   const near = group && place.querySelector(`[data-group="${CSS.escape(group.dataset.group)}"] button:not(:disabled)`);
-  const next = same || near || place; // never another button: the next key would press what nobody has chosen
+  const next = same || near || place; // never focus a different button, which the next key press would activate by accident
   if (next === place) place.tabIndex = -1;
   next.focus({ preventScroll: true });
 }

@@ -1,5 +1,5 @@
-// The editor of the static site: a reader changes the source of the protocol, checks it, and sees the run that breaks it.
-// Only what stands in the text field is run, and only when somebody presses the button: no address holds any source.
+// The static site's editor: the user edits a protocol, checks it, and sees the counterexample.
+// Only the text in the editor is executed, and only when the user presses Check. A URL never carries source code.
 import { h, words } from "./dom.js";
 import { check, prepareSearch, progress, sources, spec, stopSearch } from "./source.js";
 
@@ -33,24 +33,24 @@ place.append(
 
 async function begin(event) {
   if (!event.target.open || files.length) return;
-  state.textContent = "The source is on its way …";
+  state.textContent = "Loading the source …";
   try {
     const found = await sources();
     files = found.files;
-    texts = kept();
+    texts = loadEdits();
     fileChoice.replaceChildren(...files.map((file) => h("option", { value: file.name }, file.name)));
     fileChoice.hidden = files.length < 2;
     open(files[0].name);
     const line = area.value.split("\n").findIndex((text) => text.startsWith(`class ${found.class}`));
     if (line >= 0) mark(line + 1, false);
     prepareSearch();
-    said();
+    showStatus();
   } catch (error) {
-    trouble(error);
+    showError(error);
   }
 }
 
-function kept() {
+function loadEdits() {
   try {
     const found = JSON.parse(sessionStorage.getItem(store) || "{}");
     return Object.fromEntries(Object.entries(found).filter(([name, text]) => typeof text === "string" && files.some((file) => file.name === name)));
@@ -71,10 +71,10 @@ function typed() {
   if (area.value === libraryText(shown)) delete texts[shown];
   else texts[shown] = area.value;
   sessionStorage.setItem(store, JSON.stringify(texts));
-  said();
+  showStatus();
 }
 
-function said() {
+function showStatus() {
   const names = Object.keys(texts);
   state.textContent = names.length ? "changed: " + names.map((name) => name.split("/").pop()).join(", ") : "as in the library";
   reset.disabled = !names.length;
@@ -84,10 +84,10 @@ function original() {
   texts = {};
   sessionStorage.removeItem(store);
   open(shown);
-  said();
+  showStatus();
 }
 
-// The classes and methods of a file, to find the place that is to be changed.
+// Fill the "go to" list with the file's classes and methods.
 function parts() {
   const found = [...area.value.matchAll(/^( *)(?:class|def) (\w+)/gm)].map((match) => ({ line: area.value.slice(0, match.index).split("\n").length, name: (match[1] ? "\u00a0\u00a0" : "") + match[2] }));
   partChoice.replaceChildren(h("option", { value: "1" }, "go to …"), ...found.map((one) => h("option", { value: one.line }, one.name)));
@@ -101,7 +101,7 @@ function mark(line, focus = true) {
   if (focus) area.focus({ preventScroll: true });
 }
 
-// A new line begins below the one before.
+// Enter keeps the indentation of the previous line; Ctrl+Enter starts the check.
 function indent(event) {
   if (event.key !== "Enter" || event.isComposing) return;
   event.preventDefault();
@@ -119,7 +119,7 @@ async function start() {
   const began = performance.now();
   const clock = setInterval(() => {
     const seen = progress();
-    state.textContent = seen ? `${seen.states.toLocaleString("en")} states …` : "Python checks …";
+    state.textContent = seen ? `${seen.states.toLocaleString("en")} states …` : "Checking …";
   }, 250);
   try {
     const here = new URLSearchParams(location.hash.slice(1)).get("run") || "";
@@ -127,21 +127,21 @@ async function start() {
     if (result.stopped) answer.replaceChildren(h("p", {}, "The check was stopped."));
     else {
       const seconds = ((performance.now() - began) / 1000).toFixed(1);
-      answer.replaceChildren(...told(result), h("p", { class: "faint small" }, `${seconds} s in this browser`));
+      answer.replaceChildren(...renderResult(result), h("p", { class: "faint small" }, `${seconds} s in this browser`));
       const broken = result.properties.find((one) => one.state === "violated" && one.run);
       show(broken ? broken.run : here);
     }
   } catch (error) {
-    trouble(error);
+    showError(error);
   } finally {
     clearInterval(clock);
     busy = false;
     run.textContent = "Check";
-    said();
+    showStatus();
   }
 }
 
-function told(result) {
+function renderResult(result) {
   return [
     h("p", { class: "verdict " + (result.bad ? "bad" : result.good ? "good" : "") }, words(result.said.replaceAll("`", ""))),
     result.notes.length > 0 && h("ul", { class: "small" }, result.notes.map((note) => h("li", {}, note))),
@@ -156,17 +156,17 @@ function property(one) {
     { class: one.state },
     h("span", { class: "sign", "aria-hidden": "true" }, sign),
     h("span", {}, h("strong", {}, words(one.name)), " ", h("span", { class: "faint" }, one.evidence), one.why.length > 0 && h("pre", {}, one.why.join("\n"))),
-    one.run && h("button", { type: "button", onclick: () => show(one.run) }, `Show the run: ${one.steps} step${one.steps === 1 ? "" : "s"}`),
+    one.run && h("button", { type: "button", onclick: () => show(one.run) }, `Show the trace: ${one.steps} step${one.steps === 1 ? "" : "s"}`),
   );
 }
 
-// The page reads its address anew, and asks about the protocol as it is now.
+// Make the page reload the trace from the URL, using the edited protocol.
 function show(link) {
   history.pushState(null, "", link ? "#run=" + link : location.pathname + location.search);
   dispatchEvent(new PopStateEvent("popstate"));
 }
 
-function trouble(error) {
+function showError(error) {
   const at = error.at && files.find((file) => file.name === error.at.file) ? error.at : null;
   if (at) {
     if (at.file !== shown) open(at.file);

@@ -1,4 +1,4 @@
-// An exercise of the course beside the explorer: the question, a place for the answer, and what the checker says of the answer.
+// Shows an exercise next to the explorer: the question, the answer field and the grade.
 import { h } from "./dom.js";
 import { judge, prepareSearch } from "./source.js";
 
@@ -7,9 +7,9 @@ const id = new URLSearchParams(location.search).get("exercise");
 
 const HOW = {
   predict: "Type the value as the page shows values.",
-  reach: "Take the steps below. Then let the run on this page be judged.",
-  "too late": "Go through the run, and type the number of the step.",
-  mend: "Complete the program, and let it be checked.",
+  reach: "Take the steps below. Then submit the trace.",
+  "too late": "Step through the trace, and type the number of the step.",
+  mend: "Complete the program, then submit it.",
   "rests on": "Type the numbers of the assumptions, as in 1 3.",
 };
 
@@ -25,20 +25,20 @@ async function show() {
   }[exercise.kind] || (() => h("input", { "aria-label": "your answer", autocomplete: "off", spellcheck: "false", autocapitalize: "off" }));
   const answer = field();
   if (exercise.kind === "mend") answer.value = exercise.start.trimStart();
-  const button = h("button", { type: "submit", class: "main" }, exercise.kind === "reach" ? "Judge this run" : "Judge my answer");
+  const button = h("button", { type: "submit", class: "main" }, exercise.kind === "reach" ? "Submit this trace" : "Submit my answer");
   const said = h("div", { role: "status" });
   const ask = async (event) => {
     event.preventDefault();
     const run = new URLSearchParams(location.hash.slice(1)).get("run") || "";
     if (exercise.kind === "reach" && !run) return void said.replaceChildren(h("p", {}, "Take a step first."));
     button.disabled = true;
-    said.replaceChildren(h("p", { class: "faint" }, "The checker judges …"));
+    said.replaceChildren(h("p", { class: "faint" }, "Grading …"));
     try {
       const found = await judge(id, exercise.kind === "reach" ? "#run=" + run : answer.value);
       said.replaceChildren(
         h("p", { class: "verdict " + (found.right ? "good" : "bad") }, found.right ? "Right" : "Not yet"),
         h("p", {}, found.right || exercise.kind !== "predict" ? found.said + "." : "Take the step below, and look."),
-        found.run ? h("p", {}, h("a", { href: "#run=" + found.run }, "Show the run")) : "",
+        found.run ? h("p", {}, h("a", { href: "#run=" + found.run }, "Show the trace")) : "",
       );
     } catch (error) {
       said.replaceChildren(h("p", { class: "verdict bad" }, error.what || String(error)), h("p", {}, error.why || "", " ", error.instead || ""));

@@ -1,4 +1,4 @@
-// The start page of the static site: a field that leaves the protocols that hold all its words.
+// The start page's search field: shows only the protocols that match every word.
 const field = document.getElementById("search");
 const none = document.getElementById("none");
 

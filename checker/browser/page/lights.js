@@ -1,4 +1,4 @@
-// Properties as lights. The reason comes when somebody asks for it: first a sentence, then the conditions.
+// The status indicator of each property. Clicking one shows a summary and the deciding conditions.
 import { h, words } from "./dom.js";
 
 const SIGNS = { holds: "●", violated: "✖", reached: "✔", open: "○" };
@@ -29,7 +29,7 @@ export function lightParts(view, opened, toggle) {
       ),
     ),
     opened.said && reasonOf(opened),
-    view.about.whole_runs.length > 0 && h("p", { class: "faint small" }, "About whole runs, so without a light: " + view.about.whole_runs.map(words).join(", ") + "."),
+    view.about.whole_runs.length > 0 && h("p", { class: "faint small" }, "Temporal properties and refinements are not shown here: " + view.about.whole_runs.map(words).join(", ") + "."),
   ];
 }
 
@@ -38,6 +38,6 @@ function reasonOf(opened) {
     "div",
     { class: "reason panel" },
     h("p", {}, opened.said),
-    opened.lines.length > 0 && h("details", { "data-keep": "conditions" }, h("summary", {}, "the conditions that decide it"), h("pre", {}, opened.lines.join("\n"))),
+    opened.lines.length > 0 && h("details", { "data-keep": "conditions" }, h("summary", {}, "Deciding conditions"), h("pre", {}, opened.lines.join("\n"))),
   );
 }

@@ -1,10 +1,10 @@
-// Where answers come from on the static site, which has this file as source.js: Python in two workers of the page.
-// One answers questions about the run. The other searches, so that the page goes on, and is ended with its search.
+// Replaces source.js on the static site, where requests go to Python in two web workers.
+// One handles requests about the trace. The other runs searches, so the page stays responsive; terminating it cancels a search.
 
 export const saved = null;
 export const spec = new URLSearchParams(location.search).get("spec") || "two-phase-commit";
 
-let changed = {}; // files of the library as the reader has changed them, by name
+let changed = {}; // the library files that the user has edited, by name
 
 class Python {
   constructor() {
@@ -39,7 +39,7 @@ class Python {
     return answer;
   }
 
-  // End whatever it does; those who wait get this answer.
+  // Terminate the worker, and resolve all pending requests with this answer.
   end(answer) {
     this.worker?.terminate();
     this.worker = this.seen = null;
@@ -51,7 +51,7 @@ class Python {
 
 let answers = new Python();
 let searches = new Python();
-let found = null; // the answer of the search from a state, once there is one
+let found = null; // the result of the background search, once it has finished
 let turn = 0;
 
 export async function ask(question, data) {
@@ -61,7 +61,7 @@ export async function ask(question, data) {
   return found || { answer: null, ...searches.seen };
 }
 
-// Python takes seconds to start. So a search begins where Python is up, and the other worker answers from then on.
+// Python takes seconds to start, so a search uses the worker that is ready, and the two workers swap roles.
 function freeToSearch() {
   if (searches.waiting.size) stopSearch();
   if (!searches.ready && answers.ready && !answers.waiting.size) [answers, searches] = [searches, answers];
@@ -92,7 +92,7 @@ export function judge(exercise, answer) {
   return freeToSearch().ask("judge", { exercise, answer });
 }
 
-// Check the spec with other texts of its files; if they can be run, the whole page goes on with them.
+// Check the spec with edited files. If they load, the whole page switches to them.
 export async function check(texts, run) {
   const free = freeToSearch();
   const tried = await free.ask("change", { texts });
@@ -100,7 +100,7 @@ export async function check(texts, run) {
   const result = await free.ask("check", { run });
   if (!result.stopped) {
     changed = texts;
-    answers.ask("change", { texts }).catch(() => {}); // what the page asks next comes after that
+    answers.ask("change", { texts }).catch(() => {}); // later requests queue behind this one
   }
   return result;
 }

@@ -1,4 +1,4 @@
-// Where answers come from: the server on this machine, or the data inside a saved page.
+// Sends requests to the local server, or answers them from the data embedded in a saved page.
 
 const kept = document.getElementById("saved");
 export const saved = kept ? JSON.parse(kept.textContent) : null;
@@ -10,7 +10,7 @@ export async function ask(question, data) {
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(data || {}),
   }).catch(() => null);
-  if (!answer) throw { what: "the explorer does not answer", why: "Its command has ended.", instead: "Start it again, and reload this page: the link holds the run." };
+  if (!answer) throw { what: "the explorer does not answer", why: "Its command has ended.", instead: "Start it again, and reload this page: the URL contains the trace." };
   if (answer.ok) return answer.json();
   if (answer.status === 422) throw (await answer.json()).error;
   throw { what: await answer.text(), why: "", instead: "" };

@@ -1,4 +1,5 @@
-// The state: cards for nodes, messages under way, and whatever belongs to nobody. Steps are buttons where they happen.
+// Draws the state: node cards, messages in flight and shared fields. Each step is a button next to what it
+// affects.
 import { h, words } from "./dom.js";
 import { value } from "./values.js";
 
@@ -39,7 +40,7 @@ function fieldsOf(fields, down) {
 
 export function stepButton(step, group, act) {
   const label = words(step.label);
-  const why = step.bound ? "A bound of the model ends here: " + step.bound : step.idle ? "This would change nothing." : null;
+  const why = step.bound ? "This step would exceed a bound: " + step.bound : step.idle ? "This would change nothing." : null;
   return h(
     "button",
     {
@@ -63,7 +64,7 @@ function networkOf(view, messages, act) {
     "div",
     { class: "network panel", "data-group": "network" },
     h("h2", {}, "In flight", h("span", { class: "count" }, String(messages.length))),
-    messages.length ? h("ul", {}, messages.map((message) => messageOf(message, act))) : h("p", { class: "faint" }, "No message is under way."),
+    messages.length ? h("ul", {}, messages.map((message) => messageOf(message, act))) : h("p", { class: "faint" }, "No messages are in flight."),
   );
 }
 
@@ -93,12 +94,12 @@ function whyNot(step, waits) {
 
 function othersOf(view, others, cards, act) {
   const named = new Set(cards.map((card) => card.name));
-  const homeless = Object.entries(view.steps.cards).filter(([name]) => !named.has(name));
-  if (!others.length && !homeless.length) return null;
+  const withoutCard = Object.entries(view.steps.cards).filter(([name]) => !named.has(name));
+  if (!others.length && !withoutCard.length) return null;
   return h(
     "div",
     { class: "others panel live", "data-group": "others" },
     h("h2", {}, cards.length ? "Other steps" : "Steps"),
-    h("div", { class: "steps" }, others.map((step) => stepButton(step, "", act)), homeless.map(([name, steps]) => steps.map((step) => stepButton({ ...step, label: `${name}: ${step.label}` }, "", act)))),
+    h("div", { class: "steps" }, others.map((step) => stepButton(step, "", act)), withoutCard.map(([name, steps]) => steps.map((step) => stepButton({ ...step, label: `${name}: ${step.label}` }, "", act)))),
   );
 }

@@ -1,11 +1,11 @@
-// Questions about the state on the screen: whether it can still go wrong, what another model would do, what is forbidden.
+// Tools for the current state: search for a violation, compare with another model, list the disabled steps.
 import { h, words } from "./dom.js";
 import { ask } from "./source.js";
 
 const FOUND = { hunting: false, answer: null, progress: "", relatives: null, other: "", beside: null, forbidden: null };
 export const asked = { ...FOUND };
 
-// What was found out about one state says nothing of the next one; the model beside stays chosen.
+// Clear the results, which only apply to one state. The model chosen for comparison stays selected.
 export function forget() {
   Object.assign(asked, { hunting: false, answer: null, progress: "", beside: null, forbidden: null });
 }
@@ -24,8 +24,8 @@ function huntPart(act) {
     "div",
     { class: "panel tool live hunt", "data-group": "hunt" },
     h("button", { type: "button", class: "main", "data-key": "hunt", onclick: hunting ? act.endHunt : act.hunt }, hunting ? "Stop the search" : "Can it still go wrong from here?"),
-    hunting && h("p", { class: "faint" }, progress || "The search begins. A large protocol is compiled first, which takes a while once."),
-    answer && h("div", { class: "answer " + (answer.found ? "bad" : "") }, h("p", {}, answer.said), answer.found && h("p", {}, "The steps stand in the run. Press ▶ to see them."), answer.more.length > 0 && h("details", {}, h("summary", {}, answer.found ? "the conditions that decide it" : "bounds"), h("pre", {}, answer.more.join("\n")))),
+    hunting && h("p", { class: "faint" }, progress || "Starting the search. A large protocol is compiled first, which takes a while the first time."),
+    answer && h("div", { class: "answer " + (answer.found ? "bad" : "") }, h("p", {}, answer.said), answer.found && h("p", {}, "The steps were added to the trace. Press ▶ to see them."), answer.more.length > 0 && h("details", {}, h("summary", {}, answer.found ? "Deciding conditions" : "bounds"), h("pre", {}, answer.more.join("\n")))),
   );
 }
 
@@ -46,7 +46,7 @@ function besidePart(act) {
     "beside",
     "The same steps in another protocol",
     (event) => event.target.open && act.relatives(),
-    !relatives && h("p", { class: "faint" }, "looking for relatives …"),
+    !relatives && h("p", { class: "faint" }, "Looking for variants …"),
     relatives && !relatives.length && h("p", { class: "faint" }, "This protocol has no variants."),
     relatives && relatives.length > 0 && h(
       "p",
@@ -64,7 +64,7 @@ function besideAnswer(beside) {
     "div",
     { class: "answer" },
     h("p", { class: "faint" }, doc.split("\n")[0]),
-    parted ? [h("p", {}, h("strong", {}, `They part at step ${parted.step}. `), `${name} cannot ${parted.what}.`), h("pre", {}, parted.why.join("\n"))] : h("p", {}, `${name} takes ${steps === 1 ? "this step" : `all ${steps} steps`} as well.`),
+    parted ? [h("p", {}, h("strong", {}, `They diverge at step ${parted.step}. `), `${name} cannot ${parted.what}.`), h("pre", {}, parted.why.join("\n"))] : h("p", {}, `${name} takes ${steps === 1 ? "this step" : `all ${steps} steps`} as well.`),
     differs && [h("p", {}, `Since step ${differs.step} their states differ:`), h("table", {}, h("thead", {}, h("tr", {}, ["", "here", name].map((text) => h("th", { scope: "col" }, text)))), h("tbody", {}, differs.changes.map((one) => h("tr", {}, h("th", { scope: "row" }, one.where), h("td", {}, one.here || "–"), h("td", {}, one.there || "–")))))],
     h("p", {}, bad.length ? "Violated there: " + bad.map((light) => words(light.name)).join(", ") + "." : "No property is violated there."),
   );
@@ -76,8 +76,8 @@ function forbiddenPart(act) {
     "forbidden",
     "What cannot happen here, and why",
     (event) => event.target.open && act.forbidden(),
-    !forbidden && h("p", { class: "faint" }, "asking the guards …"),
-    forbidden && !forbidden.length && h("p", { class: "faint" }, "No guard forbids anything here."),
+    !forbidden && h("p", { class: "faint" }, "Evaluating the guards …"),
+    forbidden && !forbidden.length && h("p", { class: "faint" }, "No step is disabled here."),
     forbidden && h("ul", { class: "forbidden" }, forbidden.map((one) => h("li", {}, h("span", {}, one.steps.map((step) => h("s", {}, words(step)))), h("small", {}, one.why)))),
   );
 }
@@ -92,7 +92,7 @@ function constantsPart(view, act) {
     const changed = view.about.constants.filter((one) => event.target.elements[one.name].value !== one.value);
     act.choose(Object.fromEntries(changed.map((one) => [one.name, event.target.elements[one.name].value])));
   };
-  return tool("constants", "How many nodes, crashes, terms …", null, h("form", { onsubmit: chosen }, fields, h("button", { type: "submit", "data-key": "choose" }, "Use these")), h("p", { class: "faint small" }, "The run is taken again with these constants, as far as it goes."));
+  return tool("constants", "How many nodes, crashes, terms …", null, h("form", { onsubmit: chosen }, fields, h("button", { type: "submit", "data-key": "choose" }, "Use these")), h("p", { class: "faint small" }, "The trace is replayed with these constants, up to the first impossible step."));
 }
 
 function helpPart() {
@@ -100,6 +100,6 @@ function helpPart() {
     "help",
     "How to use this page",
     null,
-    h("ul", {}, ["Each button is a step that the protocol allows now. Press one, and see what changes: changed fields are marked.", "◀ and ▶, or the arrow keys, go through the run. A new step from an earlier state begins another run there.", "Press a property to read why it has its light.", "The address holds the whole run: copy it to send the run to somebody who has Quorate."].map((text) => h("li", {}, text))),
+    h("ul", {}, ["Each button is a step that the protocol allows now. Press one, and see what changes: changed fields are marked.", "◀ and ▶, or the arrow keys, move through the trace. A new step from an earlier state replaces the rest of the trace.", "Press a property to see why it holds or fails.", "The URL contains the whole trace: copy it to share the trace with anyone who has Quorate."].map((text) => h("li", {}, text))),
   );
 }

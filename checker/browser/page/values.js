@@ -1,4 +1,4 @@
-// Values of a state as small boxes; what a value looks like is decided in Python, in `drawing`.
+// Draws values as nested boxes. The layout is computed in Python, in `checker.browser.drawing`.
 import { h } from "./dom.js";
 
 const NOTHING = { None: "none", True: "yes", False: "no" };

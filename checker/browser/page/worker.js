@@ -1,15 +1,15 @@
-// Runs Python for the static site, beside the page: the library is unpacked once, then questions are answered in turn.
+// The static site's web worker: starts Python, unpacks the library once, and handles requests in order.
 import { loadPyodide } from "./pyodide/pyodide.mjs";
 
 const ready = start();
-ready.then(() => postMessage({ ready: true }), () => {}); // who asks is told of a failure
+ready.then(() => postMessage({ ready: true }), () => {}); // a failure is reported in the response to each request
 
 async function start() {
   const library = fetch(new URL("quorate.zip", import.meta.url)).then((answer) => {
     if (!answer.ok) throw new Error("the file quorate.zip is missing: " + answer.status);
     return answer.arrayBuffer();
   });
-  library.catch(() => {}); // who waits for it below is told
+  library.catch(() => {}); // the await below reports a failure
   const python = await loadPyodide({ indexURL: new URL("pyodide/", import.meta.url).href });
   python.unpackArchive(await library, "zip", { extractDir: "/quorate" });
   python.runPython('import sys; sys.path[:0] = ["/quorate", "/quorate/site-packages"]; sys.dont_write_bytecode = True');
@@ -23,6 +23,6 @@ onmessage = async ({ data: { id, question, spec, data } }) => {
   try {
     postMessage({ id, answer: JSON.parse((await ready)(question, spec, data)) });
   } catch (error) {
-    postMessage({ id, answer: { error: { what: "Python ended in this page.", why: String(error.message || error).trim().split("\n").pop(), instead: "Reload the page." } } });
+    postMessage({ id, answer: { error: { what: "Python crashed in this page.", why: String(error.message || error).trim().split("\n").pop(), instead: "Reload the page." } } });
   }
 };

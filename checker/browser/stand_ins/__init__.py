@@ -1,4 +1,4 @@
-"""Small replacements for packages that a browser lacks or loads slowly, used by the static site.
+"""Minimal replacements for packages that are unavailable or slow to load in a browser, used by the static site.
 
-Each file is packed under its own name, as if it were the package, and has what Quorate uses of that package and no more.
+Each file is packed under the name of the package that it replaces, and implements only what Quorate uses.
 """

@@ -1,6 +1,7 @@
-"""`networkx` in a browser: directed graphs and their strongly connected components, which searches for lassos need.
+"""Replaces `networkx` in a browser, with the strongly connected components that liveness checking needs.
 
-The package itself takes longer to import there than most searches.  The components are found as Tarjan does, without recursion.
+Importing the real package there takes longer than most searches. This is an iterative version of Tarjan's
+algorithm.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ N = TypeVar("N", bound=Hashable)
 
 
 class DiGraph(dict[N, dict[N, None]]):
-    """A directed graph, given by its arcs: the successors of each node."""
+    """A directed graph built from its edges, stored as the successors of each node."""
 
     def __init__(self, arcs: Iterable[tuple[N, N]] = ()) -> None:
         super().__init__()
@@ -22,35 +23,35 @@ class DiGraph(dict[N, dict[N, None]]):
 
 
 def strongly_connected_components(graph: DiGraph[N]) -> Iterator[set[N]]:
-    """The largest sets of nodes of which each reaches each."""
-    found: dict[N, int] = {}
-    lowest: dict[N, int] = {}
+    """Yield the maximal sets of mutually reachable nodes."""
+    index: dict[N, int] = {}
+    lowlink: dict[N, int] = {}
     done: set[N] = set()
-    open_nodes: list[N] = []
+    stack: list[N] = []
     for root in graph:
-        if root in found:
+        if root in index:
             continue
         path = [(root, iter(graph[root]))]
-        found[root] = lowest[root] = len(found)
-        open_nodes.append(root)
+        index[root] = lowlink[root] = len(index)
+        stack.append(root)
         while path:
             node, others = path[-1]
             for other in others:
-                if other not in found:
-                    found[other] = lowest[other] = len(found)
-                    open_nodes.append(other)
+                if other not in index:
+                    index[other] = lowlink[other] = len(index)
+                    stack.append(other)
                     path.append((other, iter(graph[other])))
                     break
                 if other not in done:
-                    lowest[node] = min(lowest[node], found[other])
+                    lowlink[node] = min(lowlink[node], index[other])
             else:
                 path.pop()
                 if path:
-                    above = path[-1][0]
-                    lowest[above] = min(lowest[above], lowest[node])
-                if lowest[node] == found[node]:
+                    parent = path[-1][0]
+                    lowlink[parent] = min(lowlink[parent], lowlink[node])
+                if lowlink[node] == index[node]:
                     component = set()
                     while node not in component:
-                        component.add(open_nodes.pop())
+                        component.add(stack.pop())
                     done |= component
                     yield component

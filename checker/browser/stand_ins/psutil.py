@@ -1,6 +1,6 @@
-"""`psutil` in a browser: the memory that Python may take there.
+"""Replaces `psutil` in a browser, where it reports the memory available to Python.
 
-WebAssembly addresses 4 GiB.  `worker.js` says how much of that is taken, with `heap`.
+WebAssembly can address 4 GiB. `worker.js` sets `heap` to a function that returns the current usage.
 """
 
 from __future__ import annotations
@@ -9,29 +9,29 @@ from collections.abc import Callable
 
 from attrs import frozen
 
-MOST = 2 * 2**30
-"""Bytes that a page takes at most; a browser ends one that takes much more."""
+MAX_BYTES = 2 * 2**30
+"""Maximum number of bytes that a page should use. Browsers kill pages that use much more."""
 
 heap: Callable[[], int] = int
-"""How many bytes Python has taken."""
+"""Returns the number of bytes that Python has allocated."""
 
 
 @frozen
 class Memory:
-    """What is taken, and what is left."""
+    """The used and the available memory, in bytes."""
 
     rss: int
     available: int
 
 
 def virtual_memory() -> Memory:
-    """The memory of the page."""
-    return Memory(heap(), max(0, MOST - heap()))
+    """Return the page's memory usage."""
+    return Memory(heap(), max(0, MAX_BYTES - heap()))
 
 
 class Process:
-    """The page."""
+    """The current process, which is the page."""
 
     def memory_info(self) -> Memory:
-        """Its memory."""
+        """Return the page's memory usage."""
         return virtual_memory()

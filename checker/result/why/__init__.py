@@ -1,1 +1,1 @@
-"""Why a property is false: its own source, walked with the values of the state that refutes it."""
+"""Explains why a property is false or an action is disabled, by evaluating its source code on the state in question."""

@@ -1,4 +1,4 @@
-"""Why a property is violated, in lines of text: the reasons of the walk, and the step that did it."""
+"""Formats the explanation of a violated property, a deadlock or a disabled action as lines of text."""
 
 from __future__ import annotations
 
@@ -19,30 +19,32 @@ from checker.result.why.walker import Reason, walk
 P = ParamSpec("P")
 
 MAX_VALUE = 160
-"""Longer values are cut in explanations; the trace has them in full."""
+"""Maximum length of a value in an explanation. The trace shows values in full."""
 
 MAX_OPERAND = 40
 """Maximum length of an operand that is shown on the line of its comparison."""
 
 
 def left_out_late(explain: Callable[P, list[str]]) -> Callable[P, list[str]]:
-    """An explanation that gives way when time runs out: what it explains was found, and stays so."""
+    """Decorator that replaces an explanation by a note if time runs out, so that the violation itself is
+    still reported.
+    """
 
     @wraps(explain)
     def explained(*args: P.args, **given: P.kwargs) -> list[str]:
         try:
             return explain(*args, **given)
-        except OutOfBudget as spent:
-            return [_format_timeout(spent)]
+        except OutOfBudget as error:
+            return [_format_timeout(error)]
 
     return explained
 
 
 @left_out_late
 def explain_false(declaration: Declaration, prop: Property, behaviour: Sequence[Move]) -> list[str]:
-    """Why an `always` property is false in the last state of a behaviour."""
-    walked = walk(prop.function, (declaration.model, behaviour[-1].state))
-    lines = reasons(walked.reason) if walked and walked.reason else ["it returned False."]
+    """Explain why an invariant is false in the last state of a behaviour."""
+    outcome = walk(prop.function, (declaration.model, behaviour[-1].state))
+    lines = reasons(outcome.reason) if outcome and outcome.reason else ["it returned False."]
     if len(behaviour) > 1:
         lines.append(f"true until step {len(behaviour) - 1}, {_taken(declaration, behaviour[-1])}")
     else:
@@ -52,23 +54,23 @@ def explain_false(declaration: Declaration, prop: Property, behaviour: Sequence[
 
 @left_out_late
 def explain_step(declaration: Declaration, prop: Property, behaviour: Sequence[Move]) -> list[str]:
-    """Why a step property is false for the last step of a behaviour.
+    """Explain why a step property is false for the last step of a behaviour.
 
-    A property that is no method of the model tells so itself.
+    A property that is not a method of the model provides its own `explain` function.
     """
-    told = getattr(prop.function, "explain", None)
-    if told is not None:
-        return list(told(behaviour))
+    custom_explain = getattr(prop.function, "explain", None)
+    if custom_explain is not None:
+        return list(custom_explain(behaviour))
     before, after = behaviour[-2].state, behaviour[-1].state
-    walked = walk(prop.function, (declaration.model, before, after))
-    lines = reasons(walked.reason) if walked and walked.reason else ["it returned False."]
+    outcome = walk(prop.function, (declaration.model, before, after))
+    lines = reasons(outcome.reason) if outcome and outcome.reason else ["it returned False."]
     lines.append(f"for step {len(behaviour) - 1}, {_taken(declaration, behaviour[-1])}")
     return lines
 
 
 @left_out_late
 def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
-    """Why no action is enabled: for each, the guard that says no."""
+    """Explain a deadlock by showing, for each action, the guard that disables it."""
     lines = ["no action is enabled here for any arguments, and the state is not declared @final:"]
     for action in declaration.actions:
         if any(not parameter.over_type for parameter in action.parameters):
@@ -76,8 +78,8 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
             continue
         arguments = tuple(next(iter(p.type.members()), None) for p in action.parameters)
         guard = explain_disabled(declaration, action, state, arguments)
-        such = "" if not arguments else "for instance "
-        lines.append(f"  {such}{_called(action, arguments)}: {guard[0]}")
+        prefix = "" if not arguments else "for instance "
+        lines.append(f"  {prefix}{_called(action, arguments)}: {guard[0]}")
         lines += [f"    {line}" for line in guard[1:]]
     lines.append("if the protocol may end here, say so: @final def done(self, s: ...) -> bool")
     return lines
@@ -166,7 +168,7 @@ def _format_timeout(error: OutOfBudget) -> str:
 
 
 def _taken(declaration: Declaration, move: Move) -> str:
-    """A step as a chart calls it, and else as a call of its action."""
+    """Format a step as the sequence chart labels it, or else as a call of its action."""
     assert move.action is not None
     action = declaration.actions[move.action]
     arguments = dict(zip((parameter.name for parameter in action.parameters), move.arguments, strict=True))
@@ -177,9 +179,9 @@ def _taken(declaration: Declaration, move: Move) -> str:
         event = None
     if event is None:
         return _called(action, move.arguments)
-    at, words, sender = event
+    at, label, sender = event
     where = "" if at is None else f"{show(at)}: " if sender in (None, at) else f"{show(sender)}→{show(at)} "
-    return f"{where}{words}"
+    return f"{where}{label}"
 
 
 def _called(action: Action, arguments: tuple[Any, ...]) -> str:

@@ -1,10 +1,9 @@
-"""Evaluates a function's source step by step and keeps the reasons.
+"""Interprets a function's source code and records why each condition is true or false.
 
-`reason_for(function, arguments)` runs a predicate by walking its syntax tree, and returns the tree
-of reasons for its value: of a false conjunction the false conjunct, of a quantifier the witness, of
-a call of another predicate the reasons inside it.  What it does not take apart, it evaluates with
-Python itself and reports with the values of its parts.  A walk is a second opinion, never the
-verdict: when it cannot follow the source, it says less.
+`walk(function, arguments)` returns a tree of reasons: the false conjunct of a conjunction, the witness of a
+quantifier, the reasons inside a called predicate. Any other expression is evaluated by Python and reported
+with the values of its operands. The result only explains a verdict and never decides it: if the source cannot
+be interpreted, the explanation is less detailed.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from checker.lang.introspection import signature
 from checker.lang.values import order
 
 MAX_CALLS = 6
-"""Calls of predicates are followed so deep."""
+"""Maximum depth to which calls of other predicates are followed."""
 
 _OPERATORS: dict[type[ast.cmpop], str] = {
     ast.Eq: "==",
@@ -41,10 +40,11 @@ _OPERATORS: dict[type[ast.cmpop], str] = {
 
 @frozen
 class Reason:
-    """Why an expression has its truth value.
+    """Why an expression is true or false.
 
-    `text` is its source; `bindings` are the witnesses of a quantifier; `values` the values of its
-    parts; `parts` the reasons that decide it.
+    `text` is its source code, `bindings` are the witnesses of a quantifier, `values` are the values of its
+    subexpressions, and `parts` are the reasons that decide it. A comparison also has its `operands`, with
+    their values, and its `operators`.
     """
 
     text: str
@@ -63,7 +63,7 @@ class Reason:
 
 
 class Returned(Exception):
-    """A `return` was reached: its value, and the reason where that is a truth value."""
+    """Raised when the interpreter reaches a `return`. Carries the value and, for a boolean, its reason."""
 
     def __init__(self, value: Any, reason: Reason | None) -> None:
         self.value = value
@@ -72,7 +72,9 @@ class Returned(Exception):
 
 @frozen
 class Walk:
-    """The outcome of walking a function: its value, why, and the tests on the way."""
+    """The result of interpreting a function: its return value, the reason for it, and the branch conditions
+    that were evaluated.
+    """
 
     value: Any
     reason: Reason | None
@@ -81,15 +83,15 @@ class Walk:
 
 
 def walk(function: Callable[..., Any], arguments: tuple[Any, ...], depth: int = 0) -> Walk | None:
-    """Run a function by its source; None where the source is missing or cannot be followed."""
-    found = source.function_node(function)
-    if found is None:
+    """Interpret a call of `function`; return None if its source is unavailable or cannot be interpreted."""
+    definition = source.function_node(function)
+    if definition is None:
         return None
-    node = found[1]
+    node = definition[1]
     try:
-        given = signature(function).bind(*arguments)
-        given.apply_defaults()
-        walker = Walker(function, dict(given.arguments), depth)
+        bound = signature(function).bind(*arguments)
+        bound.apply_defaults()
+        walker = Walker(function, dict(bound.arguments), depth)
     except (TypeError, ValueError):
         return None
     try:
@@ -102,7 +104,7 @@ def walk(function: Callable[..., Any], arguments: tuple[Any, ...], depth: int = 
 
 
 class Walker:
-    """Walks one call of one function."""
+    """Interprets a single function call."""
 
     def __init__(self, function: Callable[..., Any], local: dict[str, Any], depth: int) -> None:
         self.globals: dict[str, Any] = dict(getattr(function, "__globals__", {}))
@@ -122,12 +124,12 @@ class Walker:
     # -- statements --
 
     def run(self, body: list[ast.stmt]) -> None:
-        """Walk statements one after the other."""
+        """Interpret a block of statements."""
         for statement in body:
             self.statement(statement)
 
     def statement(self, node: ast.stmt) -> None:
-        """Walk one statement."""
+        """Interpret one statement."""
         match node:
             case ast.Return(value=None):
                 raise Returned(None, None)
@@ -149,7 +151,7 @@ class Walker:
                 self.execute(node)
 
     def returning(self, value: ast.expr) -> None:
-        """Leave through a `return` with this value."""
+        """Evaluate the expression of a `return` statement, and raise Returned."""
         if isinstance(value, ast.IfExp):
             reason = self.because(value.test)
             self.tests.append(reason)
@@ -165,10 +167,10 @@ class Walker:
         raise Returned(result, self.because(value))
 
     def matching(self, node: ast.Match) -> None:
-        """Let Python choose the case, then walk its body."""
+        """Interpret a `match` statement: Python selects the case, and its body is interpreted here."""
         cases = [
-            ast.match_case(case.pattern, case.guard, [_assign("__case__", place)])
-            for place, case in enumerate(node.cases)
+            ast.match_case(case.pattern, case.guard, [_assign("__case__", index)])
+            for index, case in enumerate(node.cases)
         ]
         self.local.pop("__case__", None)
         self.execute(ast.Match(node.subject, cases))
@@ -177,7 +179,7 @@ class Walker:
             self.run(node.cases[chosen].body)
 
     def execute(self, node: ast.stmt) -> None:
-        """Let Python run a statement in the scope of the call."""
+        """Execute a statement natively in the scope of the call."""
         module = ast.fix_missing_locations(ast.Module([node], []))
         scope = {**self.globals, **self.local}
         exec(compile(module, "<walk>", "exec"), scope)  # noqa: S102 - the spec's own statement
@@ -186,7 +188,7 @@ class Walker:
                 self.local[name] = value
 
     def bind(self, target: ast.expr, item: Any) -> None:
-        """Give an item to the target of a loop."""
+        """Assign an item to the target of a loop."""
         self.local["__item__"] = item
         assign = ast.Assign([target], ast.Name("__item__", ast.Load()))
         self.execute(ast.copy_location(assign, target))
@@ -195,13 +197,13 @@ class Walker:
     # -- expressions --
 
     def value(self, node: ast.expr) -> Any:
-        """What Python makes of an expression."""
+        """Evaluate an expression natively."""
         expression = ast.fix_missing_locations(ast.Expression(node))
         code = compile(expression, "<walk>", "eval")
         return eval(code, {**self.globals, **self.local})  # noqa: S307 - the spec's own expression
 
     def because(self, node: ast.expr) -> Reason:
-        """The reason for the truth value of an expression."""
+        """Evaluate a condition, and return the reason for its truth value."""
         match node:
             case ast.BoolOp(op=op, values=values):
                 return self.connective(node, values, stops_at=isinstance(op, ast.Or))
@@ -225,13 +227,13 @@ class Walker:
         return Reason(self.text(node), value, values=self.parts_of(node))
 
     def negation(self, node: ast.expr, inner: Reason) -> Reason:
-        """What decides the operand decides its negation."""
+        """Return the reason for `not x`, given the reason for `x`."""
         if not inner.parts:
             return Reason(self.text(node), not inner.value, parts=(inner,))
         return Reason(self.text(node), not inner.value, inner.bindings, inner.values, inner.parts, inner.note)
 
     def connective(self, node: ast.expr, values: list[ast.expr], *, stops_at: bool) -> Reason:
-        """The operand that decides `and` or `or`, or all of them."""
+        """Explain `and` or `or` by the operand that short-circuits it, or else by all operands."""
         parts = []
         for value in values:
             reason = self.because(value)
@@ -240,26 +242,30 @@ class Walker:
             parts.append(reason)
         return Reason(self.text(node), not stops_at, parts=tuple(parts))
 
-    def quantifier(self, node: ast.expr, each: ast.GeneratorExp, *, stops_at: bool) -> Reason:
-        """`any` is decided by a witness, `all` by a counterexample; otherwise nothing stands out."""
-        outside = dict(self.local)
+    def quantifier(self, node: ast.expr, comprehension: ast.GeneratorExp, *, stops_at: bool) -> Reason:
+        """Explain `any` by a witness and `all` by a counterexample. If there is none, report how many items
+        were tried.
+        """
+        saved_locals = dict(self.local)
         count = 0
         try:
-            for bindings in self.assignments(each.generators):
+            for bindings in self.assignments(comprehension.generators):
                 count += 1
-                if bool(self.value(each.elt)) is stops_at:
-                    inner = self.because(each.elt)
-                    parts = inner.parts if isinstance(each.elt, ast.BoolOp) else (inner,)
-                    filters = [test for generator in each.generators for test in generator.ifs]
+                if bool(self.value(comprehension.elt)) is stops_at:
+                    inner = self.because(comprehension.elt)
+                    parts = inner.parts if isinstance(comprehension.elt, ast.BoolOp) else (inner,)
+                    filters = [test for generator in comprehension.generators for test in generator.ifs]
                     parts = (*parts, *[self.because(test) for test in filters])
                     return Reason(self.text(node), stops_at, bindings, parts=parts)
         finally:
-            self.local = outside
+            self.local = saved_locals
         note = "there is nothing to range over" if count == 0 else f"of {count} tried"
         return Reason(self.text(node), not stops_at, note=note)
 
     def assignments(self, generators: list[ast.comprehension]) -> Iterator[tuple[tuple[str, Any], ...]]:
-        """Every assignment of a comprehension's variables, set in `local` while it is yielded."""
+        """Yield each assignment of a comprehension's variables. It is set in `local` until the next one is
+        requested.
+        """
         if not generators:
             yield ()
             return
@@ -267,12 +273,12 @@ class Walker:
         for item in self.canonical(self.value(first.iter)):
             self.bind(first.target, item)
             if all(self.value(test) for test in first.ifs):
-                here = tuple((name, self.local[name]) for name in _names(first.target))
+                bindings = tuple((name, self.local[name]) for name in _names(first.target))
                 for more in self.assignments(rest):
-                    yield here + more
+                    yield bindings + more
 
     def call(self, node: ast.Call) -> Reason | None:
-        """Follow a call of a predicate that belongs to a spec."""
+        """Explain a call by interpreting the called predicate; return None if that is not possible."""
         if self.depth >= MAX_CALLS or node.keywords or any(isinstance(a, ast.Starred) for a in node.args):
             return None
         function = self.value(node.func)
@@ -292,7 +298,7 @@ class Walker:
         return Reason(self.text(node), inner.reason.value, values=bindings, parts=(inner.reason,))
 
     def comparison(self, node: ast.Compare) -> Reason:
-        """A comparison with the values of its sides."""
+        """Explain a comparison by the values of its operands."""
         return Reason(
             self.text(node),
             bool(self.value(node)),
@@ -302,36 +308,36 @@ class Walker:
         )
 
     def parts_of(self, node: ast.expr) -> tuple[tuple[str, Any], ...]:
-        """The values of the operands, other than those that are plain to see."""
+        """Return the source and value of each operand, omitting constants whose value is obvious."""
         operands = [node.left, *node.comparators] if isinstance(node, ast.Compare) else [node]
-        found = []
+        values = []
         for operand in operands:
             if isinstance(operand, ast.Constant) or _names_a_constant(operand) or _is_empty(operand):
                 continue
             value = self.value(operand)
             if not isinstance(node, ast.Compare) and isinstance(value, bool):
                 continue
-            found.append((self.text(operand), value))
-            found += [(self.text(inner), self.value(inner)) for inner in _inner(operand)]
-        return tuple(dict(found).items())
+            values.append((self.text(operand), value))
+            values += [(self.text(inner), self.value(inner)) for inner in _inner(operand)]
+        return tuple(dict(values).items())
 
     def is_builtin(self, name: str) -> bool:
-        """Whether a name still means what Python means by it."""
+        """True if `name` refers to the Python builtin and is not shadowed."""
         return name not in self.local and self.globals.get(name, getattr(builtins, name)) is getattr(
             builtins, name
         )
 
     @staticmethod
     def canonical(collection: Any) -> Any:
-        """A collection in an order that does not depend on hashes."""
+        """Sort a set, so that iteration does not depend on hashes. Other collections are returned unchanged."""
         return sorted(collection, key=order) if isinstance(collection, frozenset) else collection
 
     def text(self, node: ast.expr) -> str:
-        """An expression as it stands in the source, on one line."""
-        written = ast.get_source_segment(self.source, node)
-        if written is None or "#" in written:
+        """Return the source code of an expression on a single line."""
+        segment = ast.get_source_segment(self.source, node)
+        if segment is None or "#" in segment:
             return ast.unparse(node)
-        return " ".join(written.split()).replace("( ", "(").replace(" )", ")")
+        return " ".join(segment.split()).replace("( ", "(").replace(" )", ")")
 
 
 def _assign(name: str, value: Any) -> ast.stmt:
@@ -339,7 +345,7 @@ def _assign(name: str, value: Any) -> ast.stmt:
 
 
 def _names_a_constant(node: ast.expr) -> bool:
-    """Whether an expression is a member of an Enum, by its looks: `Phase.COMMITTED`."""
+    """True if an expression looks like an Enum member, such as `Phase.COMMITTED`."""
     return (
         isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name) and node.value.id[:1].isupper()
     )
@@ -350,7 +356,7 @@ def _names(target: ast.expr) -> list[str]:
 
 
 def _inner(node: ast.expr) -> list[ast.expr]:
-    """The parts of an operand whose values tell more: of `len(xs)` the xs, of `a - b` both."""
+    """Return the subexpressions whose values are also worth showing: `xs` in `len(xs)`, both sides of `a - b`."""
     match node:
         case ast.Call(func=ast.Name(), args=[only], keywords=[]) if not isinstance(only, ast.GeneratorExp):
             return [only]
@@ -363,7 +369,7 @@ def _inner(node: ast.expr) -> list[ast.expr]:
 
 
 def _is_empty(node: ast.expr) -> bool:
-    """Whether an expression is an empty collection: `frozenset()`, `Bag()`, `()`."""
+    """True if an expression is an empty collection: `frozenset()`, `Bag()`, `()`."""
     return (isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and not node.args) or (
         isinstance(node, ast.Tuple) and not node.elts
     )
@@ -374,23 +380,27 @@ def _is_short(value: Any) -> bool:
 
 
 def without_guards(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
-    """What a function returns when no guard stops it; None where that cannot be found out."""
-    found = source.function_node(function)
-    if found is None:
+    """Return what an action would return if its guards were ignored, or None if that cannot be determined.
+
+    The result is a guess and is never treated as a step. It only helps an explanation to pick the disabled
+    step that was probably intended.
+    """
+    definition = source.function_node(function)
+    if definition is None:
         return None
     try:
-        given = signature(function).bind(*arguments)
-        given.apply_defaults()
-        _Unguarded(function, dict(given.arguments), 0).run(found[1].body)
+        bound = signature(function).bind(*arguments)
+        bound.apply_defaults()
+        _Unguarded(function, dict(bound.arguments), 0).run(definition[1].body)
     except Returned as result:
         return result.value
-    except Exception:  # what a guard keeps out may raise anything
+    except Exception:  # code behind a skipped guard may raise any exception
         return None
     return None
 
 
 class _Unguarded(Walker):
-    """Walks a call and passes every guard."""
+    """An interpreter that skips every branch that ends in `return None`."""
 
     def statement(self, node: ast.stmt) -> None:
         match node:
@@ -405,7 +415,7 @@ class _Unguarded(Walker):
 
 
 def _granted(value: ast.expr) -> ast.expr:
-    """`x if test else None` without the test."""
+    """Reduce `x if test else None` to `x`."""
     match value:
         case ast.IfExp(body=body, orelse=ast.Constant(value=None)):
             return body
@@ -416,7 +426,7 @@ def _granted(value: ast.expr) -> ast.expr:
 
 
 def _is_refusal(node: ast.stmt) -> bool:
-    """Whether a statement says that the action is not enabled."""
+    """True if a statement returns None, which disables the action."""
     return isinstance(node, ast.Return) and (
         node.value is None or (isinstance(node.value, ast.Constant) and node.value.value is None)
     )
