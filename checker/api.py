@@ -8,25 +8,33 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, get_args
 
 from attrs import evolve
 
-from checker.checking.broken_variants import flag_unexpected_pass
+from checker.checking.caveats import flag_unexpected_pass, lint_warnings
 from checker.checking.choice import only_safety, select
 from checker.checking.larger_bounds import with_larger_bounds
-from checker.checking.one_check import CheckOptions, run_check
+from checker.checking.one_check import run_check
 from checker.checking.random_behaviours import RandomBehaviours
-from checker.checking.task import Engine, Order, Walks
 from checker.checking.task import checks_of as checks_of  # where released programs find it
-from checker.explore.budget import Budget, Meter, ProgressSink
+from checker.explore.budget import Budget, ProgressSink
+from checker.explore.options import (
+    CheckOptions,
+    Engine,
+    Order,
+    Walks,
+    require_choice,
+    require_integer,
+    require_number,
+)
 from checker.explore.reference.watchdog import in_time
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.naming import chosen_by_order
 from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, identify
-from checker.lint import lint
+from checker.result.places import locate
 from checker.result.result import Result
 
 if TYPE_CHECKING:
@@ -67,7 +75,7 @@ def check(
     are named there, or all of them with `lemmas`.
 
     The search ends with the level of the first violation unless `keep_going`.  A budget that runs out
-    gives a result whose verdict is `unknown`.  With a `seed`, witnesses are tried in another order: the
+    gives a result whose verdict is `unknown`.  With a `seed`, either engine breaks ties in another order: the
     counts are the same, the counterexample may be another of the same length.  With `symmetry`, states
     that differ only in the names of identities are explored once for all of them.
 
@@ -102,8 +110,8 @@ def check(
         name=name,
         progress=progress,
         stopped=stopped,
-        shelter=disk if disk is None or isinstance(disk, DiskOptions) else DiskOptions(Path(disk)),
-        spread=RayOptions(ray) if isinstance(ray, str) else ray,
+        disk=disk if disk is None or isinstance(disk, DiskOptions) else DiskOptions(Path(disk)),
+        ray=RayOptions(ray) if isinstance(ray, str) else ray,
     )
     result = run_check(model, options)
     if larger_bounds and isinstance(model, Model) and disk is None and ray is None:
@@ -135,17 +143,21 @@ def simulate(
     seed gives the same behaviours with the same engine, whatever the number of workers.  The native
     engine keeps no states, so it counts no distinct ones.
     """
-    meter = Meter(Budget(timeout_s=timeout_s, memory_gib=memory_gib), progress, stopped)
-    random = RandomBehaviours.of(
-        model,
-        Walks(behaviours, depth, seed),
-        meter,
-        properties,
+    options = CheckOptions(
+        properties=properties,
         lemmas=lemmas,
-        deadlock=deadlock,
+        budget=Budget(timeout_s=timeout_s, memory_gib=memory_gib),
+        seed=seed,
+        engine=engine,
         workers=workers,
+        deadlock=deadlock,
+        name=name,
+        progress=progress,
+        stopped=stopped,
+        walks=Walks(behaviours, depth),
     )
-    return _remember(random.judged(random.walk(engine), name))
+    simulation = RandomBehaviours.of(model, options)
+    return _remember(simulation.judged(simulation.walk()))
 
 
 @in_time
@@ -185,12 +197,17 @@ def prove(
     """
     from checker.proofs.any_size import proof_for_any_size
     from checker.proofs.api import ProofRequest, proof_of
-    from checker.proofs.attempt import Plan
+    from checker.proofs.attempt import Method, Plan
     from checker.proofs.session import Session, memory_of
     from checker.temporal.refinement.step_property import proving
 
+    require_choice("method", method, get_args(Method))
+    require_integer("depth", depth, 1)
+    require_integer("seed", seed)
+    require_number("timeout_s", timeout_s, 0)
+    require_number("query_timeout_s", query_timeout_s, 0)
     declaration = declare(model)
-    doubts = lint(declaration)
+    lints = lint_warnings(declaration)
     for choice in chosen_by_order(declaration):
         raise SpecError(
             "subset/order",
@@ -219,7 +236,8 @@ def prove(
     )
     session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
     found = proof_for_any_size(request, session) if any_size else proof_of(request, session)
-    notes, warnings = (*found.notes, *chosen.notes, *doubts), (*found.warnings, *doubts)
+    lints = locate(lints, found.places)
+    notes, warnings = (*found.notes, *chosen.notes, *lints), (*found.warnings, *lints)
     return _remember(flag_unexpected_pass(evolve(found, notes=notes, warnings=warnings), declaration))
 
 

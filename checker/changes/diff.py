@@ -42,7 +42,7 @@ from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
 from checker.checking.choice import names_of
 from checker.checking.larger_bounds import larger_models
-from checker.explore.exploration import VacuityWarning
+from checker.diagnostics import WarningCode
 from checker.explore.search import DEADLOCK
 from checker.lang.declarations import Declaration, Property, declare
 from checker.lang.errors import CallError
@@ -488,7 +488,7 @@ def _title(version: Version, other: Version) -> str:
 
 def _says_untested(result: Result, name: str) -> bool:
     """Whether a result warns that a property holds because nothing tests it."""
-    return any(isinstance(one, VacuityWarning) and one.name == name for one in result.warnings)
+    return any(one.code is WarningCode.VACUOUS_PROPERTY and one.name == name for one in result.warnings)
 
 
 def _by_default(declaration: Declaration) -> list[str]:

@@ -21,7 +21,7 @@ from checker.changes.judged_elsewhere import judges, told_by_spec
 from checker.changes.methods import PROPERTIES
 from checker.changes.mutant_steps import difference
 from checker.changes.mutants import Mutant, mutants_of, mutated
-from checker.changes.survival import Budget, Constants, Usual, refuted, survival, usual
+from checker.changes.survival import Constants, MutationLimits, Usual, refuted, survival, usual
 from checker.changes.survival import tried as as_tried
 from checker.checking.choice import select
 from checker.compiler.ir.program import RUNNING
@@ -65,7 +65,7 @@ class MutationRequest:
     operators: Collection[str] | None = None
     since: str | None = None
     baseline: str | None = None
-    budget: Budget = field(factory=Budget)
+    budget: MutationLimits = field(factory=MutationLimits)
     at_once: int | None = None
     inherited: bool = False
 
@@ -81,7 +81,7 @@ class _Task:
     texts: tuple[str, ...]
     sizes: tuple[Usual, ...]
     properties: tuple[str, ...]
-    budget: Budget
+    budget: MutationLimits
 
 
 def mutate(

@@ -11,9 +11,9 @@ from attrs import define, field, frozen
 from checker.api import check
 from checker.checking.engines import TRIAL_STATES
 from checker.explore.budget import ProgressSink
+from checker.explore.options import processors
 from checker.lang.declarations import Declaration
 from checker.lang.model import Model
-from checker.native.engine import processors
 from checker.native.flags import quickly
 from checker.result.result import Result
 

@@ -15,10 +15,11 @@ from attrs import evolve, frozen
 
 from checker.api import check
 from checker.changes.mutants import Mutant, mutated
-from checker.checking.task import Engine
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimised
 from checker.compiler.ir.program import RUNNING, Program
+from checker.diagnostics import StopReason
+from checker.explore.options import Engine
 from checker.lang.declarations import declare
 from checker.lang.errors import InternalError, QuorateError, SpecError
 from checker.lang.model import Model
@@ -42,7 +43,7 @@ Constants = Mapping[str, Any]
 
 
 @frozen
-class Budget:
+class MutationLimits:
     """What may be spent: so many times the states of the original on each mutant, and a time when all is over."""
 
     times: int = 3
@@ -54,7 +55,7 @@ class Budget:
         """The seconds that are left, and never none at all: a search begins with looking at its budget."""
         return None if self.deadline is None else max(0.01, self.deadline - time.time())
 
-    def on(self, engine: Engine) -> Budget:
+    def on(self, engine: Engine) -> MutationLimits:
         """The same on an engine, unless somebody has chosen one."""
         return evolve(self, engine=engine) if self.engine == "auto" else self
 
@@ -86,7 +87,7 @@ def usual(
     cls: type[Any],
     constants: Constants,
     properties: Sequence[str] | None,
-    budget: Budget,
+    budget: MutationLimits,
     stopped: Callable[[], bool] | None = None,
 ) -> tuple[Usual, Result]:
     """The original with some constants: its mutants are compared with that."""
@@ -103,7 +104,7 @@ def survival(
     mutant: Mutant,
     sizes: Sequence[Usual],
     properties: Sequence[str] | None,
-    budget: Budget,
+    budget: MutationLimits,
     stopped: Callable[[], bool] | None = None,
     among: tuple[type[Any], int] | None = None,
 ) -> Tried:
@@ -143,7 +144,7 @@ def survival(
         left = _left(found) - size.bounds
         if left and found.stopped is None and _distinct(found) <= size.distinct:
             return tried(mutant, "noticed", (f"the type of {sorted(left)[0]}",))
-        if found.stopped is not None and not _is_out_of_states(found):
+        if found.stopped is not None and found.stop_reason is not StopReason.STATE_LIMIT:
             return tried(mutant, "undecided", note=found.stopped)
         if found.stopped is not None:
             notes.append(f"{found.stopped}, where the original has {size.distinct:,}")
@@ -173,7 +174,7 @@ def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") ->
 def _checked(
     model: Model[Any],
     properties: Sequence[str] | None,
-    budget: Budget,
+    budget: MutationLimits,
     distinct: int | None,
     stopped: Callable[[], bool] | None,
 ) -> Result:
@@ -209,10 +210,6 @@ def _distinct(found: Result) -> int:
 def _left(found: Result) -> frozenset[str]:
     """The bounds of types that some step would leave: no property sees the state beyond."""
     return frozenset(one.bound for one in found.bounds_reached if one.kind == "type")
-
-
-def _is_out_of_states(found: Result) -> bool:
-    return found.stopped is not None and "states" in found.stopped
 
 
 def _shown(constants: Constants) -> str:

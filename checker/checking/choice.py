@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from attrs import evolve, frozen
 
+from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.search import DEADLOCK
 from checker.lang.declarations import FAIRNESS, STEPS, Declaration, Property, Refinement, Temporal
 from checker.lang.errors import CallError, suggestion
@@ -19,7 +20,7 @@ class Chosen:
     temporal: tuple[Temporal, ...]
     refinements: tuple[Refinement, ...]
     deadlock: bool
-    notes: tuple[str, ...] = ()
+    notes: tuple[Diagnostic, ...] = ()
 
 
 def select(
@@ -98,7 +99,8 @@ def only_safety(chosen: Chosen, names: Sequence[str] | None, why: str) -> Chosen
             why=f"It is about what happens for ever, and {why}.",
             instead="Use `quorate check` without --compact, or name other properties.",
         )
-    return evolve(chosen, temporal=(), notes=(f"left out: {titles}, about what happens for ever; {why}.",))
+    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"left out: {titles}, about what happens for ever; {why}.")
+    return evolve(chosen, temporal=(), notes=(note,))
 
 
 NOT_ASKED = "temporal properties were not asked for"
@@ -119,7 +121,8 @@ def without_temporal(chosen: Chosen, names: Sequence[str] | None) -> Chosen:
             f"{titles} is asked for by name, and temporal properties are to be left out",
             instead="Leave one of the two out (on the command line, --no-temporal or the --property).",
         )
-    return evolve(chosen, temporal=(), notes=(f"left out: {titles}; {NOT_ASKED}.",))
+    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"left out: {titles}; {NOT_ASKED}.")
+    return evolve(chosen, temporal=(), notes=(note,))
 
 
 def _titles(properties: Sequence[Temporal]) -> str:

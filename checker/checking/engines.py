@@ -12,15 +12,14 @@ import sys
 
 from attrs import evolve
 
-from checker.checking.initial_bounds import initial_violations
 from checker.checking.python_search import search_by_python
-from checker.checking.task import Engine, Explored, Task, unexplored
-from checker.explore.budget import END_OF_TRIAL, out_of_states
+from checker.checking.task import Explored, Task, unexplored
+from checker.diagnostics import Diagnostic, NoteCode, StopReason, stop_reason_of
+from checker.explore.bounds import holds_out_of_bounds
+from checker.explore.exploration import Move, Violation
+from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import NO_MEMORY, OutOfBudget
 from checker.lang.errors import CallError, SpecError
-
-MOST_WORKERS = 1024
-"""Threads of one native search."""
 
 TRIAL_STATES = 500
 """With `auto`, models of no more states than this never see a compiler."""
@@ -32,29 +31,27 @@ TRIAL_STEPS = 50_000
 """With `auto`, random behaviours of no more steps than this in all are walked by CPython."""
 
 
-def explore(task: Task, engine: Engine) -> Explored:
-    """Do a search with an engine; where a budget runs out, what was found until then.
+def explore(task: Task) -> Explored:
+    """Do a search with the engine that the options choose; where a budget runs out, what was found until then.
 
     Random behaviours are the same for the same seed and engine.  Raises SpecError and CallError; with
     `engine="native"` also where only native code is unable.
     """
-    _must_be_possible(task)
-    if engine == "auto" and sys.platform == "emscripten":
-        engine = "python"  # a browser has no compiler
-    so_far = unexplored(task, engine)
+    if task.options.engine == "auto" and sys.platform == "emscripten":
+        task = evolve(task, options=evolve(task.options, engine="python"))  # a browser has no compiler
+    options, so_far = task.options, unexplored(task)
     try:
-        if engine == "python":
-            _must_need_no_native_code(task)
+        if options.engine == "python":
             return search_by_python(task)
-        if engine == "native" or task.compact_bits or task.spread or (task.shelter and task.shelter.resume):
+        if options.engine == "native" or options.compact_bits or options.ray or options.disk:
             return _search_natively(task)
-        if not task.workers and not task.shelter:
+        if not options.workers:
             so_far, more = _trial(task, so_far)
             if not more:
                 return so_far
-        return _search_natively(task) if task.shelter else _search_natively_if_possible(task)
+        return _search_natively_if_possible(task)
     except SpecError as error:
-        violations = initial_violations(task) if error.problem.code == "state/outside-bounds" else ()
+        violations = _initial_violations(task) if error.problem.code == "state/outside-bounds" else ()
         if not violations:
             raise
         return evolve(so_far, exploration=evolve(so_far.exploration, violations=violations))
@@ -66,13 +63,14 @@ def explore(task: Task, engine: Engine) -> Explored:
 
 def _trial(task: Task, nothing: Explored) -> tuple[Explored, bool]:
     """What the reference engine finds of a small model, and whether there is more to find."""
-    if task.walks is not None:
-        small = task.walks.behaviours * task.walks.depth <= TRIAL_STEPS
+    if (walks := task.options.walks) is not None:
+        small = walks.behaviours * walks.depth <= TRIAL_STEPS
         return (search_by_python(task), False) if small else (nothing, True)
     if (task.meter.budget.max_states or TRIAL_STATES + 1) <= TRIAL_STATES:
         return search_by_python(task), False
     found = search_by_python(task, task.meter.for_trial(TRIAL_STATES, TRIAL_S))
-    return found, found.exploration.stopped in (out_of_states(TRIAL_STATES), END_OF_TRIAL)
+    reason = stop_reason_of(found.exploration.stopped)
+    return found, reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
 
 
 def _search_natively(task: Task) -> Explored:
@@ -97,66 +95,37 @@ def _search_natively_if_possible(task: Task) -> Explored:
     return evolve(found, notes=(*found.notes, why), not_native=why)
 
 
-def _why_not_native(error: SpecError | CallError) -> str:
+def _why_not_native(error: SpecError | CallError) -> Diagnostic:
     """One line on why the reference engine had to do."""
     problem = error.problem
     at = f" ({problem.at})" if problem.at else ""
-    return f"the native engine cannot run this{at}: {problem.what}. {problem.instead}".strip()
+    text = f"the native engine cannot run this{at}: {problem.what}. {problem.instead}".strip()
+    return Diagnostic(NoteCode.NATIVE_UNAVAILABLE, text, problem.at)
 
 
-def _ended(so_far: Explored, reason: str, not_native: str | None) -> Explored:
+def _ended(so_far: Explored, reason: Diagnostic, not_native: Diagnostic | None) -> Explored:
     """What was known when something ran out while nothing could be searched, say while a spec was compiled."""
     found = evolve(so_far.exploration, stopped=reason, complete=False)
     notes = so_far.notes if not_native is None else (*so_far.notes, not_native)
     return evolve(so_far, exploration=found, notes=notes, not_native=not_native)
 
 
-# -- what no engine can do ------------------------------------------------------------------------
+def _initial_violations(task: Task) -> tuple[Violation, ...]:
+    """Return the invariants that are false in the first out-of-bounds initial state that violates any.
 
-
-def _must_be_possible(task: Task) -> None:
-    """CallError for options that contradict each other."""
-    if task.workers is not None and not 1 <= task.workers <= MOST_WORKERS:
-        raise CallError(
-            "call/workers",
-            f"{task.workers} workers cannot search",
-            instead=f"Ask for 1 to {MOST_WORKERS}, or leave it out: as many as there are processors.",
-        )
-    if (task.shelter or task.spread) and task.order == "dfs":
-        raise CallError(
-            "call/contradiction",
-            "a depth-first search keeps its states in the memory of one process",
-            why="It has no levels, at whose ends others can take in states, or a search can be set aside.",
-            instead="Search breadth first, or leave --disk and --ray out.",
-        )
-    if task.compact_bits and task.order == "dfs":
-        raise CallError(
-            "call/contradiction",
-            "a depth-first search cannot keep fingerprints instead of states",
-            why="It goes back to states that it has left, and needs them in full.",
-            instead="Search breadth first, or leave --compact out.",
-        )
-    if task.compact_bits and task.liveness is not None:
-        raise CallError(
-            "call/contradiction",
-            "temporal properties need the states themselves, and --compact keeps fingerprints",
-            instead="Leave --compact out, or name other properties with --property.",
-        )
-
-
-def _must_need_no_native_code(task: Task) -> None:
-    """CallError for what the reference engine does not have."""
-    native = {
-        "compact": task.compact_bits,
-        "workers": task.workers if task.workers != 1 else None,
-        "disk": task.shelter,
-        "ray": task.spread,
-    }
-    for option, given in native.items():
-        if given is not None:
-            raise CallError(
-                "call/contradiction",
-                f"the reference engine knows no --{option}",
-                why="It keeps whole states in memory, and one thread visits them.",
-                instead=f"Leave --{option} out, or use --engine native.",
-            )
+    No engine can start from such a state, so each reports it as a mistake in the spec. A violated invariant takes
+    precedence over that error, as it does for a successor.
+    """
+    system = ReferenceSystem(task.declaration, poll=task.meter.poll)
+    invariants = task.checks(system).always
+    try:
+        for state in system.initial():
+            fault = system.fault(state, None)
+            if fault is None or fault.bound is None:
+                continue
+            false = [each.name for each in invariants if not holds_out_of_bounds(each, fault, state)]
+            if false:
+                return tuple(Violation(name, (Move(state),)) for name in false)
+    except (SpecError, OutOfBudget):
+        pass  # the caller reports the initial state that is out of bounds
+    return ()

@@ -15,17 +15,17 @@ from typing import Literal
 
 from attrs import evolve
 
+from checker.checking.caveats import declaration_warnings, search_notes, search_warnings
 from checker.checking.decisive import decisive_step
 from checker.checking.drawn_trace import labelled as labelled
 from checker.checking.drawn_trace import trace_of as trace_of
+from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.behaviour import uncollected
 from checker.explore.exploration import Exploration, Finding, Violation
 from checker.explore.search import DEADLOCK
-from checker.explore.stuttering import hidden_deadlocks
 from checker.lang.declarations import Declaration, Property, Temporal
 from checker.lang.errors import counted
-from checker.result.places import places_of
-from checker.result.remarks import doubts_of, remarks_of
+from checker.result.places import locate, places_of
 from checker.result.result import (
     ActionResult,
     Counts,
@@ -65,8 +65,8 @@ def judge(
     engine: str,
     mode: Mode,
     deadlock: bool,
-    notes: Iterable[str] = (),
-    warnings: Iterable[str] = (),
+    notes: Iterable[Diagnostic] = (),
+    warnings: Iterable[Diagnostic] = (),
     not_native: str | None = None,
     sorts: tuple[tuple[str, int], ...] = (),
 ) -> Result:
@@ -79,18 +79,20 @@ def judge(
     judged = [judge_of.one(prop) for prop in selected]
     if deadlock:
         judged.append(judge_of.deadlock())
-    doubts = (
+    places = places_of(declaration, (prop.name for prop in judged))
+    warnings = [
         *warnings,
-        *declaration.notes,
-        *doubts_of(exploration, judged, declaration),
-        *hidden_deadlocks(exploration.stuttering),
-    )
-    remarks = [*notes, *remarks_of(exploration, judged, declaration)]
+        *declaration_warnings(declaration),
+        *search_warnings(exploration, judged, declaration),
+    ]
+    warnings = locate(warnings, places)
+    notes = [*notes, *search_notes(exploration, judged, declaration)]
     if sorts and exploration.represented is None:
-        remarks.append(
+        text = (
             "the orbits stand for more states than 128 bits count, so `represented` is not known; no verdict "
             "depends on it."
         )
+        notes.append(Diagnostic(NoteCode.COUNT_OVERFLOW, text))
     return Result(
         spec=spec,
         constants=tuple((constant.name, constant.value) for constant in declaration.constants),
@@ -103,14 +105,14 @@ def judge(
         actions=tuple(ActionResult(n, c.taken, c.added) for n, c in exploration.actions.items()),
         bounds_reached=exploration.bounds,
         stopped=exploration.stopped,
-        notes=(*remarks, *doubts),
-        warnings=doubts,
+        notes=(*notes, *warnings),
+        warnings=warnings,
         not_native=not_native,
         symmetry=SymmetryUsed(sorts, exploration.samples) if sorts else None,
         workers=exploration.workers,
         compaction=exploration.compaction,
         unfinished=judge_of.unfinished(judged, symmetry=bool(sorts)),
-        places=places_of(declaration, (prop.name for prop in judged)),
+        places=places,
         abandoned=exploration.abandoned,
     )
 

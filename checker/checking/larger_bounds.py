@@ -19,8 +19,10 @@ from typing import Any, cast
 import attrs
 from attrs import define, evolve
 
-from checker.checking.one_check import CheckOptions, run_check
+from checker.checking.one_check import run_check
+from checker.diagnostics import NoteCode
 from checker.explore.budget import Budget, ProgressSink
+from checker.explore.options import CheckOptions, processors
 from checker.lang.bounding import written_constants
 from checker.lang.bounds import SizeOf
 from checker.lang.declarations import Declaration, declare
@@ -30,7 +32,6 @@ from checker.lang.model import Model, constants_of, identify
 from checker.lang.relaxed import relaxed_constants
 from checker.library.manifest import instances
 from checker.result.larger import Outcome, WithLarger
-from checker.result.remarks import NOTHING_HAPPENS
 from checker.result.result import Evidence, PropertyResult, Result
 
 MULTIPLE = 4
@@ -232,8 +233,6 @@ class _Raising:
         """As many threads as before, said aloud: after a search that was too large for CPython none begins with it."""
         if self.options.workers or self.first.engine != "native":
             return self.options.workers
-        from checker.native.engine import processors  # which small models never need
-
         return processors()
 
     def _telling(self, larger: Larger) -> ProgressSink | None:
@@ -262,8 +261,11 @@ class _Raising:
         Warnings are those of the first check, which asked for every property.
         """
         assert found.states is not None
-        about_fewer = (*found.warnings, NOTHING_HAPPENS)
-        notes = [text for text in found.notes if text not in about_fewer]
+        notes = [
+            note
+            for note in found.notes
+            if note.severity == "note" and note.code is not NoteCode.SOMETIMES_SKIPPED
+        ]
         return evolve(
             found,
             notes=(*notes, *self.first.warnings),

@@ -8,32 +8,28 @@ The second search reads the states that the first has stored, so both lie within
 from __future__ import annotations
 
 from contextlib import AbstractContextManager
-from typing import TYPE_CHECKING
 
 from attrs import evolve
 
 from checker.checking.task import Explored, Task, symmetry_of
-from checker.explore.budget import GIB
+from checker.diagnostics import Diagnostic, NoteCode, StopReason
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
-from checker.explore.storage import RayOptions
 from checker.explore.symmetry.reduction import Reduction
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import SpecError
 from checker.lang.model import identify
 from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled
-from checker.native.engine import CannotStart, NativeSearch, Request, processors
+from checker.native.engine import CannotStart, NativeSearch
 from checker.native.finished_search import FinishedSearch
 from checker.native.graph import native_graph
 from checker.temporal.check import look_for_lassos
 from checker.temporal.graph import Source, StateGraph
 
-if TYPE_CHECKING:
-    from checker.native.parts.spread_search import Team
-
-NOT_READY = (
+NOT_READY = Diagnostic(
+    NoteCode.NATIVE_UNAVAILABLE,
     "the native engine had not run when time was over: its code was still being made. Allow more --timeout once; the next "
-    "run finds the code in the cache."
+    "run finds the code in the cache.",
 )
 
 RESTARTED = (
@@ -52,11 +48,12 @@ def search_by_native_code(task: Task) -> Explored:
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
     model = _compiled_in_time(task, reduction)
-    if task.shelter is not None and task.shelter.resume:
+    if task.options.disk is not None and task.options.disk.resume:
         from checker.native.parts.folder import discard_outdated
 
-        if fresh := discard_outdated(task.shelter, identify(type(task.declaration.model))):
-            task, notes = evolve(task, shelter=fresh), (*notes, RESTARTED.format(folder=fresh.folder))
+        if fresh := discard_outdated(task.options.disk, identify(type(task.declaration.model))):
+            task = evolve(task, options=evolve(task.options, disk=fresh))
+            notes = (*notes, Diagnostic(NoteCode.SEARCH_RESTARTED, RESTARTED.format(folder=fresh.folder)))
     try:
         with _search(task, model, system, checks, reduction) as search:
             found = search.run()
@@ -68,7 +65,9 @@ def search_by_native_code(task: Task) -> Explored:
                 if search.has_all_states():
                     graph = native_graph(_finished(task, search))
                 else:
-                    graph = _NoGraph(found.distinct, "without --ray" if task.spread else "with more --memory")
+                    graph = _NoGraph(
+                        found.distinct, "without --ray" if task.options.ray else "with more --memory"
+                    )
                 found = look_for_lassos(found, task.liveness, source, graph)
             found = search.leave(found)
     except CannotStart:
@@ -96,26 +95,20 @@ def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
 def _search(
     task: Task, model: NativeModel, system: ReferenceSystem, checks: Checks, reduction: Reduction | None
 ) -> NativeSearch:
-    """A search in memory, or one that can be set aside."""
-    given = model, system, checks, task.meter, _request(task), reduction
+    """Return a search in memory, on disk or on a Ray cluster, as the options say."""
+    options = task.options
+    given = model, system, checks, task.meter, options, reduction
     spec = identify(type(task.declaration.model))
-    if task.spread is not None:
-        from checker.native.parts.spread_search import SpreadSearch
+    if options.ray is not None:
+        from checker.native.parts import ray_pool
+        from checker.native.parts.distributed_search import DistributedSearch
 
-        team = team_of(task.spread, task.workers, task.meter.budget.memory_gib)
-        return SpreadSearch(*given, team=team, spec=spec, shelter=task.shelter)
-    if task.shelter is not None:
+        return DistributedSearch(*given, plan=ray_pool.plan_pool(options), spec=spec)
+    if options.disk is not None:
         from checker.native.parts.disk_search import DiskSearch
 
-        return DiskSearch(*given, shelter=task.shelter, spec=spec)
+        return DiskSearch(*given, spec=spec)
     return NativeSearch(*given)
-
-
-def team_of(spread: RayOptions, workers: int | None, memory_gib: float | None) -> Team:
-    """The processes of a distributed search, with their memory limits; CallError where there is no cluster."""
-    from checker.native.parts.ray_crew import ray_team
-
-    return ray_team(spread, workers, 0 if memory_gib is None else int(memory_gib * GIB))
 
 
 class _NoGraph(AbstractContextManager[StateGraph]):
@@ -125,26 +118,18 @@ class _NoGraph(AbstractContextManager[StateGraph]):
         self._states, self._remedy = states, remedy
 
     def __enter__(self) -> StateGraph:
-        raise OutOfBudget(
+        text = (
             f"the graph of {self._states:,} states needs all of them in the memory of one process; "
             f"{self._remedy} it may fit, and a new search with --no-temporal leaves these properties out"
         )
+        raise OutOfBudget(Diagnostic(StopReason.TOO_LARGE, text))
 
     def __exit__(self, *_: object) -> None:
         return
 
 
-def _request(task: Task) -> Request:
-    if task.walks is None:
-        return Request(task.order, task.workers, task.compact_bits, task.keep_going)
-    walks = task.walks
-    return Request(
-        "walks", task.workers, None, False, walks.seed, walks.behaviours, walks.depth, walks.before
-    )
-
-
 def _finished(task: Task, search: NativeSearch) -> FinishedSearch:
     assert task.liveness is not None
-    workers = task.workers or processors()
+    workers = task.options.threads
     symmetry = search.symmetry is not None
     return FinishedSearch(search.running, search.host, task.liveness.letters, task.meter, workers, symmetry)

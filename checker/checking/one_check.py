@@ -7,50 +7,25 @@ Nothing here knows what a caller makes of the result, or that there may be anoth
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
 from typing import Any
 
-from attrs import evolve, field, frozen
+from attrs import evolve
 
+from checker.checking.caveats import lint_warnings
 from checker.checking.choice import NOT_ASKED, Chosen, only_safety, select, without_temporal
 from checker.checking.engines import explore
 from checker.checking.judge import judge
-from checker.checking.task import Engine, Order, Task
+from checker.checking.task import Task
 from checker.checking.way_to_error import telling_the_way
-from checker.explore.budget import Budget, Meter, ProgressSink
-from checker.explore.storage import DiskOptions, RayOptions
+from checker.diagnostics import Diagnostic, WarningCode
+from checker.explore.options import CheckOptions as CheckOptions  # TEMPORARY
 from checker.explore.symmetry.naming import chosen_by_order
 from checker.lang.declarations import Declaration, declare
 from checker.lang.model import Model, identify
-from checker.lint import lint
 from checker.result.result import Result
 from checker.temporal.check import liveness_of
 from checker.temporal.refinement.check import refining
 from checker.temporal.refinement.fairness import fairness_of, without_fairness
-
-
-@frozen
-class CheckOptions:
-    """How a model is checked; `checker.api.check` says what each option means."""
-
-    properties: Sequence[str] | None = None
-    lemmas: bool = False
-    search: Order = "bfs"
-    budget: Budget = field(factory=Budget)
-    seed: int | None = None
-    engine: Engine = "auto"
-    workers: int | None = None
-    compact_bits: int | None = None
-    symmetry: bool = True
-    deadlock: bool = True
-    temporal: bool = True
-    keep_going: bool = False
-    name: str | None = None
-    progress: ProgressSink | None = None
-    stopped: Callable[[], bool] | None = None
-    shelter: DiskOptions | None = None
-    spread: RayOptions | None = None
-    cut_loops: bool = True
 
 
 def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
@@ -59,9 +34,9 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
     Raises SpecError for a mistake in the spec and CallError for one in the call.
     """
     declaration = model if isinstance(model, Declaration) else declare(model)
-    doubts = (*lint(declaration), *map(one_of_several, chosen_by_order(declaration)))
+    warnings = (*lint_warnings(declaration), *map(_order_warning, chosen_by_order(declaration)))
     chosen = _chosen(declaration, options)
-    meter = Meter(options.budget, options.progress, options.stopped)
+    meter = options.start_meter()
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
     declaration = refined.declaration
     kept = fairness_of(refined.mappings) if options.temporal and not options.compact_bits else ()
@@ -69,21 +44,14 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
     task = Task(
         declaration=declaration,
         properties=chosen.properties,
+        options=options,
         meter=meter,
-        order=options.search,
         deadlock=chosen.deadlock,
         refinements=refined.steps,
         liveness=liveness_of(declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops),
-        keep_going=options.keep_going,
-        symmetry=options.symmetry,
-        seed=options.seed,
-        workers=options.workers,
-        compact_bits=options.compact_bits,
-        shelter=options.shelter,
-        spread=options.spread,
     )
     with telling_the_way(declaration, meter):
-        explored = explore(task, options.engine)
+        explored = explore(task)
     return judge(
         declaration,
         [*chosen.properties, *chosen.temporal, *refined.mappings],
@@ -93,15 +61,16 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
         mode="check",
         deadlock=chosen.deadlock,
         notes=(*chosen.notes, *explored.notes),
-        warnings=(*doubts, *explored.warnings),
+        warnings=(*warnings, *explored.warnings),
         not_native=explored.not_native,
         sorts=explored.sorts,
     )
 
 
-def one_of_several(choice: str) -> str:
-    """A warning about a choice that is made by order."""
-    return f"{choice}: the other choices are not explored. Let a parameter of the action range over them."
+def _order_warning(choice: str) -> Diagnostic:
+    """Return the warning for an action whose choice depends on iteration order."""
+    text = f"{choice}: the other choices are not explored. Let a parameter of the action range over them."
+    return Diagnostic(WarningCode.ORDER_DEPENDENT_CHOICE, text)
 
 
 def _chosen(declaration: Declaration, options: CheckOptions) -> Chosen:

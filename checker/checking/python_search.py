@@ -6,6 +6,7 @@ Task ──► Search, or Simulation ──► lassos in the graph of the states
 from __future__ import annotations
 
 from checker.checking.task import Explored, Task, symmetry_of
+from checker.diagnostics import Diagnostic
 from checker.explore.budget import Meter
 from checker.explore.exploration import Exploration
 from checker.explore.reference.system import ReferenceSystem
@@ -20,13 +21,15 @@ from checker.temporal.refinement.stuttering_only import unmoved
 
 def search_by_python(task: Task, trial: Meter | None = None) -> Explored:
     """Search by running the spec's own functions, within the budget of a trial if there is one."""
-    if task.walks is not None:
+    if task.options.walks is not None:
         return _walk(task)
     meter = trial or task.meter
-    system = ReferenceSystem(task.declaration, task.seed, meter.poll)
+    system = ReferenceSystem(task.declaration, task.options.seed, meter.poll)
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
-    search = Search(system, checks, meter, task.order, keep_going=task.keep_going, symmetry=reduction)
+    search = Search(
+        system, checks, meter, task.options.search, keep_going=task.options.keep_going, symmetry=reduction
+    )
     found = search.run()
     if task.liveness is not None and (found.complete or (found.stopped and not trial)):
         again = ReferenceSystem(task.declaration, poll=task.meter.poll)
@@ -37,14 +40,16 @@ def search_by_python(task: Task, trial: Meter | None = None) -> Explored:
 
 
 def _walk(task: Task) -> Explored:
-    assert task.walks is not None
+    walks, seed = task.options.walks, task.options.seed or 0
+    assert walks is not None
     system = ReferenceSystem(task.declaration, poll=task.meter.poll)
-    walks = task.walks
-    run = Simulation(system, task.checks(system), task.meter, walks.behaviours, walks.depth, walks.seed)
+    run = Simulation(system, task.checks(system), task.meter, walks.behaviours, walks.depth, seed)
     return Explored(run.run(), "python")
 
 
-def _untested(system: ReferenceSystem, checks: Checks, found: Exploration, search: Search) -> tuple[str, ...]:
+def _untested(
+    system: ReferenceSystem, checks: Checks, found: Exploration, search: Search
+) -> tuple[Diagnostic, ...]:
     """The properties that hold because nothing tests them, where all states are known."""
     if not found.complete or found.bounds:
         return ()

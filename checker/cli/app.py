@@ -109,7 +109,7 @@ class Roof(click.Group):
 def _tell(error: Exception) -> int:
     """Print an error to standard error; the exit code."""
     from checker.cli.extras import missing
-    from checker.cli.output import wants_colour, width_of
+    from checker.cli.streams import wants_colour, width_of
     from checker.lang.errors import InternalError, QuorateError
     from checker.lang.escaping import escape_lines
     from checker.report.errors import render_error

@@ -46,8 +46,8 @@ def run(
     form: str,
 ) -> int:
     """Audit as the options say; the exit code is that of the model as it is."""
-    from checker.cli.output import Destination, wants_colour, width_of
-    from checker.cli.streams import reports
+    from checker.cli.output import Destination
+    from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
     from checker.library.constants import instantiate
     from checker.library.finding import find

@@ -49,7 +49,7 @@ from checker.cli.streams import Command
     "--seed",
     type=int,
     metavar="N",
-    help="Try transitions in a random order that N determines. The counts stay the same.",
+    help="Break ties in an order that N determines. The counterexample may differ; the counts stay the same.",
 )
 @options.engine
 @options.workers
@@ -85,11 +85,12 @@ from checker.cli.streams import Command
 )
 @options.ray
 @click.option(
-    "--keepers",
+    "--ray-workers",
     type=options.POSITIVE,
     metavar="N",
     help="With --ray: the number of processes that keep states. [default: one on each machine]",
 )
+@click.option("--keepers", type=options.POSITIVE, hidden=True)  # an alias of --ray-workers
 @click.option(
     "--no-symmetry",
     is_flag=True,
@@ -140,12 +141,14 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     from checker.cli.project import requests
 
     specs = given.pop("spec")
-    if given["keepers"] and not given["ray"]:
-        raise click.UsageError("--keepers goes with --ray")
+    keepers = given.pop("keepers")
+    given["ray_workers"] = given["ray_workers"] or keepers
+    if given["ray_workers"] and not given["ray"]:
+        raise click.UsageError("--ray-workers goes with --ray")
     if given["disk"] or given["resume"]:
-        from checker.cli.disk_options import sheltered
+        from checker.cli.disk_options import resolve_disk_options
 
-        ctx.exit(run([sheltered(specs, given)]))
+        ctx.exit(run([resolve_disk_options(specs, given)]))
     for option in ("disk_limit", "keep_disk"):
         if given[option]:
             raise click.UsageError(f"--{option.replace('_', '-')} goes with --disk or --resume")

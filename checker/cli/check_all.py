@@ -21,8 +21,8 @@ def run(
     ray: str | None = None,
 ) -> int:
     """Check the library; 0 if every model gives what the manifest says, 1 if one does not, 3 if interrupted."""
-    from checker.cli.output import Destination, wants_colour
-    from checker.cli.streams import reports
+    from checker.cli.output import Destination
+    from checker.cli.streams import reports, wants_colour
     from checker.cli.watch import watching
     from checker.report.library_table import line_of, total
     from checker.surveys.processes import on_cluster

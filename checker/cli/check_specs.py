@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from checker.cli.output import Destination, stricter, wants_colour, width_of
+from checker.cli.output import Destination, stricter
+from checker.cli.streams import wants_colour, width_of
 from checker.lang.errors import CallError, QuorateError
 from checker.lang.escaping import escape
 from checker.library.dependencies import Dependencies, recording
@@ -116,7 +117,7 @@ def check_one(
     from checker.cli.project import blaming_the_file
 
     # Other processes and earlier runs are not recorded, and a model without an assumption is not that of its source.
-    uncached = any(options.get(name) for name in ("no_cache", "shelter", "ray", "without"))
+    uncached = any(options.get(name) for name in ("no_cache", "disk", "ray", "without"))
     with blaming_the_file(options["constants"]), nullcontext() if uncached else recording(dependencies):
         return _checked(spec, options, None if uncached else dependencies, before)
 
@@ -142,7 +143,6 @@ def _checked(
         assumption = relaxed(model, without)
         model, title = assumption.declaration, f"{identify(type(model))} without {assumption.name}"
     before()
-    shelter = options.get("shelter")
     cache = None if dependencies is None else _cache(spec, model, options, dependencies)
     if cache is not None and (known := cache.find()) is not None:
         return known, False
@@ -171,8 +171,8 @@ def _checked(
             larger_bounds=left_free(model, constants)
             if options["larger_bounds"] and without is None
             else False,
-            disk=shelter,
-            ray=RayOptions(options["ray"], options["keepers"]) if options["ray"] else None,
+            disk=options["disk"],
+            ray=RayOptions(options["ray"], options["ray_workers"]) if options["ray"] else None,
         )
     if cache is not None and not watch.pressed and _had_time(options["timeout"], time.monotonic() - began):
         cache.keep(result)

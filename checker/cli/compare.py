@@ -56,8 +56,8 @@ def run(
     form: str,
 ) -> int:
     """Compare as the options say; the exit code, which is 1 if anything is violated."""
-    from checker.cli.output import Destination, stricter, wants_colour, width_of
-    from checker.cli.streams import reports
+    from checker.cli.output import Destination, stricter
+    from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
     from checker.library.finding import find, with_variants
     from checker.report.comparison import render, render_json

@@ -155,7 +155,7 @@ BUDGETS = ("timeout", "memory", "workers", "engine")
 def _listed(root: Path, files: Iterable[str], repository: Path, gaps: list[Gap]) -> list[Listed]:
     """The entries of every `[tool.quorate]` in a tree.  A table with a mistake adds a gap."""
     from checker.changes.since import Listed
-    from checker.cli import project
+    from checker.cli import check, project
     from checker.lang.errors import CallError, Location
     from checker.library.finding import is_path
     from checker.result.gaps import Gap, GapReason
@@ -166,7 +166,11 @@ def _listed(root: Path, files: Iterable[str], repository: Path, gaps: list[Gap])
             continue
         at = Location(str(repository / file), 1)
         try:
-            entries = project.entries(root / file) if b"quorate" in (root / file).read_bytes() else []
+            entries = (
+                project.entries(root / file, check.command)
+                if b"quorate" in (root / file).read_bytes()
+                else []
+            )
         except CallError as error:
             reason = GapReason.DOES_NOT_LOAD if root == repository else GapReason.DID_NOT_LOAD
             gaps.append(Gap(os.path.relpath(at.file), reason, error.problem.what, at))

@@ -29,8 +29,8 @@ SAVED = (
 """The options that decide what is searched for.  Budgets are those of each command."""
 
 
-def sheltered(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
-    """The spec and the options of a search on disk, with the place of its states as `shelter`."""
+def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
+    """The spec and the options of a search on disk, in which `disk` is a `DiskOptions`."""
     if len(specs) > 1:
         raise click.UsageError("--disk and --resume go with one SPEC: each search needs a folder of its own")
     if given["resume"] is None:
@@ -66,7 +66,11 @@ def sheltered(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapp
         )
     spec = specs[0] if specs else str(known.get("spec", ""))
     saved = {name: known[name] for name in SAVED if name in known}
-    return spec, {**given, **saved, "shelter": _shelter(folder, given, {"spec": spec, **saved}, resume=True)}
+    return spec, {
+        **given,
+        **saved,
+        "disk": _disk_options(folder, given, {"spec": spec, **saved}, resume=True),
+    }
 
 
 def _new(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
@@ -77,7 +81,7 @@ def _new(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[s
     part_files.must_be_free(Path(given["disk"]))  # before the spec is compiled
     spec = str(Path(specs[0]).absolute()) if is_path(specs[0]) else specs[0]
     arguments = {"spec": spec, **{name: _listed(given[name]) for name in SAVED}}
-    return specs[0], {**given, "shelter": _shelter(Path(given["disk"]), given, arguments, resume=False)}
+    return specs[0], {**given, "disk": _disk_options(Path(given["disk"]), given, arguments, resume=False)}
 
 
 def _listed(value: Any) -> Any:
@@ -85,7 +89,7 @@ def _listed(value: Any) -> Any:
     return [str(one) for one in value] if isinstance(value, tuple) else value
 
 
-def _shelter(
+def _disk_options(
     folder: Path, given: Mapping[str, Any], arguments: dict[str, Any], *, resume: bool
 ) -> DiskOptions:
     limit = given["disk_limit"]

@@ -31,8 +31,8 @@ def command(ctx: click.Context, /, **given: Any) -> None:
 
 def run(*, name: str | None, answer: str | None, hint: bool, solution: bool, start: str | None) -> int:
     """Do what the command line asks; the exit code."""
-    from checker.cli.output import Destination, wants_colour, width_of
-    from checker.cli.streams import reports
+    from checker.cli.output import Destination
+    from checker.cli.streams import reports, wants_colour, width_of
     from checker.exercises.exercise import course, find_exercise
     from checker.exercises.sheet import exercise_text, judgement_text, list_text
 

@@ -124,7 +124,8 @@ def run(
     form: str,
 ) -> int:
     """Judge as the options say; the exit code."""
-    from checker.cli.output import Destination, wants_colour, width_of
+    from checker.cli.output import Destination
+    from checker.cli.streams import wants_colour, width_of
     from checker.cli.watch import listening, read_in_time
     from checker.history import Budget, judge, read_history
     from checker.report.history import render, render_json

@@ -22,7 +22,8 @@ def command(words: tuple[str, ...]) -> None:
     family or the description of a spec.  A spec that matches is shown with all its variants.  If only variants match, only
     those are shown.  If nothing matches, the exit code is 2.
     """
-    from checker.cli.output import Destination, wants_colour, width_of
+    from checker.cli.output import Destination
+    from checker.cli.streams import wants_colour, width_of
     from checker.library.finding import library
     from checker.library.search import matches, nothing_fits
     from checker.report.text import render_sections

@@ -90,7 +90,7 @@ def run(
     """Mutate as the options say; the exit code."""
     from checker.changes.mutation_run import MutationRequest, mutate
     from checker.changes.property_parts import weigh
-    from checker.changes.survival import Budget
+    from checker.changes.survival import MutationLimits
     from checker.cli.report_files import ReportFiles
     from checker.cli.watch import listening
     from checker.report.mutation import MutationReport, summary
@@ -105,7 +105,7 @@ def run(
         properties=properties,
         since=since,
         baseline=baseline,
-        budget=Budget(times, deadline, engine),
+        budget=MutationLimits(times, deadline, engine),
         at_once=jobs,
         inherited=inherited,
     )

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 from pathlib import Path
-from typing import IO, TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 from attrs import frozen
 
 from checker.cli.report_files import ReportFiles, check_writable, write_file
-from checker.cli.streams import reports, write_report
+from checker.cli.streams import reports, wants_colour, width_of, write_report
 from checker.lang.errors import CallError
 from checker.library.finding import on_command_line
 
@@ -19,23 +17,6 @@ if TYPE_CHECKING:
     from checker.report.checks import Checked
     from checker.result.result import Result
     from checker.result.trace import Trace
-
-WIDTH = 100
-NARROWEST, WIDEST = 60, 160
-
-
-def wants_colour(stream: IO[Any] | None) -> bool:
-    """Whether a stream is a terminal whose user has not asked for no colours."""
-    if stream is None or not stream.isatty():
-        return False
-    return not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
-
-
-def width_of(stream: IO[Any] | None) -> int:
-    """The columns of a terminal, within reason; a fixed number for files and pipes."""
-    if stream is None or not stream.isatty():
-        return WIDTH
-    return min(max(shutil.get_terminal_size((WIDTH, 24)).columns, NARROWEST), WIDEST)
 
 
 @frozen

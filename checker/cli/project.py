@@ -86,10 +86,8 @@ def requests(ctx: click.Context, given: Mapping[str, Any]) -> list[tuple[str, Ma
     return [] if file is None else _Project(file, ctx, given).requests()
 
 
-def entries(file: Path) -> list[tuple[str, Mapping[str, Any]]]:
-    """The specs that a pyproject.toml lists, each with only the options that the file sets.  Raises CallError."""
-    from checker.cli.check import command
-
+def entries(file: Path, command: click.Command) -> list[tuple[str, Mapping[str, Any]]]:
+    """The specs that a pyproject.toml lists, each with only the options of `command` that the file sets.  Raises CallError."""
     return _Project(file, click.Context(command), {}).requests()
 
 

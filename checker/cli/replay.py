@@ -52,8 +52,9 @@ def run(
     output: str | None,
 ) -> int:
     """Replay as the options say; the exit code."""
-    from checker.cli.output import Destination, wants_colour, width_of
+    from checker.cli.output import Destination
     from checker.cli.report_files import check_writable, write_file
+    from checker.cli.streams import wants_colour, width_of
     from checker.lang.declarations import declare
     from checker.library.constants import instantiate_recorded
     from checker.library.finding import find

@@ -20,7 +20,7 @@ import click
 from attrs import frozen
 
 from checker.cli.streams import reports as stream_of_reports
-from checker.cli.streams import write_report
+from checker.cli.streams import wants_colour, width_of, write_report
 from checker.report.formats import RUN_FORMATS
 
 if TYPE_CHECKING:
@@ -57,8 +57,6 @@ class ReportFiles:
 
     def write_main(self, report: Report) -> None:
         """Write the report of --format to standard output; text fits the terminal."""
-        from checker.cli.output import wants_colour, width_of
-
         stream: IO[Any] | None = stream_of_reports()
         colour = wants_colour(stream)
         text = (

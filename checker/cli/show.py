@@ -31,8 +31,9 @@ def command(**given: Any) -> None:
 
 def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
     """Show a spec, or draw its states."""
-    from checker.cli.output import Destination, wants_colour, width_of
+    from checker.cli.output import Destination
     from checker.cli.report_files import check_writable
+    from checker.cli.streams import wants_colour, width_of
     from checker.lang.declarations import declare
     from checker.lang.model import identify
     from checker.library.constants import instantiate

@@ -11,6 +11,7 @@ from checker.cli import options
 from checker.cli.streams import Command
 
 if TYPE_CHECKING:
+    from checker.explore.options import CheckOptions
     from checker.lang.model import Model
     from checker.result.result import Result
     from checker.result.trace import Trace
@@ -107,17 +108,18 @@ def run(
     destination = Destination(form, output, trace_file, witnesses, reports=reports)
     destination.prepare()
     if ray is not None:
-        result = _on_cluster(
-            ray,
-            (behaviours, depth, seed),
-            timeout,
-            spec=spec,
-            constants=constants,
-            properties=properties,
+        from checker.explore.budget import Budget
+        from checker.explore.options import CheckOptions, Walks
+
+        remote = CheckOptions(
+            properties=properties or None,
             lemmas=lemmas,
+            budget=Budget(timeout_s=timeout, memory_gib=memory),
+            seed=seed,
             deadlock=deadlock,
-            memory_gib=memory,
+            walks=Walks(behaviours, depth),
         )
+        result = _on_cluster(ray, spec, constants, remote)
         destination.write(result)
         return result.exit_code
     with watching() as watch:
@@ -151,16 +153,16 @@ def run(
     return result.exit_code
 
 
-def _on_cluster(address: str, walks: tuple[int, int, int], timeout: float | None, **asked: Any) -> Result:
+def _on_cluster(address: str, spec: str, constants: tuple[str, ...], remote: CheckOptions) -> Result:
     """The result of the same behaviours on a cluster of Ray; other commands do not load what this needs."""
-    from checker.checking.task import Walks
     from checker.cli.watch import watching
+    from checker.surveys.distributed_simulation import SimulationRequest, simulate_on_cluster
     from checker.surveys.processes import on_cluster
-    from checker.surveys.spread_behaviours import SimulationRequest, simulate_on_cluster
 
     with on_cluster(address), watching() as watch:
+        timeout = remote.budget.timeout_s
         deadline = None if timeout is None else time.time() + timeout
-        request = SimulationRequest(walks=Walks(*walks), deadline=deadline, **asked)
+        request = SimulationRequest(spec, constants, remote, deadline)
         return simulate_on_cluster(request, watch.sink, watch.stopped)
 
 

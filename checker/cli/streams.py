@@ -7,7 +7,10 @@ caller's to mend: CallError, and no traceback.  This module imports nothing heav
 
 from __future__ import annotations
 
+import faulthandler
 import os
+import shutil
+import signal
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, redirect_stdout, suppress
@@ -17,6 +20,12 @@ import click
 
 if TYPE_CHECKING:
     from checker.explore.reference.watchdog import Watchdog
+
+WIDTH = 100
+NARROWEST, WIDEST = 60, 160
+
+WITHOUT_PYTHON_S = 20.0
+"""So long a call of C code may last when the time is over, in seconds of a processor."""
 
 process: list[bool] = []
 """Holds something where this process is the command and nothing else, so that it may be ended."""
@@ -41,6 +50,20 @@ def reports_alone() -> Iterator[None]:
             yield
     finally:
         _kept.pop()
+
+
+def wants_colour(stream: IO[Any] | None) -> bool:
+    """Whether a stream is a terminal whose user has not asked for no colours."""
+    if stream is None or not stream.isatty():
+        return False
+    return not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
+
+
+def width_of(stream: IO[Any] | None) -> int:
+    """The columns of a terminal, within reason; a fixed number for files and pipes."""
+    if stream is None or not stream.isatty():
+        return WIDTH
+    return min(max(shutil.get_terminal_size((WIDTH, 24)).columns, NARROWEST), WIDEST)
 
 
 def write_report(text: str, *, colour: bool, commands: bool = False) -> None:
@@ -95,7 +118,6 @@ class Command(click.Command):
             timeout = ctx.params.get("timeout")
             if timeout is None:
                 return super().invoke(ctx)
-            from checker.cli.watch import end_without_python
             from checker.explore.reference.watchdog import Watchdog, alive
 
             if process and end_without_python not in alive:
@@ -105,6 +127,21 @@ class Command(click.Command):
                 return _loading[-1].run(lambda: super(Command, self).invoke(ctx))
             finally:
                 _loading.pop()
+
+
+def end_without_python(seconds: float | None) -> None:
+    """Have the system end this process where no Python runs long after the time is over, and say where it was.
+
+    That is so while a call of C code lasts for ever, `sum(count())` for instance.  `seconds` are left of the budget;
+    None ends the arrangement.  It counts the time of all processors, so a busy machine makes no difference.
+    """
+    if not hasattr(signal, "setitimer"):
+        return
+    if seconds is None:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        return
+    faulthandler.register(signal.SIGVTALRM, sys.__stderr__ or 2, all_threads=False, chain=True)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds * (os.cpu_count() or 1) + WITHOUT_PYTHON_S)
 
 
 def loaded() -> None:

@@ -77,8 +77,8 @@ def run(
 ) -> int:
     """Validate as the options say; the exit code."""
     from checker.cli.journals import is_journal
-    from checker.cli.output import Destination, wants_colour, width_of
-    from checker.cli.streams import reports
+    from checker.cli.output import Destination
+    from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import listening, read_in_time, watching
     from checker.explore.budget import Budget, Meter
     from checker.library.finding import find

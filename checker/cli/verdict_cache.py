@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
+from checker.diagnostics import StopReason, stop_reason_of
 from checker.lang.model import Model
 from checker.library.dependencies import Dependencies
 from checker.library.imports import ROOT
@@ -43,9 +44,6 @@ LIBRARIES = ("attrs", "networkx")
 
 BY_PATH = re.compile(r"quorate_spec_\d+_")
 """The first part of the name of a module that was loaded by its path, which each process numbers anew."""
-
-CERTAIN = re.compile(r"the budget of \d+ states ran out")
-"""A limit that is the same in every run."""
 
 
 class VerdictCache:
@@ -106,15 +104,15 @@ class VerdictCache:
 
 def is_certain(result: Result) -> bool:
     """Whether every run would give this result: nothing ran out, and nothing was missing on this machine."""
-    from checker.result.result import Evidence
-
-    open_ones = [prop for prop in result.properties if prop.verdict.evidence is Evidence.UNKNOWN]
     return (
         result.exit_code in (0, 1)
         and result.stopped is None
         and result.not_native is None
-        and all("a violation ended the search" in prop.evidence for prop in open_ones)
-        and all(one.outcome != "not finished" or CERTAIN.fullmatch(one.said) for one in result.larger_bounds)
+        and all(
+            stop_reason_of(one.said) is StopReason.STATE_LIMIT  # the only limit that is the same in every run
+            for one in result.larger_bounds
+            if one.outcome == "not finished"
+        )
     )
 
 

@@ -6,7 +6,6 @@ what it has found is reported; the second one ends the process.
 
 from __future__ import annotations
 
-import faulthandler
 import os
 import signal
 import sys
@@ -31,9 +30,6 @@ R = TypeVar("R")
 
 READING_GRACE_S = 1.0
 """How long reading may continue once the time is up, so that a small file always gets a report."""
-
-WITHOUT_PYTHON_S = 20.0
-"""So long a call of C code may last when the time is over, in seconds of a processor."""
 
 
 @define
@@ -149,21 +145,6 @@ def _say_at_once(text: str) -> None:
         click.echo(text, err=True)
 
 
-def end_without_python(seconds: float | None) -> None:
-    """Have the system end this process where no Python runs long after the time is over, and say where it was.
-
-    That is so while a call of C code lasts for ever, `sum(count())` for instance.  `seconds` are left of the budget;
-    None ends the arrangement.  It counts the time of all processors, so a busy machine makes no difference.
-    """
-    if not hasattr(signal, "setitimer"):
-        return
-    if seconds is None:
-        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
-        return
-    faulthandler.register(signal.SIGVTALRM, sys.__stderr__ or 2, all_threads=False, chain=True)
-    signal.setitimer(signal.ITIMER_VIRTUAL, seconds * (os.cpu_count() or 1) + WITHOUT_PYTHON_S)
-
-
 REDRAWS_S = 0.2
 """Seconds between two changes of a line, if progress is reported more often."""
 FIRST_LINE_S = 10.0
@@ -233,7 +214,7 @@ def describe(progress: Progress) -> str:
     )
     about = f"{progress.about}:   " if progress.about else ""
     level = "" if progress.level_done is None else f" ({progress.level_done:.0%})"
-    remark = f"   {progress.remark}" if progress.remark else ""
+    remark = f"   {progress.detail}" if progress.detail else ""
     return (
         f"{about}{progress.states:,} states   {rate:,.0f} generated/s   depth {progress.depth}{level}   "
         f"queue {progress.queue:,}   memory {progress.memory_bytes / GIB:.2f} GiB   {progress.seconds:.0f} s{remark}"

@@ -34,17 +34,19 @@ class BoundsMet:
 
     def beyond_type(self, fault: Fault, action: int, arguments: Arguments, depth: int) -> None:
         """A step leaves the bounds of a type; the state it leads to is not explored."""
-        self._meet("type", bound_text(fault), action, arguments, depth)
+        self._meet("type", bound_text(fault), action, arguments, depth, general_path(fault.path))
 
     def beyond_boundary(self, action: int, arguments: Arguments, depth: int) -> None:
         """A state lies outside the declared boundary."""
         self._meet("boundary", BOUNDARY, action, arguments, depth)
 
-    def _meet(self, kind: str, bound: str, action: int, arguments: Arguments, depth: int) -> None:
+    def _meet(
+        self, kind: str, bound: str, action: int, arguments: Arguments, depth: int, path: str = ""
+    ) -> None:
         known = self._met.get(bound)
         if known is None:
             first = self._system.describe(action, arguments)
-            self._met[bound] = BoundReached(kind, bound, 1, first, depth)
+            self._met[bound] = BoundReached(kind, bound, 1, first, depth, path=path)
         else:
             self._met[bound] = evolve(known, times=known.times + 1)
 

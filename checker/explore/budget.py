@@ -13,6 +13,7 @@ from typing import Protocol, runtime_checkable
 import psutil
 from attrs import evolve, frozen
 
+from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.system import OutOfBudget
 
 GIB = 1 << 30
@@ -37,7 +38,7 @@ class Budget:
 class Progress:
     """How far a search has come: what a live display needs; `about` says which one it is, where there are several.
 
-    `level_done` is the part of the states at this depth that is expanded, and `remark` what else is known of the search.
+    `level_done` is the part of the states at this depth that is expanded, and `detail` is more text for the progress line.
     Of `generated`, a resumed search had `generated_before` when its `seconds` began.
     """
 
@@ -49,12 +50,14 @@ class Progress:
     memory_bytes: int
     about: str = ""
     level_done: float | None = None
-    remark: str = ""
+    detail: str = ""
     generated_before: int = 0
 
 
-END_OF_TRIAL = "the trial is over"
-"""Why a search stopped that was to find out whether a model is small."""
+INTERRUPTED = Diagnostic(StopReason.INTERRUPTED, "interrupted")
+
+END_OF_TRIAL = Diagnostic(StopReason.PHASE_TIME_LIMIT, "the trial is over")
+"""The stop reason of a trial search, which only finds out whether a model is small."""
 
 ProgressSink = Callable[[Progress], None]
 
@@ -83,7 +86,7 @@ class Meter:
     ) -> None:
         self.budget = budget
         self.level_done: float | None = None
-        self.remark: Callable[[], str] = str
+        self.detail: Callable[[], str] = str
         self.generated_before = 0
         self._sink = sink
         self._stopped = stopped
@@ -94,12 +97,7 @@ class Meter:
         self._patient_until = 0.0
         self._kept_s = 0.0
         self._trial_until_s = inf
-        limit = budget.memory_gib
-        self.limit_bytes = (
-            int(limit * GIB)
-            if limit is not None
-            else self._process.memory_info().rss + int(0.8 * _available())
-        )
+        self.limit_bytes = memory_limit(budget.memory_gib)
 
     def stopped(self) -> bool:
         """Whether the user asked to stop."""
@@ -178,7 +176,7 @@ class Meter:
             if reason is not None and time.monotonic() >= self._patient_until:
                 raise OutOfBudget(reason)
 
-    def look(self, states: int, generated: int, depth: int, queue: int) -> str | None:
+    def look(self, states: int, generated: int, depth: int, queue: int) -> Diagnostic | None:
         """Report progress; the reason to stop, or None to go on."""
         self._last = (states, generated, depth, queue)
         self._next = time.monotonic() + self.CHECK_EVERY_S
@@ -186,9 +184,9 @@ class Meter:
         if self._sink is not None:
             known = Progress(states, generated, depth, queue, self.seconds, memory)
             known = evolve(known, level_done=self.level_done, generated_before=self.generated_before)
-            self._sink(evolve(known, remark=self.remark()))
+            self._sink(evolve(known, detail=self.detail()))
         if self.stopped():
-            return "interrupted"
+            return INTERRUPTED
         timeout = self.budget.timeout_s
         if timeout is not None and self.seconds >= timeout - self._kept_s:
             return out_of_time(timeout) if self.seconds >= timeout else out_of_half(timeout)
@@ -199,29 +197,38 @@ class Meter:
         return None
 
 
-def out_of_states(most: int) -> str:
-    """Why a search stopped that has stored as many states as it may."""
-    return f"the budget of {most} states ran out"
+def out_of_states(limit: int) -> Diagnostic:
+    """Return the stop reason for `max_states`."""
+    return Diagnostic(StopReason.STATE_LIMIT, f"the budget of {limit} states ran out")
 
 
-def out_of_depth(most: int) -> str:
-    """Why a search stopped that would have gone deeper."""
-    return f"the depth budget of {most} ran out"
+def out_of_depth(limit: int) -> Diagnostic:
+    """Return the stop reason for `max_depth`."""
+    return Diagnostic(StopReason.DEPTH_LIMIT, f"the depth budget of {limit} ran out")
 
 
-def out_of_memory(limit_bytes: int) -> str:
-    """Why a search stopped that needed more memory."""
-    return f"the memory budget of {limit_bytes / GIB:.2g} GiB ran out"
+def out_of_memory(limit_bytes: int) -> Diagnostic:
+    """Return the stop reason for the memory limit."""
+    return Diagnostic(StopReason.MEMORY_LIMIT, f"the memory budget of {limit_bytes / GIB:.2g} GiB ran out")
 
 
-def out_of_time(seconds: float) -> str:
-    """Why a search stopped whose time was over."""
-    return f"the time budget of {seconds:g} s ran out"
+def out_of_time(seconds: float) -> Diagnostic:
+    """Return the stop reason for the time limit."""
+    return Diagnostic(StopReason.TIME_LIMIT, f"the time budget of {seconds:g} s ran out")
 
 
-def out_of_half(seconds: float) -> str:
-    """Why something was left out for which half of the time was meant that a search had not used."""
-    return f"half of what was left of the time budget of {seconds:g} s ran out"
+def out_of_half(seconds: float) -> Diagnostic:
+    """Return the stop reason for a phase that may use half of the remaining time."""
+    return Diagnostic(
+        StopReason.TIME_LIMIT, f"half of what was left of the time budget of {seconds:g} s ran out"
+    )
+
+
+def memory_limit(memory_gib: float | None) -> int:
+    """Return the memory limit of this process in bytes; by default, its current size plus 80 % of the available memory."""
+    if memory_gib is not None:
+        return int(memory_gib * GIB)
+    return int(psutil.Process().memory_info().rss + 0.8 * _available())
 
 
 def _available() -> int:

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from attrs import Factory, define, frozen
+from attrs import Factory, define, field, frozen
 
+from checker.diagnostics import Diagnostic
 from checker.explore.system import Arguments, State
 
 
@@ -49,7 +50,7 @@ class Finding:
     that was stored, or not, or neither (None), with the ground in words.
 
     Where it does not hold, `behaviour` is a lasso that goes on at place `loop`: see `Trace.loop`.  `hints`
-    say what more would have to be assumed; `remarks` what a reader should not miss.  `stopped` is the
+    say what more would have to be assumed; `warnings` why a pass may mean little.  `stopped` is the
     budget that ran out before anything was known.
     """
 
@@ -61,8 +62,8 @@ class Finding:
     why: tuple[str, ...] = ()
     fairness: tuple[KeptAssumption, ...] = ()
     hints: tuple[str, ...] = ()
-    remarks: tuple[str, ...] = ()
-    stopped: str | None = None
+    warnings: tuple[Diagnostic, ...] = ()
+    stopped: Diagnostic | None = None
 
 
 @frozen
@@ -80,11 +81,8 @@ class BoundReached:
     first_depth: int
     hides: tuple[str, ...] = ()
     """Always empty, and kept for existing callers: a property that is false beyond the bound is a violation."""
-
-    @property
-    def path(self) -> str:
-        """The field that has the bound, such as `nodes[].term`."""
-        return self.bound.partition(": ")[0]
+    path: str = field(default="", eq=False)
+    """The field that has the bound, such as `nodes[].term`; empty for the boundary."""
 
 
 @define
@@ -148,7 +146,7 @@ class Exploration:
     reached: tuple[Violation, ...]
     actions: dict[str, ActionCount]
     bounds: tuple[BoundReached, ...]
-    stopped: str | None
+    stopped: Diagnostic | None
     complete: bool
     behaviours: int = 0
     last: tuple[Move, ...] = ()
@@ -163,16 +161,3 @@ class Exploration:
     complete_depth: int = 0
     stuttering: Stuttering | None = None
     saved_in: str = ""
-
-
-class VacuityWarning(str):
-    """The text of a warning that nothing tests a property; `name` is that of the property."""
-
-    name: str
-
-    @classmethod
-    def about(cls, name: str, text: str) -> VacuityWarning:
-        """The warning about one property."""
-        warning = cls(text)
-        warning.name = name
-        return warning

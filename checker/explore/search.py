@@ -17,10 +17,10 @@ from array import array
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
-from typing import Literal
 
 from attrs import frozen
 
+from checker.diagnostics import Diagnostic
 from checker.explore.behaviour import Behaviours, Shows, refutes, refutes_step, satisfies
 from checker.explore.bounds import BoundsMet, holds_out_of_bounds
 from checker.explore.budget import Meter, out_of_depth, out_of_states
@@ -30,6 +30,7 @@ from checker.explore.exploration import (
     Move,
     Violation,
 )
+from checker.explore.options import Order
 from checker.explore.stuttering import StatesThatStutter
 from checker.explore.system import (
     NO_MEMORY,
@@ -44,7 +45,6 @@ from checker.explore.system import (
 from checker.explore.ways_out import Place, is_deadlock, only_stutters
 from checker.lang.types import Fault
 
-Order = Literal["bfs", "dfs"]
 DEADLOCK = "deadlock_freedom"
 
 ALIASES = 200_000
@@ -102,8 +102,8 @@ class Search:
         self._levels: list[int] = []
         self._begun = False
         self._expanded = 0
-        self._stop: str | None = None
-        self._cut: str | None = None
+        self._stop: Diagnostic | None = None
+        self._cut: Diagnostic | None = None
         self._done = False
         self._deepest = 0
         self._level = 0

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from random import Random
 
+from checker.diagnostics import Diagnostic
 from checker.explore.bounds import BoundsMet, holds_out_of_bounds
 from checker.explore.budget import Meter
 from checker.explore.exploration import (
@@ -53,7 +54,7 @@ class Simulation:
 
     def run(self) -> Exploration:
         """Walk until the behaviours are done, a property is refuted, or a budget runs out."""
-        stop: str | None = None
+        stop: Diagnostic | None = None
         try:
             stop = self._walks()
         except OutOfBudget as spent:
@@ -75,7 +76,7 @@ class Simulation:
             last=self.last,
         )
 
-    def _walks(self) -> str | None:
+    def _walks(self) -> Diagnostic | None:
         """Walk again and again; the reason to stop before all behaviours are done, if there is one."""
         starts = list(self.system.initial())
         for state in starts:

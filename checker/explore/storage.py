@@ -27,12 +27,20 @@ class DiskOptions:
     arguments: dict[str, Any] = Factory(dict)
 
 
-@frozen
+@frozen(init=False)
 class RayOptions:
     """A cluster of Ray that searches together, by its address; "local" is one of this machine alone.
 
-    `keepers` is how many processes keep states, by default one on each machine.
+    `workers` is the number of processes that hold states, by default one on each machine. `keepers` is an alias.
     """
 
     address: str
-    keepers: int | None = None
+    workers: int | None
+
+    def __init__(self, address: str, workers: int | None = None, *, keepers: int | None = None) -> None:
+        self.__attrs_init__(address, workers if keepers is None else keepers)
+
+    @property
+    def keepers(self) -> int | None:
+        """An alias of `workers`."""
+        return self.workers

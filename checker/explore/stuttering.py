@@ -12,6 +12,7 @@ from contextlib import suppress
 
 from attrs import Factory, define
 
+from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.budget import Meter
 from checker.explore.exploration import Move, Stuttering
 from checker.explore.system import OutOfBudget, System
@@ -57,7 +58,7 @@ class StatesThatStutter:
         return Stuttering(min(self.states, MOST), names, self.depth, way)
 
 
-def hidden_deadlocks(found: Stuttering | None) -> tuple[str, ...]:
+def hidden_deadlocks(found: Stuttering | None) -> tuple[Diagnostic, ...]:
     """What a reader of a verdict on deadlocks must know of such states; nothing where there are none."""
     if found is None:
         return ()
@@ -65,11 +66,12 @@ def hidden_deadlocks(found: Stuttering | None) -> tuple[str, ...]:
     names = f"{', '.join(others)} and {last}" if others else last
     nothing = "it changes nothing" if not others else "they change nothing"
     where = "in 1 state" if found.states == 1 else f"in {found.states:,} states"
-    return (
+    text = (
         f"{where} only {names} can be taken, and {nothing}: a process that waits there waits for ever, and it counts "
         f"as no deadlock. {_reached(found)} If nothing is to happen there, return None instead of the same "
-        "state, and the deadlock is shown; if the protocol may end there, say so with @final.",
+        "state, and the deadlock is shown; if the protocol may end there, say so with @final."
     )
+    return (Diagnostic(WarningCode.HIDDEN_DEADLOCK, text),)
 
 
 def _reached(found: Stuttering) -> str:

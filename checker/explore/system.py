@@ -11,6 +11,7 @@ from typing import Any, Protocol
 
 from attrs import frozen
 
+from checker.diagnostics import Diagnostic, StopReason, with_code
 from checker.lang.types import Fault
 
 State = Any
@@ -31,19 +32,24 @@ class Predicate:
     is_refinement: bool = False
 
 
-NO_MEMORY = "the system gave this process no more memory"
-"""The reason for the end of a run where the system refused memory that the budget allowed."""
+NO_MEMORY = Diagnostic(StopReason.OUT_OF_MEMORY, "the system gave this process no more memory")
+"""The stop reason when the system refuses memory that the budget allows."""
 
 
 class OutOfBudget(BaseException):
     """Raised within a system when a budget ran out in the middle of an action's witnesses."""
 
-    not_native: str | None = None
+    not_native: Diagnostic | None = None
     """Why generated code was wanted and did not run until then."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)
-        self.reason = reason
+        self._reason = with_code(StopReason.OTHER, reason)
+
+    @property
+    def reason(self) -> Diagnostic:
+        """The limit that was reached."""
+        return self._reason
 
 
 class System(Protocol):

@@ -13,7 +13,7 @@ from math import inf
 import psutil
 from attrs import frozen
 
-GIB = 1 << 30
+from checker.explore.budget import INTERRUPTED, memory_limit, out_of_memory, out_of_time
 
 
 @frozen
@@ -35,7 +35,10 @@ class RanOut(Exception):
 
 
 class Meter:
-    """Counts steps of a search, and looks at the clock and at memory now and then."""
+    """Counts the steps of a history search, and checks time and memory periodically.
+
+    It shares its limits and stop reasons with `checker.explore.budget.Meter`, but divides the budget among nested searches.
+    """
 
     EVERY = 1 << 10
     """Steps between two looks; each takes some microseconds."""
@@ -44,9 +47,7 @@ class Meter:
         self._process = psutil.Process()
         self._began = time.monotonic()
         self._seconds = budget.seconds
-        free = 0.8 * psutil.virtual_memory().available
-        gib = budget.memory_gib
-        self._limit = gib * GIB if gib is not None else self._process.memory_info().rss + free
+        self._limit = memory_limit(budget.memory_gib)
         self._until = None if budget.seconds is None else (budget.began or self._began) + budget.seconds
         self._stopped = budget.stopped or (lambda: False)
         self._processor_until = inf
@@ -69,13 +70,13 @@ class Meter:
     def look(self) -> None:
         """RanOut if time or memory ran out, or the caller stops the judging."""
         if self._stopped():
-            raise RanOut("interrupted")
+            raise RanOut(INTERRUPTED)
         if self._until is not None and time.monotonic() >= self._until:
-            raise RanOut(f"the time budget of {self._seconds:g} s ran out")
+            raise RanOut(out_of_time(self._seconds or 0))
         if time.process_time() >= self._processor_until:
             raise RanOut("the time for this part of the search ran out")
         if self._process.memory_info().rss >= self._limit:
-            raise RanOut(f"the memory budget of {self._limit / GIB:.2g} GiB ran out")
+            raise RanOut(out_of_memory(self._limit))
 
     @contextmanager
     def share(self, parts: float) -> Iterator[None]:

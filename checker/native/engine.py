@@ -1,4 +1,4 @@
-"""The native engine: one search by generated code, from the request to an `Exploration`.
+"""The native engine: one search by generated code, from the options to an `Exploration`.
 
 The search runs in threads of its own.  Meanwhile this one watches the budgets, shows progress,
 answers what generated code leaves to CPython, and audits.  The stored states can be read until the search is
@@ -7,15 +7,16 @@ closed.  Nothing here knows how code is generated, what is made of the states, o
 
 from __future__ import annotations
 
-import os
 import time
 from types import TracebackType
-from typing import Literal
 
-from attrs import define, field, frozen
+from attrs import define, field
 
-from checker.explore.budget import Meter, out_of_depth, out_of_memory, out_of_states
+from checker.diagnostics import Diagnostic
+from checker.explore.budget import INTERRUPTED, Meter, out_of_depth, out_of_memory, out_of_states
 from checker.explore.exploration import Compaction, Exploration
+from checker.explore.options import CheckOptions
+from checker.explore.options import processors as processors  # TEMPORARY
 from checker.explore.search import Checks
 from checker.explore.system import OutOfBudget, Predicate, Symmetry, faults_of
 from checker.lang.errors import InternalError
@@ -29,31 +30,12 @@ PATIENCE_MS = 20
 """How long this thread sleeps before it looks again."""
 
 
-@frozen
-class Request:
-    """What is asked of a search; `workers` is None for as many as there are processors.
-
-    `compact_bits` makes it keep fingerprints of so many bits instead of states.  A `walk` is a number
-    of random behaviours and the most states in each; `walks_before` is how many of the same seed are not walked here.
-    """
-
-    order: Literal["bfs", "dfs", "walks"] = "bfs"
-    workers: int | None = None
-    compact_bits: int | None = None
-    keep_going: bool = False
-    seed: int = 0
-    behaviours: int = 0
-    walk_depth: int = 0
-    walks_before: int = 0
-
-
 class CannotStart(Exception):
     """Generated code cannot compute the initial states: the reference engine has to do."""
 
 
-def processors() -> int:
-    """How many processors this process may use."""
-    return len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+def _c_limit(limit: float | None) -> int:
+    return int(min(limit or 0, 2**62))
 
 
 def share_of_level(seen: Progress) -> float | None:
@@ -74,7 +56,7 @@ class NativeSearch:
     system: Definition
     checks: Checks
     meter: Meter
-    request: Request
+    options: CheckOptions
     symmetry: Symmetry | None = None
     host: Host = field(init=False)
     running: Running = field(init=False)
@@ -82,16 +64,21 @@ class NativeSearch:
     def __enter__(self) -> NativeSearch:
         questions = self._questions()
         self.host = Host(self.model.library, self.model.codec, self.model.bounds, self.system, questions)
-        self.running = self._begun(self._options(questions))
+        self.running = self._begun(self._c_options(questions))
         return self
 
-    def _begun(self, options: Options) -> Running:
-        return Running(self.model.library, options)
+    def _begun(self, c_options: Options) -> Running:
+        return Running(self.model.library, c_options)
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         self.running.close()
+
+    @property
+    def seed(self) -> int:
+        """The seed as the unsigned 64-bit number that C takes."""
+        return int(self.options.seed or 0) % 2**64
 
     def has_all_states(self) -> bool:
         """Whether all states are in memory, so that a graph can be made of them."""
@@ -136,32 +123,35 @@ class NativeSearch:
             numbered(self.model.sometimes, self.checks.sometimes),
         )
 
-    def _options(self, questions: Questions) -> Options:
-        budget, request = self.meter.budget, self.request
+    def _c_options(self, questions: Questions) -> Options:
+        """Translate the options to the `Options` struct of the C runtime, in which 0 means no limit."""
+        options, budget, walks = self.options, self.meter.budget, self.options.walks
+        order = Order.WALKS if walks else {"bfs": Order.BREADTH, "dfs": Order.DEPTH}[options.search]
+        max_states = _c_limit(budget.max_states)
         return Options(
-            workers=request.workers or processors(),
-            order={"bfs": Order.BREADTH, "dfs": Order.DEPTH, "walks": Order.WALKS}[request.order],
+            workers=options.threads,
+            order=order,
             memory_bytes=self.meter.memory_left(),
-            max_states=0 if budget.whole_levels else budget.max_states or 0,
-            max_depth=budget.max_depth or 0,
-            compact_bits=request.compact_bits or 0,
-            seed=request.seed & 0xFFFFFFFFFFFFFFFF,
-            behaviours=request.behaviours,
-            walk_depth=request.walk_depth,
-            walks_before=request.walks_before,
+            max_states=0 if budget.whole_levels else max_states,
+            max_depth=_c_limit(budget.max_depth),
+            compact_bits=options.compact_bits or 0,
+            seed=self.seed,
+            behaviours=_c_limit(walks.behaviours) if walks else 0,
+            walk_depth=_c_limit(walks.depth) if walks else 0,
+            walks_before=walks.before if walks else 0,
             always=masks(questions.always),
             step=masks(questions.steps),
             sometimes=masks(questions.sometimes),
             deadlock=int(self.checks.deadlock),
-            keep_going=int(request.keep_going),
+            keep_going=int(options.keep_going),
             symmetry=int(self.symmetry is not None),
-            level_states=budget.max_states or 0 if budget.whole_levels else 0,
+            level_states=max_states if budget.whole_levels else 0,
         )
 
-    def _watch(self, audit: Audit) -> str | None:
+    def _watch(self, audit: Audit) -> Diagnostic | None:
         """Start the search and watch it until it has finished; why it was stopped from here, if it was."""
         running = self.running
-        stopped: str | None = None
+        stopped: Diagnostic | None = None
         began = time.monotonic()
         running.must("start")
         while (status := running.wait(PATIENCE_MS)) is not Status.FINISHED:
@@ -178,7 +168,7 @@ class NativeSearch:
                 stopped = self._look()
         return stopped
 
-    def _look(self) -> str | None:
+    def _look(self) -> Diagnostic | None:
         """Ask the meter, if it is time; the reason for which the search was told to stop."""
         if not self.meter.due():
             return None
@@ -189,7 +179,7 @@ class NativeSearch:
             self.running.call("stop")
         return reason
 
-    def _exploration(self, outcome: Outcome, stopped: str | None, seconds: float) -> Exploration:
+    def _exploration(self, outcome: Outcome, stopped: Diagnostic | None, seconds: float) -> Exploration:
         reason, counts = self._reason(), self.running.counts()
         if reason is Reason.INITIAL_ESCAPED:
             raise self._cannot_start()
@@ -213,7 +203,7 @@ class NativeSearch:
             left_to_python=tuple(self.host.escaped.items()),
             represented=self._represented(counts),
             samples=0 if self.symmetry is None else self.symmetry.samples,
-            workers=self.request.workers or processors(),
+            workers=self.options.threads,
             compaction=self._compaction(counts),
             levels=levels,
             complete_depth=complete_depth,
@@ -237,14 +227,14 @@ class NativeSearch:
         for state in self.system.initial():
             raise InternalError(f"generated code does not know the initial state {state!r}")
 
-    def _stopped(self, reason: Reason, stopped: str | None) -> str | None:
-        """Which budget ran out, in the words of the reference engine."""
+    def _stopped(self, reason: Reason, stopped: Diagnostic | None) -> Diagnostic | None:
+        """Translate the C runtime's `Reason` to a stop reason; `stopped` is why Python asked it to stop."""
         budget = self.meter.budget
         match reason:
             case Reason.EXHAUSTED | Reason.VIOLATED:
                 return None
             case Reason.STOPPED:
-                return stopped or "interrupted"
+                return stopped or INTERRUPTED
             case Reason.STATES:
                 return out_of_states(budget.max_states or 0)
             case Reason.DEPTH:
@@ -256,7 +246,7 @@ class NativeSearch:
 
     def _compaction(self, counts: Counts) -> Compaction | None:
         """By the union bound over the fingerprints that new states were compared with: `table.c`."""
-        bits = self.request.compact_bits
+        bits = self.options.compact_bits
         if bits is None:
             return None
         alike = (2**bits + 2) / 4**bits

@@ -16,6 +16,7 @@ from typing import Any
 
 from attrs import define, field, frozen
 
+from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.budget import out_of_memory
 from checker.explore.system import OutOfBudget, State
 from checker.lang.errors import InternalError
@@ -189,7 +190,8 @@ class NativeGraph:
             case Ended.NO_ROOM:
                 raise OutOfBudget(out_of_memory(self.search.meter.limit_bytes))
             case Ended.TOO_LARGE:
-                raise OutOfBudget(f"a graph of more than {MOST_STATES} states or labels is too large")
+                text = f"a graph of more than {MOST_STATES} states or labels is too large"
+                raise OutOfBudget(Diagnostic(StopReason.TOO_LARGE, text))
             case _:
                 raise InternalError(f"making the graph ended for no reason ({ended.name})")
 

@@ -12,7 +12,7 @@ from functools import partial
 from attrs import define
 
 from checker.explore.behaviour import Shows, refutes, refutes_step, satisfies
-from checker.explore.bounds import BOUNDARY, bound_text
+from checker.explore.bounds import BOUNDARY, bound_text, general_path
 from checker.explore.budget import Meter
 from checker.explore.exploration import ActionCount, BoundReached, Move, Stuttering, Violation
 from checker.explore.search import DEADLOCK
@@ -66,23 +66,25 @@ class Outcome:
         for text, number in self.host.bounds.items():
             met = self.running.bound(number)
             if met is not None:
-                found.append(BoundReached("type", text, met.times, self._first(met, text), met.depth))
+                found.append(self._bound_reached(met, text))
         beyond = self.running.bound(self.running.library.facts.bounds + 1)
         if beyond is not None:
-            first = self._first(beyond, None)
-            found.append(BoundReached("boundary", BOUNDARY, beyond.times, first, beyond.depth))
+            found.append(self._bound_reached(beyond, None))
         return tuple(sorted(found, key=lambda bound: bound.first_depth))
 
-    def _first(self, met: BoundMet, text: str | None) -> str:
-        """The first step that met a bound, in words; `text` is None for the boundary."""
+    def _bound_reached(self, met: BoundMet, text: str | None) -> BoundReached:
+        """Describe a bound and the first step that exceeded it; `text` is None for the boundary."""
+        kind, bound = ("boundary", BOUNDARY) if text is None else ("type", text)
         if met.depth <= 1:
-            return self.system.describe(-1, ())
+            return BoundReached(kind, bound, met.times, self.system.describe(-1, ()), met.depth)
         before = self.codec.decode(met.parent)
         for arguments, successor in self.system.transitions(met.action, before):
             fault = self.system.fault(successor, before)
             left = not self.system.inside(successor) if fault is None else text == bound_text(fault)
             if left and (fault is None) == (text is None):
-                return self.system.describe(met.action, arguments)
+                first = self.system.describe(met.action, arguments)
+                path = "" if fault is None else general_path(fault.path)
+                return BoundReached(kind, bound, met.times, first, met.depth, path=path)
         raise InternalError(f"no step of action {met.action} meets the bound {text} from {before!r}")
 
     # -- behaviours --

@@ -19,6 +19,7 @@ from pathlib import Path
 from attrs import evolve, frozen
 
 from checker.compiler.compile_model import compile_model
+from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.search import DEADLOCK
 from checker.lang.declarations import FAIRNESS, Declaration
 from checker.lang.errors import InternalError
@@ -142,7 +143,7 @@ class _AnySize:
         )
         return evolve(self._composed(judged, found), notes=(*self.small.notes, *notes))
 
-    def _cross_checked(self, proved: Sequence[str]) -> list[str]:
+    def _cross_checked(self, proved: Sequence[str]) -> list[Diagnostic]:
         """Cross-check what is proved; returns a note that says how far."""
         if not proved:
             return []
@@ -150,10 +151,10 @@ class _AnySize:
         refined = any(name in refinements for name in proved)
         checks = cross_check(self.request.declaration, self.free, proved, self.session, refined=refined)
         if checks:
-            return [f"cross-checked by a search with {' and with '.join(map(str, checks))}."]
-        return [
-            f"not cross-checked by a search: {self.session.out_of_budget() or 'no larger instance is allowed and small enough'}."
-        ]
+            text = f"cross-checked by a search with {' and with '.join(map(str, checks))}."
+            return [Diagnostic(NoteCode.CROSS_CHECKED, text)]
+        why = self.session.out_of_budget() or "no larger instance is allowed and small enough"
+        return [Diagnostic(NoteCode.NOT_CROSS_CHECKED, f"not cross-checked by a search: {why}.")]
 
     def _holds_for(self, name: str, tried: Sequence[tuple[int, Result | None]]) -> str:
         """For which sizes a property holds in all instances that were tried, and what their other constants are."""

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 from attrs import evolve, frozen
 
+from checker.checking.caveats import declaration_warnings
 from checker.checking.judge import trace_of
-from checker.checking.one_check import CheckOptions
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.explore.options import CheckOptions
 from checker.explore.search import DEADLOCK
 from checker.lang import source
 from checker.lang.declarations import Declaration, Property
@@ -25,7 +28,7 @@ from checker.proofs.session import DEFAULT_QUERY_S, Session
 from checker.proofs.solvers.z3_library import version
 from checker.proofs.theory import INITIAL
 from checker.proofs.verdicts import Verdicts, overall
-from checker.result.places import places_of
+from checker.result.places import locate, places_of
 from checker.result.proof import WELL_DEFINED, FoundLemma, Obligation, Proof
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.temporal.refinement.explain import explain_refinement
@@ -163,49 +166,39 @@ def _pasteable(declaration: Declaration, found: Candidate) -> FoundLemma:
     return FoundLemma(found.name, "\n".join([*needed, found.source]), found.text)
 
 
-def _remarks(request: ProofRequest, attempt: Attempt) -> list[str]:
-    """What a reader should not miss: what was tried in vain, and what the written evidence is about."""
-    remarks = []
+def _notes(request: ProofRequest, attempt: Attempt, second: Second | None) -> Iterator[Diagnostic]:
+    """Yield the notes of a proof: what was tried in vain, and what the written verification conditions cover."""
     if attempt.lemmas.stopped:
-        remarks.append(f"not all candidates for lemmas were tried: {attempt.lemmas.stopped}.")
+        text = f"not all candidates for lemmas were tried: {attempt.lemmas.stopped}."
+        yield Diagnostic(NoteCode.LEMMA_SEARCH_INCOMPLETE, text)
     if attempt.tried_k > (attempt.k or 1) and attempt.method != "bmc":
-        remarks.append(
-            f"k-induction was tried with up to {attempt.tried_k} states in a row, and proves nothing more."
-        )
-    if not (request.emit or request.recheck):
-        return remarks
-    if not attempt.conditions:
-        return [
-            *remarks,
-            "there is no proof, so there are no verification conditions to write or to ask again.",
-        ]
-    written = sum(len(part.questions) for part in attempt.conditions)
-    if any(each.outcome != "proved" for each in attempt.obligations):
-        remarks.append(
+        text = f"k-induction was tried with up to {attempt.tried_k} states in a row, and proves nothing more."
+        yield Diagnostic(NoteCode.K_INDUCTION_FAILED, text)
+    wants_conditions = request.emit or request.recheck
+    if wants_conditions and not attempt.conditions:
+        text = "there is no proof, so there are no verification conditions to write or to ask again."
+        yield Diagnostic(NoteCode.CONDITIONS_INCOMPLETE, text)
+    elif wants_conditions and any(each.outcome != "proved" for each in attempt.obligations):
+        written = sum(len(part.questions) for part in attempt.conditions)
+        text = (
             f"the {written} verification conditions that were written or asked again are those of what is "
             "proved; what is refuted or unknown has none."
         )
-    return remarks
+        yield Diagnostic(NoteCode.CONDITIONS_INCOMPLETE, text)
+    if second is not None and second.unlimited:
+        text = f"{second.name} ran without a limit of memory, which this system does not set ({second.unlimited})."
+        yield Diagnostic(NoteCode.SOLVER_MEMORY_UNLIMITED, text)
 
 
-def _unlimited(second: Second | None) -> list[str]:
-    """That the second solver may have taken more memory than it should."""
-    if second is None or not second.unlimited:
-        return []
-    return [
-        f"{second.name} ran without a limit of memory, which this system does not set ({second.unlimited})."
-    ]
-
-
-def _warnings(attempt: Attempt) -> tuple[str, ...]:
-    """Why what is proved may say less than its reader thinks."""
+def _warnings(attempt: Attempt) -> tuple[Diagnostic, ...]:
+    """Return the reasons why a proof may mean less than it seems to."""
     if not attempt.idle:
         return attempt.warnings
     names = ", ".join(f"`{name}`" for name in attempt.idle)
-    return (
-        *attempt.warnings,
-        f"never taken: {names}. No state of the invariant allows it, so nothing is shown of what it would do.",
+    text = (
+        f"never taken: {names}. No state of the invariant allows it, so nothing is shown of what it would do."
     )
+    return (*attempt.warnings, Diagnostic(WarningCode.ACTION_NOT_TAKEN, text))
 
 
 def _begun(refined: Proving, declaration: Declaration, result: PropertyResult) -> PropertyResult:
@@ -233,7 +226,9 @@ def _result(request: ProofRequest, attempt: Attempt, session: Session, second: S
     if request.refined is not None:
         judged = request.refined.judged(tuple(_begun(request.refined, declaration, one) for one in judged))
         failures = tuple(map(request.refined.shown, failures))
-    first, warnings = f"Z3 {version()}", (*declaration.notes, *_warnings(attempt))
+    places = places_of(declaration, (prop.name for prop in judged))
+    warnings = locate((*declaration_warnings(declaration), *_warnings(attempt)), places)
+    first = f"Z3 {version()}"
     proof = Proof(
         method=attempt.method,
         invariant=attempt.invariant,
@@ -262,8 +257,8 @@ def _result(request: ProofRequest, attempt: Attempt, session: Session, second: S
         actions=(),
         bounds_reached=(),
         stopped=attempt.stopped or None,
-        notes=(*warnings, *_remarks(request, attempt), *_unlimited(second)),
+        notes=(*warnings, *_notes(request, attempt, second)),
         warnings=warnings,
         proof=proof,
-        places=places_of(declaration, (prop.name for prop in judged)),
+        places=places,
     )

@@ -10,6 +10,7 @@ from typing import Literal
 
 from attrs import define, evolve, field, frozen
 
+from checker.diagnostics import Diagnostic
 from checker.proofs.bounded import Bounded
 from checker.proofs.candidates import Candidate
 from checker.proofs.session import Conditions
@@ -90,7 +91,7 @@ class Attempt:
     """For each conjunct and action, which conjuncts its proof needed."""
     idle: tuple[str, ...] = ()
     """The actions that no state of the invariant allows."""
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Diagnostic, ...] = ()
     """Why what is proved may say less than its reader thinks."""
     tried_k: int = 1
     """How many states in a row were tried."""

@@ -13,9 +13,8 @@ from math import prod
 
 from attrs import frozen
 
-from checker.checking.one_check import CheckOptions
-from checker.checking.task import Order
 from checker.explore.budget import Budget
+from checker.explore.options import CheckOptions, Order
 from checker.explore.search import DEADLOCK
 from checker.lang.declarations import Declaration
 from checker.lang.errors import InternalError, SpecError, counted

@@ -20,8 +20,9 @@ from functools import partial
 
 from attrs import evolve
 
-from checker.checking.one_check import CheckOptions
 from checker.compiler.ir.program import Program
+from checker.diagnostics import Diagnostic, StopReason, WarningCode, with_code
+from checker.explore.options import CheckOptions
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.lang.declarations import Declaration, Property
@@ -87,7 +88,7 @@ class Prover:
     def run(self) -> Attempt:
         """Try what the plan says."""
         begins = beginning(self.declaration, self.session)
-        self.attempt.warnings = (begins.warning,) if begins.warning else ()
+        self.attempt.warnings = (with_code(WarningCode.NO_STEPS, begins.warning),) if begins.warning else ()
         if begins.empty:
             self._nothing(begins.empty)
         elif self.plan.method == "bmc":
@@ -118,7 +119,7 @@ class Prover:
             before.stopped = before.stopped or spent.reason
         except TooLarge as error:
             if seconds is None or self.session.out_of_budget():
-                self.attempt.stopped = self.attempt.stopped or str(error)
+                self.attempt.stopped = self.attempt.stopped or _stop_reason(error)
             if not self.attempt.obligations:
                 self.attempt.obligations = tuple(self.session.obligations)
 
@@ -289,7 +290,7 @@ class Prover:
                 self.attempt = evolve(before)
                 self._induction(1, useful)
         except (TooLarge, OutOfBudget) as error:
-            self.attempt.lemmas = LemmaSearch(stopped=str(error))
+            self.attempt.lemmas = LemmaSearch(stopped=_stop_reason(error))
             raise
         if len(self.attempt.proved) > len(before.proved):
             used = tuple(one for one in useful if one.name in self.attempt.invariant)
@@ -348,3 +349,8 @@ class Prover:
             attempt.conditions = [Conditions(checker.circuit, tuple(attempt.bounded.questions), {})]
         else:
             self.session.obligations = before
+
+
+def _stop_reason(error: TooLarge | OutOfBudget) -> Diagnostic:
+    """Return the stop reason that an exception carries. Building a formula also raises TooLarge when time runs out."""
+    return error.reason if isinstance(error, OutOfBudget) else with_code(StopReason.TOO_LARGE, error.args[0])

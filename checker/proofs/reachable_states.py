@@ -7,7 +7,8 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.checking.one_check import CheckOptions, run_check
+from checker.checking.one_check import run_check
+from checker.explore.options import CheckOptions
 from checker.explore.reference.watchdog import in_time
 from checker.lang.model import Model
 from checker.result.result import Result

@@ -14,6 +14,8 @@ from contextlib import contextmanager
 import psutil
 from attrs import define, evolve, field, frozen
 
+from checker.diagnostics import Diagnostic, StopReason
+from checker.explore.budget import INTERRUPTED, out_of_time
 from checker.proofs.solvers.solver import Answer
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import Circuit, Lit
@@ -75,11 +77,11 @@ class Session:
         return time.monotonic() - self.began
 
     def out_of_budget(self) -> str:
-        """What has run out; empty while nothing has."""
+        """Return the stop reason as a `Diagnostic` if a limit was reached, and otherwise the empty string."""
         if self.stopped is not None and self.stopped():
-            return "interrupted"
+            return INTERRUPTED
         if self.timeout_s is not None and self.seconds >= self.timeout_s:
-            return f"the time budget of {self.timeout_s:g} s ran out"
+            return out_of_time(self.timeout_s)
         if self._until is not None and self.seconds >= self._until[0]:
             return self._until[1]
         return ""
@@ -89,7 +91,8 @@ class Session:
         """What is done here may take no more than so many seconds; `what` is named where they run out."""
         before = self._until
         if seconds is not None:
-            self._until = (self.seconds + seconds, f"the {seconds:g} s for {what} ran out")
+            reason = Diagnostic(StopReason.PHASE_TIME_LIMIT, f"the {seconds:g} s for {what} ran out")
+            self._until = (self.seconds + seconds, reason)
         try:
             yield
         finally:
@@ -118,11 +121,11 @@ class Session:
         limits = [each for each in (most_s, self.query_timeout_s or default) if each is not None]
         limit = self.left(min(limits, default=None))
         answer = solver.check(assumptions, limit)
-        if answer.reason.startswith("timeout"):
-            answer = evolve(
-                answer,
-                reason=self.out_of_budget() or f"a question took longer than {limit:g} s (--query-timeout)",
+        if answer.status == "unknown" and limit is not None and answer.seconds >= limit:
+            too_slow = Diagnostic(
+                StopReason.QUERY_TIME_LIMIT, f"a question took longer than {limit:g} s (--query-timeout)"
             )
+            answer = evolve(answer, reason=self.out_of_budget() or too_slow)
         self.memory_mib = max(self.memory_mib, psutil.Process().memory_info().rss / MIB)
         return answer
 

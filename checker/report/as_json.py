@@ -11,9 +11,11 @@ from typing import Any
 
 from attrs import asdict
 
+from checker.diagnostics import Diagnostic
 from checker.lang.changes import ABSENT, Change, changes
 from checker.lang.show import show
 from checker.report.larger import larger_data
+from checker.report.limits import stop_code
 from checker.result.codec import encode, encode_plain
 from checker.result.proof import InductionFailure, Obligation, Proof
 from checker.result.result import Counts, PropertyResult, Result, SymmetryUsed
@@ -78,6 +80,7 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         "verdict": str(result.verdict),
         "exit_code": result.exit_code if exit_code is None else exit_code,
         "stopped": result.stopped,
+        "stop_reason": stop_code(result.stopped),
         "states": None if result.states is None else _states(result.states),
         "symmetry": _symmetry(result.symmetry),
         "compaction": _compaction(result),
@@ -96,11 +99,23 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         ],
         "notes": list(result.notes),
         "warnings": list(result.warnings),
+        "diagnostics": [_diagnostic(each) for each in (result.stopped, *result.notes) if each],
         "not_native": result.not_native,
         "unfinished": None if result.unfinished is None else _unfinished(result.unfinished),
         "larger_bounds": larger_data(result.larger_bounds),
         "proof": None if result.proof is None else _proof(result.proof),
         "from_cache": result.from_cache or None,
+    }
+
+
+def _diagnostic(diagnostic: Diagnostic) -> dict[str, Any]:
+    at = diagnostic.at
+    return {
+        "code": diagnostic.code.value,
+        "severity": diagnostic.severity,
+        "message": diagnostic,
+        "property": diagnostic.name,
+        "location": None if at is None else {"file": at.file, "line": at.line, "column": at.column},
     }
 
 

@@ -13,6 +13,7 @@ from checker.lang.show import show
 from checker.report.as_json import dump
 from checker.report.cells import as_plain, fails, legend_of, marked, shown_by, warning_lines
 from checker.report.layout import lines_of, table_of, to_text
+from checker.report.limits import stop_code
 from checker.report.trace import Line, line, wrapped
 from checker.result.assumptions import Audit, WithoutOne
 from checker.result.codec import encode_plain
@@ -103,6 +104,7 @@ def _row(row: WithoutOne) -> dict[str, Any]:
     return {
         "states": row.states,
         "stopped": row.stopped,
+        "stop_reason": stop_code(row.stopped),
         "error": row.error,
         "warnings": list(row.warnings),
         "verdicts": {cell.property: as_plain(cell) for cell in row.cells},

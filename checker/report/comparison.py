@@ -13,6 +13,7 @@ from checker.lang.show import show
 from checker.report.as_json import dump
 from checker.report.cells import as_plain, fails, legend_of, marked, shown_by, warning_lines
 from checker.report.layout import lines_of, table_of, to_text
+from checker.report.limits import stop_code
 from checker.report.trace import line, wrapped
 from checker.result.codec import encode_plain
 from checker.result.comparison import Compared, Comparison
@@ -97,6 +98,7 @@ def _model(model: Compared) -> dict[str, Any]:
         "constants": {name: encode_plain(value) for name, value in model.constants},
         "states": model.states,
         "stopped": model.stopped,
+        "stop_reason": stop_code(model.stopped),
         "error": model.error,
         "warnings": list(model.warnings),
         "bounds_reached": list(model.limits),

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from checker.lang.show import show
+from checker.report.limits import stop_code
 from checker.result.larger import WithLarger
 from checker.result.result import Result
 
@@ -37,6 +38,7 @@ def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
             "outcome": one.outcome,
             "states": one.states,
             "reason": one.said or None,
+            "stop_reason": stop_code(one.said) if one.outcome == "not finished" else None,
             "reached": list(one.reached),
         }
         for one in tried

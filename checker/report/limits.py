@@ -1,32 +1,34 @@
-"""Which option raises the limit that ran out, by the words with which searches and solvers name a limit.
-
-The rule it keeps: an option is named only where its limit is what ended something.
-"""
+"""Stop reasons in reports: their codes, and the command-line options that raise their limits."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
 
-_RAISES = {
-    "time budget": "--timeout",
-    "--query-timeout": "--query-timeout",
-    "memory budget": "--memory",
-    "memory: more than": "--memory",
-    "states ran out": "--max-states",
-    "disk budget": "--disk-limit",
-    "depth budget": "--max-depth",
+from checker.diagnostics import StopReason, stop_reason_of
+
+_OPTIONS = {
+    StopReason.TIME_LIMIT: "--timeout",
+    StopReason.QUERY_TIME_LIMIT: "--query-timeout",
+    StopReason.MEMORY_LIMIT: "--memory",
+    StopReason.STATE_LIMIT: "--max-states",
+    StopReason.DISK_LIMIT: "--disk-limit",
+    StopReason.DEPTH_LIMIT: "--max-depth",
 }
-"""What a reason says, and the option that allows more."""
 
 
 def options_for(reasons: Iterable[str | None]) -> list[str]:
-    """The options that allow more of what ran out; none where no limit of theirs was reached."""
-    said = [reason for reason in reasons if reason]
-    found = [option for words, option in _RAISES.items() if any(words in reason for reason in said)]
-    return list(dict.fromkeys(found))
+    """Return the options that raise the limits behind these stop reasons."""
+    codes = set(map(stop_reason_of, reasons))
+    return [option for code, option in _OPTIONS.items() if code in codes]
 
 
 def more_of(reasons: Iterable[str | None]) -> str:
-    """The same as the end of a sentence: "more `--timeout` or `--memory`"; empty for none."""
+    """Format the options as the end of a sentence: "more `--timeout` or `--memory`"; empty for none."""
     found = [f"`{option}`" for option in options_for(reasons)]
     return f"more {' or '.join(found)}" if found else ""
+
+
+def stop_code(message: str | None) -> str | None:
+    """Return the code of a stop message as JSON has it; None if there is no message."""
+    reason = stop_reason_of(message)
+    return None if reason is None else reason.value

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from checker.diagnostics import NoteCode
 from checker.report.larger import beyond
 from checker.report.unfinished import outlook
 from checker.result.result import Result
@@ -9,12 +10,12 @@ from checker.result.result import Result
 
 def reservations(result: Result) -> list[tuple[str, str]]:
     """Remarks with their labels, those that put a pass in doubt first."""
-    remarks = [*origin(result), *(("warning", text) for text in result.warnings)]
+    remarks: list[tuple[str, str]] = [*origin(result), *(("warning", text) for text in result.warnings)]
     if result.limits:
         named = "; ".join(result.limits)
         remarks.append(("bounds reached", f"{named}. What lies beyond them was not explored."))
     if result.compaction is not None:  # the user has not asked to leave these properties out
-        remarks += [("note", note) for note in result.notes if note.startswith("left out: ")]
+        remarks += [("note", note) for note in result.notes if note.code is NoteCode.PROPERTIES_SKIPPED]
     remarks += beyond(result)
     remarks += outlook(result)
     if result.not_native is not None:

@@ -15,6 +15,7 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
+from checker.diagnostics import WarningCode
 from checker.lang.errors import counted
 from checker.lang.show import show
 from checker.report.behaviour import size_of, trace_lines
@@ -24,7 +25,6 @@ from checker.report.proof import failures_of, next_lines, proof_parts
 from checker.report.reservations import origin, reservations
 from checker.report.trace import Line, line, wrapped
 from checker.report.unfinished import outlook
-from checker.result.remarks import NOTHING_HAPPENS
 from checker.result.result import Counts, Evidence, PropertyResult, Result
 from checker.result.trace import Trace
 
@@ -81,7 +81,7 @@ def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, wi
     for prop in result.properties if witnesses else ():
         if prop.trace is not None and prop.verdict.evidence is not Evidence.VIOLATED:
             parts.append(lines_of(_witness(prop, prop.trace, width, brief=True)))
-    warnings = [("warning", text) for text in result.warnings if text != NOTHING_HAPPENS]
+    warnings = [("warning", text) for text in result.warnings if text.code is not WarningCode.NO_SOMETIMES]
     if result.violated and warnings:
         parts += [Text(), lines_of(_labelled(warnings, width))]
     return to_text(parts, width, colour)
@@ -247,7 +247,7 @@ def _bounds(result: Result, width: int) -> list[RenderableType]:
 
 
 def _notes(result: Result, width: int) -> list[RenderableType]:
-    remarks = [("stopped", result.stopped)] if result.stopped else []
+    remarks: list[tuple[str, str]] = [("stopped", result.stopped)] if result.stopped else []
     remarks += [*origin(result), *beyond(result), *outlook(result)]
     remarks += [("warning" if note in result.warnings else "note", note) for note in result.notes]
     return [Text(), lines_of(_labelled(remarks, width))] if remarks else []

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import shlex
 
+from checker.diagnostics import NoteCode, StopReason
 from checker.report.limits import options_for
 from checker.result.result import Result
 from checker.result.unfinished import Unfinished
@@ -79,15 +80,16 @@ def _power_of_ten(exponent: int) -> str:
 def _options(result: Result, found: Unfinished) -> list[str]:
     """What else makes a search smaller or faster."""
     tried = []
-    if found.exchangeable and not any("no symmetry over" in note for note in result.notes):
+    if found.exchangeable and not any(note.code is NoteCode.NO_SYMMETRY for note in result.notes):
         tried.append("symmetry, which --no-symmetry turns off")
     if found.temporal:
         tried.append("--no-temporal")
     distinct = 0 if result.states is None else result.states.distinct
     if result.engine == "python" and result.not_native is None and distinct > SMALL:
         tried.append("--engine native, which is much faster")
-    if "memory" in (result.stopped or "") and result.engine == "native" and result.compaction is None:
+    out_of_memory = result.stop_reason in (StopReason.MEMORY_LIMIT, StopReason.OUT_OF_MEMORY)
+    if out_of_memory and result.engine == "native" and result.compaction is None:
         tried.append("--compact 64, which keeps 8 bytes of each state")
-    if "memory" in (result.stopped or "") and result.engine == "native" and not found.saved_in:
+    if out_of_memory and result.engine == "native" and not found.saved_in:
         tried.append("--disk DIR, which keeps the states on disk")
     return [*tried, *(f"more {option}" for option in options_for([result.stopped]))]

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from checker.diagnostics import Diagnostic
 from checker.lang import source
 from checker.lang.declarations import Declaration
 from checker.lang.errors import Location
@@ -30,3 +31,14 @@ def places_of(declaration: Declaration, names: Iterable[str]) -> Places:
         if function is not None:
             found.append((name, source.at_function(function)))
     return tuple((name, at) for name, at in found if at is not None)
+
+
+def locate(warnings: Iterable[Diagnostic], places: Places) -> tuple[Diagnostic, ...]:
+    """Give each warning without a location that of its property, or else that of the model."""
+    known = dict(places)
+    return tuple(
+        Diagnostic(
+            warning.code, warning, warning.at or known.get(warning.name or "") or known.get(""), warning.name
+        )
+        for warning in warnings
+    )

@@ -6,11 +6,21 @@ A verdict names its evidence, from the list of `Evidence` and no other, so that 
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum
 from typing import Any, Literal
 
-from attrs import frozen
+from attrs import field, frozen
 
+from checker.diagnostics import (
+    Diagnostic,
+    NoteCode,
+    StopReason,
+    WarningCode,
+    all_with_code,
+    stop_reason_of,
+    with_code,
+)
 from checker.explore.exploration import BoundReached, Compaction
 from checker.lang.notebook import InNotebook
 from checker.result.larger import WithLarger
@@ -127,13 +137,25 @@ class ActionResult:
     added: int
 
 
+def _as_stop(text: str | None) -> Diagnostic | None:
+    return None if text is None else with_code(StopReason.OTHER, text)
+
+
+def _as_notes(texts: Iterable[str]) -> tuple[Diagnostic, ...]:
+    return all_with_code(NoteCode.OTHER, texts)
+
+
+def _as_warnings(texts: Iterable[str]) -> tuple[Diagnostic, ...]:
+    return all_with_code(WarningCode.OTHER, texts)
+
+
 @frozen
 class Result(InNotebook):
     """What one run found out about one model.
 
     `verdict` is the weakest of the properties'; `stopped` says what ran out, if anything did;
-    `notes` are remarks that a reader should not miss.  `warnings` are those of them that put a pass in doubt:
-    why what holds may say less than it seems to.  `not_native` says why the native engine was wanted and could
+    `notes` has all warnings and notes, and `warnings` only the warnings.  Each of these is a `Diagnostic`: a string
+    with a code, a severity and a location.  `not_native` says why the native engine was wanted and could
     not run; it is among the notes too.  `symmetry` is None where none was used;
     `compaction` is None where whole states were compared.  `proof` is there for `prove` alone, which counts
     no states and no actions taken.  `unfinished` says how far a search came whose budget ran out.
@@ -153,13 +175,13 @@ class Result(InNotebook):
     properties: tuple[PropertyResult, ...]
     actions: tuple[ActionResult, ...]
     bounds_reached: tuple[BoundReached, ...]
-    stopped: str | None
-    notes: tuple[str, ...]
+    stopped: Diagnostic | None = field(converter=_as_stop)
+    notes: tuple[Diagnostic, ...] = field(converter=_as_notes)
     symmetry: SymmetryUsed | None = None
     workers: int = 1
     compaction: Compaction | None = None
     proof: Proof | None = None
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Diagnostic, ...] = field(default=(), converter=_as_warnings)
     not_native: str | None = None
     unfinished: Unfinished | None = None
     larger_bounds: tuple[WithLarger, ...] = ()
@@ -175,6 +197,11 @@ class Result(InNotebook):
         if self.properties:
             return all(prop.holds for prop in self.properties)
         return self.verdict.evidence.holds
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        """The code of `stopped`; None if the run was complete."""
+        return stop_reason_of(self.stopped)
 
     @property
     def violated(self) -> tuple[PropertyResult, ...]:

@@ -8,8 +8,8 @@ from typing import Any
 from attrs import frozen
 
 from checker.api import check
-from checker.checking.task import Engine
 from checker.explore.budget import ProgressSink
+from checker.explore.options import Engine
 from checker.lang.declarations import Declaration
 from checker.lang.model import Model
 from checker.result.result import Result

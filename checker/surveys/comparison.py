@@ -8,7 +8,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.choice import names_of
-from checker.explore.budget import ProgressSink
+from checker.explore.budget import INTERRUPTED, ProgressSink
 from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import CallError, SpecError, suggestion
 from checker.lang.model import Model
@@ -44,7 +44,7 @@ def compare(
         if asked == []:
             return about
         if stopped is not None and stopped():
-            return evolve(about, cells=tuple(map(undecided, asked or known)), stopped="interrupted")
+            return evolve(about, cells=tuple(map(undecided, asked or known)), stopped=INTERRUPTED)
         try:
             result = within.check(declaration, asked, progress, stopped)
         except SpecError as error:

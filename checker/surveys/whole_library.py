@@ -9,8 +9,8 @@ import attrs
 from attrs import frozen
 
 from checker.api import check
-from checker.checking.task import Engine
 from checker.explore.budget import ProgressSink
+from checker.explore.options import Engine
 from checker.lang.errors import QuorateError
 from checker.library.finding import Entry, library
 from checker.library.manifest import Expected, expected_of

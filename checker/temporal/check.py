@@ -15,6 +15,7 @@ from contextlib import AbstractContextManager
 
 from attrs import evolve, field, frozen
 
+from checker.diagnostics import Diagnostic
 from checker.explore.exploration import BoundReached, Exploration, Finding
 from checker.explore.system import OutOfBudget
 from checker.lang.declarations import Declaration, Temporal
@@ -31,7 +32,7 @@ from checker.temporal.first_state import first_state_warning
 from checker.temporal.graph import Constraint, Source, StateGraph
 from checker.temporal.hints import Candidate, candidates, hints
 from checker.temporal.lasso import Lasso, real_lasso
-from checker.temporal.vacuity import Untested, no_cause, no_premise, remarks, what_tests
+from checker.temporal.vacuity import Untested, no_cause, no_premise, vacuity_warnings, what_tests
 
 LEAST_HINT_S = 2.0
 """Hints are looked for at least so long, and no longer than a few times what the refutation took."""
@@ -104,12 +105,12 @@ def findings(
     )
 
 
-def undecided(liveness: Liveness, reason: str) -> tuple[Finding, ...]:
+def undecided(liveness: Liveness, reason: Diagnostic) -> tuple[Finding, ...]:
     """What is known of every property where a budget ran out before there was a graph."""
     return tuple(_undecided(name, reason) for name in dict.fromkeys(claim.name for claim in liveness.claims))
 
 
-def _undecided(name: str, reason: str) -> Finding:
+def _undecided(name: str, reason: Diagnostic) -> Finding:
     return Finding(name, None, reason, stopped=reason)
 
 
@@ -145,8 +146,8 @@ class _Property:
         except OutOfBudget as spent:
             return _undecided(name, spent.reason)
         seen = f"{counted(self.graph.states, 'state')} and {counted(self.graph.edges, 'step')}"
-        told = (*remarks(claims, untested), *filter(None, (at_start, hidden)))
-        return Finding(name, True, f"no fair lasso in {seen} refutes it", remarks=told)
+        warnings = (*vacuity_warnings(claims, untested), *filter(None, (at_start, hidden)))
+        return Finding(name, True, f"no fair lasso in {seen} refutes it", warnings=warnings)
 
     def _violated(self, claims: Sequence[Claim], lasso: Lasso, seconds: float) -> Finding:
         """What to say of the first of these claims; the others were not looked at yet."""

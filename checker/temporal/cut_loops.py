@@ -18,6 +18,7 @@ from functools import cached_property
 
 from attrs import frozen
 
+from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.bounds import BOUNDARY
 from checker.explore.exploration import BoundReached
 from checker.explore.system import State
@@ -39,23 +40,9 @@ MAX_CLUSTER_STEPS = 5_000
 """The same for a cluster, whose steps are far more expensive and whose network rarely stops growing."""
 
 
-class BoundWarning(str):
-    """The text of a warning that the property `name` may hold only because of a bound.
-
-    `loop_found` is true if a violating loop was found beyond the bound, and false if one could not be ruled out.
-    """
-
-    name: str
-    loop_found: bool
-
-    @classmethod
-    def about(cls, name: str, details: str, *, loop_found: bool) -> BoundWarning:
-        """The warning about one property."""
-        warning = cls(
-            f"`{name}` may hold only because a bound ends the behaviours that would break it: {details}"
-        )
-        warning.name, warning.loop_found = name, loop_found
-        return warning
+def _bound_warning(code: WarningCode, name: str, details: str) -> Diagnostic:
+    text = f"`{name}` may hold only because a bound ends the behaviours that would break it: {details}"
+    return Diagnostic(code, text, name=name)
 
 
 @frozen(eq=False, slots=False)
@@ -68,7 +55,7 @@ class CutLoops:
     fair: int
     """A bit for each mark that some claim assumes fairness of."""
 
-    def warning(self, claim: Claim) -> BoundWarning | None:
+    def warning(self, claim: Claim) -> Diagnostic | None:
         """The warning for a claim, or None if the bounds are shown to hide no violation of it."""
         bounds = [bound for bound in self.bounds if not self._is_assumption(bound)]
         if not bounds:
@@ -82,13 +69,13 @@ class CutLoops:
                 return None
             leaving = None if lasso is None else unrolled.exit_of(lasso)
             if leaving is not None:
-                return BoundWarning.about(claim.name, self._describe(*leaving), loop_found=True)
+                return _bound_warning(WarningCode.LOOP_BEYOND_BOUND, claim.name, self._describe(*leaving))
         names = ", ".join(BOUNDARY if bound.kind == "boundary" else f"`{bound.bound}`" for bound in bounds)
         details = (
             f"a violation beyond {names} could not be ruled out, though none was found. Check with larger bounds too, "
             "or guard the actions so that they stay within the bounds."
         )
-        return BoundWarning.about(claim.name, details, loop_found=False)
+        return _bound_warning(WarningCode.POSSIBLE_LOOP_BEYOND_BOUND, claim.name, details)
 
     def _is_assumption(self, bound: BoundReached) -> bool:
         letters = self.source.letters

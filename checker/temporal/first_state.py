@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from checker.diagnostics import Diagnostic, WarningCode
 from checker.lang.temporal import (
     Conjunction,
     Disjunction,
@@ -21,7 +22,7 @@ from checker.temporal.graph import Source
 from checker.temporal.titles import formula_title
 
 
-def first_state_warning(claim: Claim, source: Source) -> str | None:
+def first_state_warning(claim: Claim, source: Source) -> Diagnostic | None:
     """A warning if a claim reads something only at the start of a behaviour.
 
     A predicate that selects some of the initial states for a temporal formula is deliberate, as in
@@ -33,11 +34,12 @@ def first_state_warning(claim: Claim, source: Source) -> str | None:
         at_start = [operand for operand in at_start if not _selects_initial_states(operand, source)]
     if not at_start:
         return None
-    return (
+    text = (
         f"`{claim.name}` evaluates `{formula_title(at_start[0], values=False)}` only at the start of a behaviour, "
         "because no always(...) or eventually(...) encloses it: that part only constrains the initial state. If it "
         "must hold in every state, wrap the formula in always(...), or use leads_to(p, q)."
     )
+    return Diagnostic(WarningCode.INITIAL_STATE_ONLY, text, name=claim.name)
 
 
 def _operands(formula: Formula[Any]) -> Iterator[Formula[Any]]:

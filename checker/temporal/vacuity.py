@@ -1,4 +1,4 @@
-"""Claims that hold because nothing tests them, as remarks that say no more than is so.
+"""Claims that hold because nothing tests them, as warnings that say no more than is so.
 
 A premise that no fair behaviour satisfies, or a cause that is true in no state, leaves a claim with nothing
 to say.  A property makes a claim for each value of its parameters and each part of a conjunction, so that
@@ -11,7 +11,7 @@ from collections.abc import Sequence
 
 from attrs import frozen
 
-from checker.explore.exploration import VacuityWarning
+from checker.diagnostics import Diagnostic, WarningCode
 from checker.lang.temporal import Always, Eventually, Implication, LeadsTo, Now
 from checker.temporal.alphabet import Letters
 from checker.temporal.claims import Claim
@@ -70,19 +70,21 @@ def _cause(claim: Claim) -> Now[object] | None:
     return cause if isinstance(cause, Now) else None
 
 
-def remarks(claims: Sequence[Claim], untested: Sequence[Untested]) -> tuple[str, ...]:
+def vacuity_warnings(claims: Sequence[Claim], untested: Sequence[Untested]) -> tuple[Diagnostic, ...]:
     """What to say of the claims of one property, some of which nothing tests."""
     alike: dict[tuple[str, str], list[Untested]] = {}
     for one in untested:
         key = one.reasons[1], _part(one.claim, claims, values=False)
         alike.setdefault(key, []).append(one)
     every = len(untested) == len(claims)
-    texts = [_remark(claims, own, every) for own in alike.values()]
-    return tuple(VacuityWarning.about(claims[0].name, text) if every else text for text in texts)
+    code = WarningCode.VACUOUS_PROPERTY if every else WarningCode.PARTLY_VACUOUS_PROPERTY
+    return tuple(
+        Diagnostic(code, _format_warning(claims, own, every), name=claims[0].name) for own in alike.values()
+    )
 
 
-def _remark(claims: Sequence[Claim], alike: Sequence[Untested], every: bool) -> str:
-    """One remark on claims that nothing tests for the same reason; `every` claim of the property is like them,
+def _format_warning(claims: Sequence[Claim], alike: Sequence[Untested], every: bool) -> str:
+    """Format one warning about claims that nothing tests for the same reason; `every` claim of the property is like them,
     for this reason or another."""
     claim, name = alike[0].claim, alike[0].claim.name
     instances = tuple(dict.fromkeys(one.claim.instance for one in alike))

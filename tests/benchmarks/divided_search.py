@@ -1,10 +1,10 @@
 """One search whose states are divided, as a process of its own.
 
-    python tests/benchmarks/divided_search.py SIZE WORKERS [--raft] [--disk DIR] [--memory GB] [--keepers N [--ray]]
+    python tests/benchmarks/divided_search.py SIZE WORKERS [--raft] [--disk DIR] [--memory GB] [--ray-workers N [--ray]]
 
 SIZE is the number of participants of two-phase commit, or with `--raft` the number of crashes.
 Prints one line of `name=value` words.  `seconds` is the search, and `saving` the part of it that went into checkpoints.
-Without `--ray` the keepers take turns in this process.
+Without `--ray` the workers take turns in this process.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from typing import Any, cast
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script, by path
 
 from checker import check
-from checker.checking import native_search
 from checker.explore.storage import RayOptions
-from checker.native.parts.crew import LocalCrew
-from checker.native.parts.spread_search import Team
+from checker.native.parts import ray_pool
+from checker.native.parts.distributed_search import PoolPlan
 from checker.native.parts.turns import Turns
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.benchmarks.cases import RAFT_SAFETY, TWO_PHASE_SAFETY
+from tests.native.parts.local_pool import LocalPool
 
 
 def time_checkpoints() -> list[float]:
@@ -55,11 +55,11 @@ def main() -> None:
     parser.add_argument("--raft", action="store_true")
     parser.add_argument("--disk", type=Path)
     parser.add_argument("--memory", type=float)
-    parser.add_argument("--keepers", type=int)
+    parser.add_argument("--ray-workers", type=int)
     parser.add_argument("--ray", action="store_true")
     given = parser.parse_args()
-    if given.keepers and not given.ray:
-        cast(Any, native_search).team_of = lambda *_: Team(given.keepers, lambda job, _: LocalCrew(job))
+    if given.ray_workers and not given.ray:
+        cast(Any, ray_pool).plan_pool = lambda *_: PoolPlan(given.ray_workers, lambda job, _: LocalPool(job))
     checkpoints = time_checkpoints()
     result = check(
         Raft(commands=2, crashes=given.size) if given.raft else TwoPhaseCommit(rms=given.size),
@@ -69,7 +69,7 @@ def main() -> None:
         workers=given.workers,
         memory_gib=given.memory,
         disk=given.disk,
-        ray=RayOptions("local", given.keepers) if given.keepers else None,
+        ray=RayOptions("local", given.ray_workers) if given.ray_workers else None,
     )
     if result.stopped or result.states is None:
         raise SystemExit(f"the search did not finish: {result.stopped}")

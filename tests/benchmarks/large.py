@@ -1,4 +1,4 @@
-"""The section on large searches: one model in memory, on disk, and divided among keepers, in the same rounds."""
+"""The section on large searches: one model in memory, on disk, and divided among workers, in the same rounds."""
 
 from __future__ import annotations
 
@@ -54,13 +54,13 @@ def ways(*, with_ray: bool) -> list[Way]:
         Way("`--disk`, all states fit", 2, disk, "in memory"),
         Way("`--disk`, a tenth of the memory", 2, (*disk, "--memory", str(TENTH_GIB)), "in memory"),
         Way("one thread", 1),
-        Way("two keepers in one thread", 1, ("--keepers", "2"), "one thread"),
+        Way("two workers in one thread", 1, ("--ray-workers", "2"), "one thread"),
     ]
     on_ray = [
-        Way(one_actor, 1, ("--keepers", "1", "--ray"), "one thread"),
-        Way("two Ray actors", 1, ("--keepers", "2", "--ray"), one_actor),
-        Way(f"Raft, {one_actor}", 1, ("--raft", "--keepers", "1", "--ray")),
-        Way("Raft, two Ray actors", 1, ("--raft", "--keepers", "2", "--ray"), f"Raft, {one_actor}"),
+        Way(one_actor, 1, ("--ray-workers", "1", "--ray"), "one thread"),
+        Way("two Ray actors", 1, ("--ray-workers", "2", "--ray"), one_actor),
+        Way(f"Raft, {one_actor}", 1, ("--raft", "--ray-workers", "1", "--ray")),
+        Way("Raft, two Ray actors", 1, ("--raft", "--ray-workers", "2", "--ray"), f"Raft, {one_actor}"),
     ]
     return found + on_ray * with_ray
 

@@ -13,7 +13,7 @@ from checker.changes.changed_lines import changed_lines
 from checker.changes.mutants import Mutant, mutants_of
 from checker.changes.mutation_run import MutationRequest, mutate
 from checker.changes.operators import LEFT_OUT, OFF_BY_ONE
-from checker.changes.survival import Budget, survival, usual
+from checker.changes.survival import MutationLimits, survival, usual
 from checker.lang.errors import CallError
 from checker.library.finding import load_file
 from checker.report.mutation import summary
@@ -25,8 +25,8 @@ TURNS = load_file(Path(__file__).parent / "turns.py")
 def fate_of(cls: type, text: str, instead: str, times: int = 3) -> Tried:
     """What becomes of the mutant that has one text in the place of another."""
     (mutant,) = [one for one in mutants_of(cls) if (one.text, one.instead) == (text, instead)]
-    original, _ = usual(cls, {}, None, Budget())
-    return survival(cls, mutant, [original], None, Budget(times=times))
+    original, _ = usual(cls, {}, None, MutationLimits())
+    return survival(cls, mutant, [original], None, MutationLimits(times=times))
 
 
 def test_a_mutant_is_noticed_by_a_property_or_an_exception() -> None:
@@ -55,8 +55,8 @@ def test_a_condition_that_nothing_needs_survives_with_the_same_states() -> None:
 def test_time_that_is_over_decides_nothing() -> None:
     """No mutant survives because nobody looked."""
     (first, *_) = mutants_of(TURNS.Turns)
-    original, _ = usual(TURNS.Turns, {}, None, Budget())
-    found = survival(TURNS.Turns, first, [original], None, Budget(deadline=1.0))
+    original, _ = usual(TURNS.Turns, {}, None, MutationLimits())
+    found = survival(TURNS.Turns, first, [original], None, MutationLimits(deadline=1.0))
     assert found.fate == "undecided"
     assert Mutation("turns", "steps", (), (found,), 1).exit_code == 3
 

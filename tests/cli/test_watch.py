@@ -140,9 +140,9 @@ def test_a_module_that_does_not_end_is_named_too(tmp_path, quorate):
 
 IN_C = """
 import sys
-import checker.cli.watch as watch
+from checker.cli import streams
 from checker.cli.app import main
-watch.WITHOUT_PYTHON_S = 0.3
+streams.WITHOUT_PYTHON_S = 0.3
 main()
 """
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 from checker.checking.engines import explore
-from checker.checking.task import Engine, Order, Task
+from checker.checking.task import Task
 from checker.explore.budget import Budget, Meter
 from checker.explore.exploration import Exploration
+from checker.explore.options import CheckOptions, Engine, Order
 from checker.lang.declarations import declare
 
 
@@ -22,15 +23,8 @@ def found(
     meter: Meter | None = None,
     **options: Any,
 ) -> Exploration:
-    """What a search finds; `options` are those of a task."""
+    """What a search finds; `options` are fields of `CheckOptions`."""
     declaration = declare(model)
     selected = declaration.properties if properties else ()
-    task = Task(
-        declaration,
-        selected,
-        meter or Meter(budget or Budget()),
-        order,
-        deadlock,
-        **options,
-    )
-    return explore(task, engine).exploration
+    asked = CheckOptions(search=order, engine=engine, budget=budget or Budget(), **options)
+    return explore(Task(declaration, selected, asked, meter or asked.start_meter(), deadlock)).exploration

@@ -12,13 +12,14 @@ from attrs import frozen
 
 from checker.explore.budget import Budget, Meter
 from checker.explore.exploration import Exploration
+from checker.explore.options import CheckOptions
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
 from checker.explore.symmetry.reduction import reduction_of
 from checker.lang.declarations import declare
 from checker.lang.temporal import taken
 from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled
-from checker.native.engine import NativeSearch, Request
+from checker.native.engine import NativeSearch
 from checker.native.finished_search import FinishedSearch
 from checker.native.graph import NativeGraph, native_graph
 from checker.temporal.alphabet import Letters
@@ -138,8 +139,8 @@ def compared(
     system, meter = ReferenceSystem(declaration), Meter(budget or Budget())
     reduction = reduction_of(declaration, system, [], [])[0] if symmetry else None
     library = compiled(declaration, reduction.group.sorts if reduction else (), letters)
-    request = Request(order, workers, keep_going=True)
-    with NativeSearch(library, system, Checks(), meter, request, reduction) as search:
+    options = CheckOptions(search=order, workers=workers, keep_going=True)
+    with NativeSearch(library, system, Checks(), meter, options, reduction) as search:
         found = search.run()
         finished = FinishedSearch(search.running, search.host, letters, Meter(Budget()), workers, symmetry)
         work(finished)

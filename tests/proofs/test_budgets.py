@@ -7,6 +7,8 @@ from typing import Any, NoReturn
 import pytest
 
 from checker.api import prove
+from checker.diagnostics import Diagnostic, StopReason
+from checker.explore.budget import out_of_time
 from checker.explore.reference.where_interrupted import unfinished
 from checker.explore.system import OutOfBudget
 from checker.proofs import prover
@@ -15,7 +17,7 @@ from checker.report.text import render
 from checker.result.result import Result
 from tests.proofs.locks import TestAndSet
 
-SPENT = "the time budget of 5 s ran out"
+SPENT = out_of_time(5)
 
 
 def spent(*_: Any, **__: Any) -> NoReturn:
@@ -85,15 +87,15 @@ def test_what_has_to_be_reached_says_that_time_ran_out() -> None:
 @pytest.mark.parametrize(
     ("reason", "option"),
     [
-        ("the time budget of 5 s ran out in `ticks` (spec.py, line 3)", "--timeout"),
-        ("a question took longer than 3 s (--query-timeout)", "--query-timeout"),
-        ("memory: more than 64 MB", "--memory"),
-        ("the memory budget of 2 GiB ran out", "--memory"),
-        ("the budget of 50 states ran out", "--max-states"),
-        ("the depth budget of 5 ran out", "--max-depth"),
+        (StopReason.TIME_LIMIT, "--timeout"),
+        (StopReason.QUERY_TIME_LIMIT, "--query-timeout"),
+        (StopReason.MEMORY_LIMIT, "--memory"),
+        (StopReason.STATE_LIMIT, "--max-states"),
+        (StopReason.DEPTH_LIMIT, "--max-depth"),
+        (StopReason.DISK_LIMIT, "--disk-limit"),
     ],
 )
-def test_the_option_is_named_whose_limit_ran_out(reason: str, option: str) -> None:
+def test_the_option_is_named_whose_limit_ran_out(reason: StopReason, option: str) -> None:
     """And no other."""
-    assert options_for([reason, None]) == [option]
+    assert options_for([Diagnostic(reason, "any text"), None]) == [option]
     assert options_for(["interrupted", "the formula has more than 9 gates"]) == []

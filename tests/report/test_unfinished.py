@@ -14,6 +14,7 @@ from checker.checking.python_search import search_by_python
 from checker.checking.task import Task
 from checker.explore.budget import Budget, Meter
 from checker.explore.exploration import BoundReached
+from checker.explore.options import CheckOptions
 from checker.lang.declarations import declare
 from checker.report import as_json, junit
 from checker.report.text import render, render_brief
@@ -31,7 +32,7 @@ def cut_off(levels: tuple[int, ...], complete_depth: int) -> Result:
     """A search of which all levels up to a depth are known."""
     declaration = declare(TwoPhaseCommit(rms=4))
     selected = declaration.properties
-    task = Task(declaration, selected, Meter(Budget(max_states=30)))
+    task = Task(declaration, selected, CheckOptions(), Meter(Budget(max_states=30)))
     found = evolve(search_by_python(task).exploration, levels=levels, complete_depth=complete_depth)
     return judge(declaration, selected, found, spec="it", engine="python", mode="check", deadlock=True)
 

@@ -10,6 +10,7 @@ from attrs import evolve as changed
 from attrs import frozen as plain
 from hypothesis import HealthCheck, assume, given, settings
 
+from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.reference.system import ReferenceSystem
 from checker.lang import (
     Between,
@@ -32,7 +33,6 @@ from checker.lang.temporal import Taken
 from checker.result.result import Result
 from checker.temporal.automaton import automaton_of
 from checker.temporal.check import liveness_of
-from checker.temporal.cut_loops import BoundWarning
 from checker.temporal.explicit_graph import listed_graph
 from checker.temporal.graph import Source
 from specs.availability.heartbeat_nodes import HeartbeatNodes
@@ -118,9 +118,13 @@ class ForgetfulRetry(Retry):
         return None if s.sent or s.arrived else evolve(s, sent=True)
 
 
-def warned(result: Result) -> list[BoundWarning]:
+def warned(result: Result) -> list[Diagnostic]:
     """The warnings about bounds."""
-    return [one for one in result.warnings if isinstance(one, BoundWarning)]
+    return [
+        one
+        for one in result.warnings
+        if one.code in (WarningCode.LOOP_BEYOND_BOUND, WarningCode.POSSIBLE_LOOP_BEYOND_BOUND)
+    ]
 
 
 @pytest.mark.slow
@@ -266,7 +270,7 @@ def doubted(result: Result) -> list[str]:
 def test_a_loop_of_several_fair_steps_that_a_bound_cuts_is_named(engine: str, model: Model[Any]) -> None:
     result = run(model, engine)
     assert doubted(result) == ["finishes", "settles"]
-    assert warned(result)[0].loop_found
+    assert warned(result)[0].code is WarningCode.LOOP_BEYOND_BOUND
 
 
 def test_a_loop_that_never_closes_within_the_bounds_is_named() -> None:
@@ -324,7 +328,7 @@ class FormattingTheCounter(GivingUp):
 def test_a_counter_that_is_read_may_matter_at_any_distance(model: Model[Any]) -> None:
     result = run(model)
     assert doubted(result) == ["finishes", "settles"]
-    assert not any(warning.loop_found for warning in warned(result))
+    assert not any(warning.code is WarningCode.LOOP_BEYOND_BOUND for warning in warned(result))
     assert "beyond `tries: 0..3 (0 .. most)` could not be ruled out" in warned(result)[0]
 
 
@@ -347,7 +351,10 @@ def test_a_cluster_too_large_to_unroll_has_a_warning(monkeypatch: pytest.MonkeyP
     assert doubted(crashes_only) == []
     warnings = warned(run(HeartbeatNodes(max_in_flight=1)))
     assert warnings
-    assert all(not warning.loop_found and "crashes" not in warning for warning in warnings)
+    assert all(
+        warning.code is WarningCode.POSSIBLE_LOOP_BEYOND_BOUND and "crashes" not in warning
+        for warning in warnings
+    )
 
 
 @frozen

@@ -18,7 +18,7 @@ from copy import deepcopy
 from functools import lru_cache
 from types import CodeType, FunctionType
 
-from checker.explore.exploration import VacuityWarning
+from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
 from checker.lang import source
@@ -31,8 +31,8 @@ PROBE = "__quorate_asked__"
 
 def untested_properties(
     system: ReferenceSystem, names: Collection[str], states: Sequence[State]
-) -> tuple[str, ...]:
-    """A remark for each of the properties with these names that holds because nothing tests it.
+) -> tuple[Diagnostic, ...]:
+    """Return a warning for each of the properties with these names that holds because nothing tests it.
 
     `states` are all that the model reaches, one for each orbit at least, and no bound kept others away: of a
     part of them nothing follows.
@@ -43,12 +43,8 @@ def untested_properties(
             conclusion = _never_asked(system, prop, states)
             if conclusion is not None:
                 where = "state" if prop.kind == "always" else "step"
-                found.append(
-                    VacuityWarning.about(
-                        prop.name,
-                        f"`{conclusion}` is asked of no reachable {where}, so nothing tests `{prop.name}`.",
-                    )
-                )
+                text = f"`{conclusion}` is asked of no reachable {where}, so nothing tests `{prop.name}`."
+                found.append(Diagnostic(WarningCode.VACUOUS_PROPERTY, text, name=prop.name))
     return tuple(found)
 
 

@@ -24,6 +24,8 @@ from typing import Any, ParamSpec, TypeVar, cast
 
 import attrs
 
+from checker.diagnostics import Diagnostic, NoteCode, StopReason
+from checker.explore.budget import INTERRUPTED, out_of_time
 from checker.explore.reference.endless import LoopDetector, is_being_traced
 from checker.explore.reference.interrupt import Interrupter
 from checker.explore.reference.where_interrupted import Stuck, never_returns, stuck_at, unfinished
@@ -56,27 +58,27 @@ alive: list[Callable[[float | None], None]] = []
 class Overdue(OutOfBudget):
     """Raised in the middle of a function; its traceback says where that was."""
 
-    def __init__(self, watchdog: Watchdog, why: str | None) -> None:
+    def __init__(self, watchdog: Watchdog, why: Diagnostic | None) -> None:
         super().__init__("")
         self.watchdog = watchdog
         self.why = why
         """What ran out; None if a function never returns."""
 
     @property
-    def reason(self) -> str:
-        """What ran out, and where the spec was."""
+    def reason(self) -> Diagnostic:
+        """The limit that was reached, and where the spec was. The traceback is known only once this is caught."""
         place = stuck_at(self)
         if place is None:
-            return self.why or "a function of the spec never returns"
+            return self.why or Diagnostic(StopReason.ENDLESS_LOOP, "a function of the spec never returns")
         self.watchdog.stuck = self.watchdog.stuck or place
-        return f"{place.name} never returns ({place.where})" if self.why is None else f"{self.why} {place}"
-
-    @reason.setter
-    def reason(self, _: str) -> None:
-        """The text is made when it is read, of what is known then."""
+        if self.why is None:
+            return Diagnostic(
+                StopReason.ENDLESS_LOOP, f"{place.name} never returns ({place.where})", place.at
+            )
+        return Diagnostic(self.why.code, f"{self.why} {place}", place.at)
 
     def __str__(self) -> str:
-        return self.reason
+        return str(self.reason)
 
 
 def in_time(function: Callable[P, R]) -> Callable[P, R]:
@@ -179,7 +181,8 @@ class Watchdog:
         if self.stuck is None or not self.stuck.note or not isinstance(notes, tuple):
             return found
         result: Any = found
-        return cast("R", attrs.evolve(result, notes=(*notes, self.stuck.note)))
+        note = Diagnostic(NoteCode.CALL_INTERRUPTED, self.stuck.note, self.stuck.at)
+        return cast("R", attrs.evolve(result, notes=(*notes, note)))
 
     def stand_down(self) -> None:
         """Stop watching, because the work now enforces its own budget."""
@@ -262,18 +265,18 @@ class Watchdog:
             self._detector.stop()
         self._call, self._call_since, self._detector = call, time.monotonic(), None
 
-    def _overdue(self, why: str | None) -> Overdue:
+    def _overdue(self, why: Diagnostic | None) -> Overdue:
         self._track(None)
         self._over_since, self._patience_s = time.monotonic(), AGAIN_S
         return Overdue(self, why)
 
-    def _over(self) -> str | None:
+    def _over(self) -> Diagnostic | None:
         """What ran out: the time, or the patience of a user who asked to stop."""
         now = time.monotonic()
         if self._until is not None and now >= self._until:
-            return f"the time budget of {self._timeout_s:g} s ran out"
+            return out_of_time(self._timeout_s or 0)
         if self._told or (now - self._asked >= CALL_S and self._poll()):
-            return "interrupted"
+            return INTERRUPTED
         return None
 
 

@@ -13,20 +13,21 @@ from types import TracebackType
 
 from attrs import define, evolve, field
 
+from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.exploration import Exploration
 from checker.explore.storage import DiskOptions
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import InternalError
 from checker.native.audit import Audit
-from checker.native.engine import PATIENCE_MS, NativeSearch, processors, share_of_level
+from checker.native.engine import PATIENCE_MS, NativeSearch, share_of_level
 from checker.native.library import Options, Reason, Running, Status
 from checker.native.parts import checkpoint, part_files
 from checker.native.parts.checkpoint import Checkpoint
 from checker.native.parts.divided import Tally
 from checker.native.parts.folder import claimed
 from checker.native.parts.limits import Limits
-from checker.native.parts.part_files import PartFiles, not_written, size_text
-from checker.native.parts.remark import remark
+from checker.native.parts.part_files import PartFiles, not_written, out_of_disk, size_text
+from checker.native.parts.progress import format_detail
 from checker.native.parts.stored_trace import StoredStates
 from checker.native.parts.turns import Turns
 from checker.native.parts.whole import Unreachable, Whole, WholeSearch
@@ -45,40 +46,48 @@ ROOM_BYTES = 64 << 20
 class DiskSearch(NativeSearch):
     """One search whose states lie in a folder: see `NativeSearch`."""
 
-    shelter: DiskOptions = field(kw_only=True)
     spec: str = field(kw_only=True)
     _turns: Turns = field(init=False)
     _ended: Reason = field(init=False, default=Reason.NONE)
     _audit: Audit = field(init=False)
     _began: float = field(init=False, default=0.0)
-    _stopped_for: str | None = field(init=False, default=None)
+    _stopped_for: Diagnostic | None = field(init=False, default=None)
     _held: ExitStack = field(init=False, factory=ExitStack)
+
+    @property
+    def disk(self) -> DiskOptions:
+        """The disk options, which this kind of search always has."""
+        assert self.options.disk is not None
+        return self.options.disk
 
     # -- the folder --
 
-    def _begun(self, options: Options) -> Running:
+    def _begun(self, c_options: Options) -> Running:
         with ExitStack() as held:
-            saved = held.enter_context(claimed(self.shelter, self.model, self.spec, options))
-            running = self._divided(saved, options)
+            saved = held.enter_context(claimed(self.disk, self.model, self.spec, c_options))
+            running = self._divided(saved, c_options)
             self._held = held.pop_all()
         return running
 
-    def _divided(self, saved: Checkpoint, options: Options) -> Running:
-        options.memory_bytes = max(1_000_000, int(options.memory_bytes * 0.9))
-        options.max_states, options.level_states = 0, options.max_states  # only whole levels can be counted
-        running = WholeSearch(self.model.library, options, len(saved.parts))
+    def _divided(self, saved: Checkpoint, c_options: Options) -> Running:
+        c_options.memory_bytes = max(1_000_000, int(c_options.memory_bytes * 0.9))
+        c_options.max_states, c_options.level_states = (
+            0,
+            c_options.max_states,
+        )  # only whole levels can be counted
+        running = WholeSearch(self.model.library, c_options, len(saved.parts))
         state_bytes = 8 * self.model.library.facts.words
-        at_once = max(4096, min(MOST_AT_ONCE, options.memory_bytes // (64 * state_bytes)))
-        files = PartFiles(self.shelter.folder, state_bytes, running.record_bytes, at_once)
+        at_once = max(4096, min(MOST_AT_ONCE, c_options.memory_bytes // (64 * state_bytes)))
+        files = PartFiles(self.disk.folder, state_bytes, running.record_bytes, at_once)
         files.open(saved.parts)
         budget = self.meter.budget
         self._turns = Turns(
             running=running,
             files=files,
             saved=saved,
-            limits=Limits(budget.max_states, budget.max_depth, self.request.keep_going),
-            memory_bytes=options.memory_bytes,
-            workers=self._workers,
+            limits=Limits(budget.max_states, budget.max_depth, self.options.keep_going),
+            memory_bytes=c_options.memory_bytes,
+            workers=self.options.threads,
             run=self._until_aside,
             counted=Tally(self.model.library, saved.counted or None),
             settled=Tally(self.model.library, saved.settled or None),
@@ -88,30 +97,27 @@ class DiskSearch(NativeSearch):
         running.offer_again(saved.offered)
         self.host.escaped.update(saved.left_to_python)
         self.host.known = lambda kind, number: self._turns.counted.met(kind, number)
-        self.meter.remark = self._remark
+        self.meter.detail = self._detail
         self.meter.generated_before = int(self._turns.counted.totals.generated)
         return running
 
-    @property
-    def _workers(self) -> int:
-        return int(self.request.workers or processors())
-
     def _must_have_room(self, needed: int) -> int:
         """By how many bytes the folder may grow after so many; OutOfBudget if it may not grow by these."""
-        files, limit = self._turns.files, self.shelter.limit_bytes
+        files, limit = self._turns.files, self.disk.limit_bytes
         left = files.free - needed - ROOM_BYTES
         if left < 0:
-            raise OutOfBudget(
+            text = (
                 f"the disk of {files.folder} has {size_text(files.free)} left, and the search needs "
                 f"{size_text(needed + ROOM_BYTES)} more"
             )
+            raise OutOfBudget(Diagnostic(StopReason.DISK_ERROR, text))
         if limit is not None and (left := min(left, limit - files.bytes - needed)) < 0:
-            raise OutOfBudget(f"the disk budget of {size_text(limit)} ran out")
+            raise OutOfBudget(out_of_disk(limit))
         return left
 
     def leave(self, found: Exploration) -> Exploration:
         """Remove the files of a search that has a result; of another one they stay, to be resumed."""
-        turns, folder = self._turns, self.shelter.folder
+        turns, folder = self._turns, self.disk.folder
         if found.stopped is None and not turns.saved.kept:
             turns.writer.abandon()
             part_files.remove(folder, made=turns.saved.made_folder)
@@ -130,7 +136,7 @@ class DiskSearch(NativeSearch):
     @property
     def saved(self) -> bool:
         """Whether there is something to resume."""
-        return checkpoint.exists(self.shelter.folder)
+        return checkpoint.exists(self.disk.folder)
 
     def has_all_states(self) -> bool:
         """Whether all states are in memory, or can be brought there, so that a graph can be made of them."""
@@ -141,13 +147,13 @@ class DiskSearch(NativeSearch):
     def _reason(self) -> Reason:
         return self._ended
 
-    def _watch(self, audit: Audit) -> str | None:
+    def _watch(self, audit: Audit) -> Diagnostic | None:
         """Search as far as possible; why the search was stopped from here, if it was."""
         self._audit = audit
         self._began = time.monotonic()
         turns = self._turns
         try:
-            self._ended = turns.go_on() if self.shelter.resume else turns.begin()
+            self._ended = turns.go_on() if self.disk.resume else turns.begin()
         except (OutOfBudget, OSError) as error:
             self._ended = Reason.STOPPED
             self._stopped_for = error.reason if isinstance(error, OutOfBudget) else not_written(error)
@@ -203,7 +209,7 @@ class DiskSearch(NativeSearch):
             raise OSError(error, os.strerror(error))
         return reason
 
-    def _look(self) -> str | None:
+    def _look(self) -> Diagnostic | None:
         """Ask the meter, if it is time, about all states and not only those in memory."""
         if not self.meter.due():
             return None
@@ -219,11 +225,13 @@ class DiskSearch(NativeSearch):
             self._turns.running.call("stop")
         return reason
 
-    def _remark(self) -> str:
+    def _detail(self) -> str:
         """What is on the disk, and how the levels grow, as far as they are there."""
         turns = self._turns
         levels, complete = turns.saved.levels(settled=True)
-        return remark(levels[:complete], turns.files.bytes, turns.writer.written_at if self.saved else None)
+        return format_detail(
+            levels[:complete], turns.files.bytes, turns.writer.written_at if self.saved else None
+        )
 
     def _tell_all(self) -> None:
         """Let the search tell of all that was counted, though only a part of the states is in memory."""
@@ -235,15 +243,17 @@ class DiskSearch(NativeSearch):
             if not self.saved:
                 running.whole = Whole(tally, (), 0, Unreachable(self._stopped_for or "nothing was saved"))
                 return
-            saved = checkpoint.read(self.shelter.folder)
+            saved = checkpoint.read(self.disk.folder)
             if self._stopped_for is not None:
-                self._stopped_for += " (the last checkpoint counts)"
+                self._stopped_for = self._stopped_for.with_suffix(" (the last checkpoint counts)")
             tally = Tally(self.model.library, saved.counted)
         running.tally()  # what was counted since the last level
         running.give(tally)
         levels, complete = saved.levels(settled=turns.decided)
         symmetry = self.symmetry is not None
-        states = StoredStates(running, turns.files, saved, symmetry, self._workers, self.meter.poll)
+        states = StoredStates(
+            running, turns.files, saved, symmetry, self.options.threads, self.seed, self.meter.poll
+        )
         running.whole = Whole(tally, levels, complete, states)
 
     def __exit__(

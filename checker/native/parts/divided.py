@@ -60,7 +60,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "take": (c_int, (c_void_p, c_uint64, c_void_p, c_uint64)),
     "taken": (c_uint64, (c_void_p,)),
     "expand": (c_int, (c_void_p, c_uint64, c_uint64)),
-    "before": (c_int, (c_uint64, c_void_p, c_void_p, c_uint64, c_void_p)),
+    "before": (c_int, (c_uint64, c_void_p, c_void_p, c_uint64, c_uint64, c_void_p)),
     "offered": (c_int, (c_void_p, c_uint64, c_void_p)),
     "tally_size": (c_uint64, ()),
     "tally_add": (None, (c_void_p, c_void_p)),

@@ -19,16 +19,16 @@ ASKED = ("always", "step", "sometimes", "deadlock", "keep_going", "compact_bits"
 
 
 @contextmanager
-def claimed(shelter: DiskOptions, model: NativeModel, spec: str, options: Options) -> Iterator[Checkpoint]:
+def claimed(disk: DiskOptions, model: NativeModel, spec: str, options: Options) -> Iterator[Checkpoint]:
     """The search in a folder, which no other process can have meanwhile; if nothing was saved, nothing stays there.
 
     CallError where the folder has another search, a damaged one or none, or has one already.
     """
-    folder, saved = shelter.folder, _checkpoint_of(shelter, model, spec, options)
+    folder, saved = disk.folder, _checkpoint_of(disk, model, spec, options)
     with part_files.alone(folder):
-        if shelter.resume:
+        if disk.resume:
             saved = checkpoint.read(folder)  # again, now that nobody else writes there
-            saved.kept |= shelter.keep
+            saved.kept |= disk.keep
         else:
             part_files.must_be_free(folder)
             part_files.clear(folder)
@@ -39,43 +39,43 @@ def claimed(shelter: DiskOptions, model: NativeModel, spec: str, options: Option
                 part_files.remove(folder, made=saved.made_folder)
 
 
-def discard_outdated(shelter: DiskOptions, spec: str) -> DiskOptions | None:
+def discard_outdated(disk: DiskOptions, spec: str) -> DiskOptions | None:
     """Remove an outdated search of this spec, and return the options that start it again; None for any other search."""
-    if checkpoint.read(shelter.folder).version != checkpoint.OUTDATED:
+    if checkpoint.read(disk.folder).version != checkpoint.OUTDATED:
         return None
-    with part_files.alone(shelter.folder):
-        saved = checkpoint.read(shelter.folder)  # again, now that nobody else writes there
+    with part_files.alone(disk.folder):
+        saved = checkpoint.read(disk.folder)  # again, now that nobody else writes there
         if saved.version != checkpoint.OUTDATED or saved.spec != spec:
             return None
-        (shelter.folder / checkpoint.NAME).unlink()  # first, so that a crash leaves no damaged search
-        part_files.remove(shelter.folder, made=saved.made_folder)
-    return evolve(shelter, resume=False, keep=shelter.keep or saved.kept, arguments=saved.arguments)
+        (disk.folder / checkpoint.NAME).unlink()  # first, so that a crash leaves no damaged search
+        part_files.remove(disk.folder, made=saved.made_folder)
+    return evolve(disk, resume=False, keep=disk.keep or saved.kept, arguments=saved.arguments)
 
 
-def _checkpoint_of(shelter: DiskOptions, model: NativeModel, spec: str, options: Options) -> Checkpoint:
+def _checkpoint_of(disk: DiskOptions, model: NativeModel, spec: str, options: Options) -> Checkpoint:
     """The search that is to go on, or a new one."""
     asked = {name: int(getattr(options, name)) for name in ASKED}
-    if shelter.resume:
-        return _known(shelter, model, spec, asked)
-    part_files.must_be_free(shelter.folder)
-    made = part_files.prepare(shelter.folder)
+    if disk.resume:
+        return _known(disk, model, spec, asked)
+    part_files.must_be_free(disk.folder)
+    made = part_files.prepare(disk.folder)
     return Checkpoint(
         identity=model.source.identity,
         spec=spec,
         asked=asked,
-        arguments=shelter.arguments,
+        arguments=disk.arguments,
         made_folder=made,
-        kept=shelter.keep,
-        parts=[Part() for _ in range(shelter.parts)],
-        parcels=no_parcels(shelter.parts),
-        next_parcels=no_parcels(shelter.parts),
-        taken=[True] * shelter.parts,
+        kept=disk.keep,
+        parts=[Part() for _ in range(disk.parts)],
+        parcels=no_parcels(disk.parts),
+        next_parcels=no_parcels(disk.parts),
+        taken=[True] * disk.parts,
         decided=True,
     )
 
 
-def _known(shelter: DiskOptions, model: NativeModel, spec: str, asked: dict[str, int]) -> Checkpoint:
-    folder = shelter.folder
+def _known(disk: DiskOptions, model: NativeModel, spec: str, asked: dict[str, int]) -> Checkpoint:
+    folder = disk.folder
     saved = checkpoint.read(folder)
     if saved.spec != spec:
         raise CallError(

@@ -20,6 +20,7 @@ from typing import Any
 
 from attrs import define, field
 
+from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.budget import GIB
 from checker.lang.errors import CallError
 from checker.native.parts.checkpoint import NAME, Parcel, Part, damaged, exists, read, sync_folder
@@ -188,10 +189,15 @@ def _filled(handle: int, address: int, size: int) -> bool:
     return True
 
 
-def not_written(error: OSError) -> str:
+def not_written(error: OSError) -> Diagnostic:
     """Why a search was stopped that could not write."""
     where = f" {error.filename}" if error.filename else ""
-    return f"the states could not be written{where}: {error.strerror}"
+    return Diagnostic(StopReason.DISK_ERROR, f"the states could not be written{where}: {error.strerror}")
+
+
+def out_of_disk(limit_bytes: int) -> Diagnostic:
+    """Return the stop reason for `--disk-limit`."""
+    return Diagnostic(StopReason.DISK_LIMIT, f"the disk budget of {size_text(limit_bytes)} ran out")
 
 
 def size_text(size: int) -> str:

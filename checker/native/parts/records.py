@@ -1,6 +1,6 @@
-"""Records of states on their way from one keeper to another, with as few copies as can be.
+"""Records of states on their way from one worker to another, with as few copies as can be.
 
-Fresh memory costs more than a copy, because the system has to clear each page.  So a keeper uses the same rooms at each level.
+Fresh memory costs more than a copy, because the system has to clear each page.  So a worker uses the same rooms at each level.
 """
 
 from __future__ import annotations
@@ -39,13 +39,13 @@ class RecordRoom:
             try:
                 self._memory = memoryview(mmap.mmap(-1, 2 * size, mmap.MAP_PRIVATE))
             except OSError as error:
-                raise MemoryError(f"there is no memory for a parcel of {size:,} bytes") from error
+                raise MemoryError(f"there is no memory for a batch of {size:,} bytes") from error
         return self._memory[:size]
 
-    def gather(self, parcels: Sequence[Records]) -> int:
-        """Copy parcels here, one after the other; how many bytes they have."""
-        room, end = self.of_size(sum(len(parcel.content) for parcel in parcels)), 0
-        for parcel in parcels:
-            start, end = end, end + len(parcel.content)
-            room[start:end] = parcel.content
+    def gather(self, batches: Sequence[Records]) -> int:
+        """Copy batches here, one after the other; how many bytes they have."""
+        room, end = self.of_size(sum(len(batch.content) for batch in batches)), 0
+        for batch in batches:
+            start, end = end, end + len(batch.content)
+            room[start:end] = batch.content
         return end

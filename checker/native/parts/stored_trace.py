@@ -1,6 +1,6 @@
 """Traces through states that lie on disk: from a state back to an initial one, level by level.
 
-The same as `runtime/trace.c` does in memory, with the same choice: the smallest predecessor.
+The same as `runtime/trace.c` does in memory, with the same choice: the first predecessor in the order of the seed.
 """
 
 from __future__ import annotations
@@ -18,20 +18,27 @@ from checker.native.parts.divided import Divided
 from checker.native.parts.part_files import PartFiles
 
 
+def first_by_seed(states: Iterable[Words], seed: int) -> Words | None:
+    """Return the first state in the order of `words_compare_seeded` in `runtime/words.h`; None if there is none."""
+    mask = seed * 0x9E3779B97F4A7C15 % 2**64
+    return min(states, key=lambda words: [word ^ mask for word in words], default=None)
+
+
 def trace_back(
     target: Words,
     depth: int,
     offered: Sequence[tuple[int, Words, Words]],
     before: Callable[[Words, int], Iterable[Words]],
+    seed: int,
 ) -> list[Words]:
-    """The stored states that lead to one of some depth; of several predecessors it takes the smallest.
+    """The stored states that lead to one of some depth; of several predecessors the seed chooses one.
 
     `before` gives predecessors of a state among those of a depth, and `offered` are the steps that CPython has found.
     """
     trace = [target]
     for level in range(depth - 1, 0, -1):
         by_python = [one for at, one, after in offered if at == level and after == target]
-        found = min((*by_python, *before(target, level)), default=None)
+        found = first_by_seed((*by_python, *before(target, level)), seed)
         if found is None:
             raise InternalError(f"no state of depth {level} leads to one of the next level")
         trace.append(target := found)
@@ -47,28 +54,31 @@ class StoredStates:
     saved: Checkpoint
     symmetry: bool
     workers: int
+    seed: int
     poll: Callable[[], None]
 
     def trace(self, words: Words, depth: int) -> list[Words]:
         """The stored states that lead from an initial one to a state of some depth."""
         target = self.running.library.canonical(words)[0] if self.symmetry else words
-        return trace_back(target, depth, self.running.offered(), self._before)  # a checkpoint may be older
+        return trace_back(
+            target, depth, self.running.offered(), self._before, self.seed
+        )  # a checkpoint may be older
 
     def _before(self, target: Words, depth: int) -> Iterator[Words]:
-        """States of a level from which a step leads to the target: the smallest of each piece of the level."""
+        """States of a level from which a step leads to the target: the first of each piece of the level."""
         library = self.running.library
         given = library.packed(target)
 
-        def smallest(piece: tuple[int, range]) -> Words | None:
+        def first_in(piece: tuple[int, range]) -> Words | None:
             part, places = piece
             states, best = library.room(len(places)), library.room()
             self.files.read(part, places, addressof(states))
-            if not library.call("before", int(self.symmetry), given, states, len(places), best):
+            if not library.call("before", int(self.symmetry), given, states, len(places), self.seed, best):
                 return None
             return library.split(best, 1)[0]
 
         with ThreadPoolExecutor(self.workers) as threads:
-            for found in threads.map(smallest, self._pieces(depth)):
+            for found in threads.map(first_in, self._pieces(depth)):
                 self.poll()
                 if found is not None:
                     yield found

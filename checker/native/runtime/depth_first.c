@@ -46,6 +46,20 @@ static void deep_found(Worker *w, const State *t, Entry *e, int bound)
     else if (successor_admitted(w, t, e->words)) deep_insert(w, e);
 }
 
+/* With a seed, shuffles the states that were pushed since the stack had `from` words. */
+static void stack_shuffle(Search *s, size_t from)
+{
+    if (!s->options.seed) return;
+    uint64_t *pushed = s->stack + from;
+    for (size_t count = (s->stack_count - from) / 2; count > 1; count--) {
+        uint64_t *last = pushed + 2 * (count - 1);
+        uint64_t *other = pushed + 2 * (mix(mix(s->options.seed) ^ last[0]) % count);
+        uint64_t index = last[0];             /* they all have the same depth */
+        last[0] = other[0];
+        other[0] = index;
+    }
+}
+
 static void deep_share(Worker *w)
 {
     Search *s = w->search;
@@ -57,8 +71,10 @@ static void deep_share(Worker *w)
         w->depth = s->stack[--s->stack_count];
         w->index = s->stack[--s->stack_count];
         w->escaped = 0;
+        size_t before = s->stack_count;
         if (s->options.max_depth && w->depth >= s->options.max_depth) s->cut = true;
         else state_expand(w, arena_at(s, w->index));
+        stack_shuffle(s, before);
         if (w->escaped) STORE(s->halt, 1);
         if (steps % 64) continue;
         worker_show(w);

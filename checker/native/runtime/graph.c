@@ -15,28 +15,28 @@
 
 static void *graph_work(void *argument)
 {
-    GraphCrew *c = argument;
+    GraphThread *c = argument;
     c->graph->share(c);
     return NULL;
 }
 
 /* Runs a share of something in every thread. */
-static void graph_run(Graph *g, void (*share)(GraphCrew *c))
+static void graph_run(Graph *g, void (*share)(GraphThread *c))
 {
-    pthread_t *threads = graph_new_array(g, g->crews, sizeof *threads);
+    pthread_t *threads = graph_new_array(g, g->thread_count, sizeof *threads);
     uint64_t running = 0;
     if (!threads) return;
     g->share = share;
     STORE(g->cursor, 0);
-    while (running + 2 < g->crews
-           && pthread_create(&threads[running], NULL, graph_work, &g->crew[running + 1]) == 0)
+    while (running + 2 < g->thread_count
+           && pthread_create(&threads[running], NULL, graph_work, &g->thread[running + 1]) == 0)
         running++;
-    share(&g->crew[0]);
+    share(&g->thread[0]);
     while (running) pthread_join(threads[--running], NULL);
-    graph_drop_array(g, threads, g->crews, sizeof *threads);
+    graph_drop_array(g, threads, g->thread_count, sizeof *threads);
 }
 
-static bool crew_make(Graph *g, GraphCrew *c)
+static bool graph_thread_make(Graph *g, GraphThread *c)
 {
     c->graph = g;
     c->steps.width = MARK_WORDS;
@@ -51,15 +51,15 @@ static bool crew_make(Graph *g, GraphCrew *c)
     return true;
 }
 
-static bool crews_make(Graph *g)
+static bool graph_threads_make(Graph *g)
 {
-    g->crew = graph_new_array(g, g->crews, sizeof *g->crew);
-    for (uint64_t i = 0; g->crew && i < g->crews; i++)
-        if (!crew_make(g, &g->crew[i])) break;
+    g->thread = graph_new_array(g, g->thread_count, sizeof *g->thread);
+    for (uint64_t i = 0; g->thread && i < g->thread_count; i++)
+        if (!graph_thread_make(g, &g->thread[i])) break;
     return !graph_ended(g);
 }
 
-static void crew_free(GraphCrew *c)
+static void graph_thread_free(GraphThread *c)
 {
     Graph *g = c->graph;
     if (!g) return;
@@ -80,9 +80,9 @@ static void crew_free(GraphCrew *c)
 static void graph_tidy(Graph *g)
 {
     for (uint64_t i = 0; g->block && i < g->blocks; i++) block_close(g, &g->block[i]);
-    for (uint64_t i = 0; g->crew && i < g->crews; i++) crew_free(&g->crew[i]);
+    for (uint64_t i = 0; g->thread && i < g->thread_count; i++) graph_thread_free(&g->thread[i]);
     graph_drop_array(g, g->block, g->blocks, sizeof *g->block);
-    graph_drop_array(g, g->crew, g->crews, sizeof *g->crew);
+    graph_drop_array(g, g->thread, g->thread_count, sizeof *g->thread);
     graph_drop_pages(g, g->number, 8 * g->table.line_count * sizeof *g->number);
     graph_table_close(g, &g->table);
     free(g->escapes);
@@ -92,7 +92,7 @@ static void graph_tidy(Graph *g)
                   + g->patch_capacity * sizeof *g->patches
                   + g->offer_capacity * sizeof *g->offers);
     g->block = NULL;
-    g->crew = NULL;
+    g->thread = NULL;
     g->number = NULL;
     g->escapes = NULL;
     g->patches = NULL;
@@ -113,7 +113,7 @@ EXPORT Graph *quorate_graph_new(Search *s, uint64_t workers)
     g->symmetry = s->options.symmetry;
     g->states = s->positions;
     g->blocks = (g->states + GRAPH_BLOCK - 1) / GRAPH_BLOCK;
-    g->crews = (workers ? workers : 1) + 1;
+    g->thread_count = (workers ? workers : 1) + 1;
     g->budget = UINT64_MAX;
     table_unmap(&s->table);
     if (LOAD(s->arena.claimed) >= GRAPH_NOWHERE) graph_end(g, GRAPH_TOO_LARGE);
@@ -138,7 +138,7 @@ static bool graph_make(Graph *g)
     g->offsets = graph_new_array(g, g->states + 1, sizeof *g->offsets);
     g->state_label = graph_new_array(g, g->states, sizeof *g->state_label);
     g->block = graph_new_array(g, g->blocks, sizeof *g->block);
-    return !graph_ended(g) && crews_make(g);
+    return !graph_ended(g) && graph_threads_make(g);
 }
 
 /* Numbers and expands the states, in no more than so many bytes; returns why it has ended early,

@@ -89,11 +89,11 @@ typedef struct GraphTable {
     uint64_t *slots, line_count;
 } GraphTable;
 
-/* What a block of states has given: edges one state after the other, with labels of one crew. */
+/* What a block of states has given: edges one state after the other, with labels of one thread. */
 typedef struct GraphBlock {
     GraphEdge *edges;
     uint64_t count, room;                         /* edges, and how many there is memory for */
-    uint32_t crew;
+    uint32_t thread;
 } GraphBlock;
 
 /* The steps of a state where generated code could not run some action, or its atoms. */
@@ -108,7 +108,7 @@ typedef struct GraphOffer { uint32_t state; GraphEdge edge; } GraphOffer;
 typedef struct Graph Graph;
 
 /* What one thread holds; the last one is the host's. */
-typedef struct GraphCrew {
+typedef struct GraphThread {
     Graph *graph;
     Worker *worker;
     GraphLabels steps, states;
@@ -119,11 +119,11 @@ typedef struct GraphCrew {
     size_t escape_count, escape_capacity;
     uint32_t *to_step, *to_state;                 /* own labels to those of the graph */
     uint64_t marks[MARK_WORDS];
-} GraphCrew;
+} GraphThread;
 
 struct Graph {
     Search *search;
-    uint64_t states, blocks, crews, budget;
+    uint64_t states, blocks, thread_count, budget;
     bool symmetry;
     uint32_t *place;                              /* of each state: its index in the arena */
     GraphTable table;
@@ -131,7 +131,7 @@ struct Graph {
     uint64_t *offsets;                            /* at first the number of edges, one place on */
     uint32_t *state_label;
     GraphBlock *block;
-    GraphCrew *crew;
+    GraphThread *thread;
     GraphEscape *escapes;
     size_t escape_count, escape_capacity;
     GraphPatch *patches;
@@ -143,7 +143,7 @@ struct Graph {
     uint32_t *targets, *step_label;
     uint64_t *state_bits, *step_bits;
     uint64_t edges, beyond;                       /* `beyond`: those that leave the bounds */
-    void (*share)(GraphCrew *c);                  /* what the threads do now */
+    void (*share)(GraphThread *c);                  /* what the threads do now */
     GraphView view;
 
     uint64_t cursor __attribute__((aligned(128)));    /* shared: the next block */

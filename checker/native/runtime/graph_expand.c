@@ -59,7 +59,7 @@ static inline uint32_t step_target(const Graph *g, const GraphStep *step, const 
     return step->slot == NO_SLOT ? GRAPH_NOWHERE : g->number[step->slot];
 }
 
-static bool graph_escape_note(GraphCrew *c, uint64_t state, int64_t action)
+static bool graph_escape_note(GraphThread *c, uint64_t state, int64_t action)
 {
     if (!graph_reserve(c->graph, &c->escapes, &c->escape_capacity, c->escape_count + 1,
                        sizeof(GraphEscape))) return false;
@@ -68,7 +68,7 @@ static bool graph_escape_note(GraphCrew *c, uint64_t state, int64_t action)
 }
 
 /* Makes edges of the steps in hand, and labels of the letters. */
-static void batch_settle(GraphCrew *c)
+static void batch_settle(GraphThread *c)
 {
     Graph *g = c->graph;
     GraphBatch *b = &c->batch;
@@ -98,10 +98,10 @@ static void batch_settle(GraphCrew *c)
 /* --- who does what --------------------------------------------------------------------- */
 
 /* Keeps the edges of the block in hand. */
-static void block_keep(GraphCrew *c, uint64_t number)
+static void block_keep(GraphThread *c, uint64_t number)
 {
     GraphBlock *block = &c->graph->block[number];
-    block->crew = (uint32_t)(c - c->graph->crew);
+    block->thread = (uint32_t)(c - c->graph->thread);
     block->count = c->edge_count;
     if (block_open(c->graph, block, c->edge_count) && c->edge_count)
         memcpy(block->edges, c->edges, c->edge_count * sizeof(GraphEdge));
@@ -109,7 +109,7 @@ static void block_keep(GraphCrew *c, uint64_t number)
 }
 
 /* One thread's share of the expansion. */
-static void expansion_share(GraphCrew *c)
+static void expansion_share(GraphThread *c)
 {
     Graph *g = c->graph;
     uint64_t block, from, to;
@@ -129,7 +129,7 @@ static void expansion_share(GraphCrew *c)
 
 static void graph_begun(Worker *w, const State *t, Entry *e, int bound)
 {
-    Graph *g = ((GraphCrew *)w->context)->graph;
+    Graph *g = ((GraphThread *)w->context)->graph;
     uint64_t stored[STATE_WORDS];
     if (!successor_inside(t, bound)) return;
     words_stored(g->symmetry, e->words, stored);
@@ -149,7 +149,7 @@ static int numbers_compare(const void *a, const void *b)
 /* The numbers of the initial states that are stored, each once. False if one escapes. */
 static bool initial_list(Graph *g)
 {
-    Worker *w = g->crew[g->crews - 1].worker;
+    Worker *w = g->thread[g->thread_count - 1].worker;
     size_t kept = 0;
     w->visit = graph_begun;
     bool found = initial_find(w);

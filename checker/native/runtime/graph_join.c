@@ -5,7 +5,7 @@
 static void block_relabel(Graph *g, uint64_t number, uint64_t from, uint64_t to)
 {
     const GraphBlock *block = &g->block[number];
-    const GraphCrew *owner = &g->crew[block->crew];
+    const GraphThread *owner = &g->thread[block->thread];
     GraphEdge *edges = block->edges;
     for (uint64_t i = 0; i < block->count; i++) edges[i].label = owner->to_step[edges[i].label];
     for (; from < to; from++) {
@@ -15,7 +15,7 @@ static void block_relabel(Graph *g, uint64_t number, uint64_t from, uint64_t to)
     }
 }
 
-static void relabel_share(GraphCrew *c)
+static void relabel_share(GraphThread *c)
 {
     uint64_t block, from, to;
     while (graph_block_claim(c->graph, &block, &from, &to))
@@ -25,7 +25,7 @@ static void relabel_share(GraphCrew *c)
 /* The letters of states that the host has looked at become labels like others. */
 static bool patches_label(Graph *g)
 {
-    GraphCrew *host = graph_host(g);
+    GraphThread *host = graph_host(g);
     for (size_t i = 0; i < g->patch_count; i++) {
         GraphPatch *patch = &g->patches[i];
         patch->label = label_of(g, &host->states, patch->letter);
@@ -35,7 +35,7 @@ static bool patches_label(Graph *g)
 
 static void patches_settle(Graph *g)
 {
-    const GraphCrew *host = graph_host(g);
+    const GraphThread *host = graph_host(g);
     for (size_t i = 0; i < g->patch_count; i++)
         g->state_label[g->patches[i].state] = host->to_state[g->patches[i].label];
     for (size_t i = 0; i < g->offer_count; i++)
@@ -45,7 +45,7 @@ static void patches_settle(Graph *g)
 /* Puts offered edges, from one place in their list to another, into the block of their states. */
 static void block_extend(Graph *g, uint64_t number, size_t offer, size_t end)
 {
-    GraphBlock *block = &g->block[number], wider = { .crew = block->crew };
+    GraphBlock *block = &g->block[number], wider = { .thread = block->thread };
     uint64_t from = number * GRAPH_BLOCK, to = from + GRAPH_BLOCK;
     const GraphEdge *old = block->edges;
     if (!block_open(g, &wider, block->count + (end - offer))) return;
@@ -87,7 +87,7 @@ static bool label_is_beyond(const Graph *g, uint32_t label)
     return row[GRAPH_BEYOND / 64] >> GRAPH_BEYOND % 64 & 1;
 }
 
-static void copy_share(GraphCrew *c)
+static void copy_share(GraphThread *c)
 {
     Graph *g = c->graph;
     uint64_t number, from, to, beyond = 0;

@@ -79,7 +79,7 @@ static void labels_free(Graph *g, GraphLabels *labels)
 
 /* --- all labels together --------------------------------------------------------------- */
 
-/* A label of one crew on its way to its final number. */
+/* A label of one thread on its way to its final number. */
 typedef struct LabelEntry { const uint64_t *row; uint32_t *goal; int width; } LabelEntry;
 
 static int entries_compare(const void *a, const void *b)
@@ -103,16 +103,16 @@ static uint64_t entries_number(const LabelEntry *entries, size_t count, uint64_t
     return found;
 }
 
-/* Makes the final rows of the labels of all crews; `step` says which. False without memory. */
+/* Makes the final rows of the labels of all threads; `step` says which. False without memory. */
 static bool labels_join(Graph *g, bool step, uint64_t **bits, uint64_t *count)
 {
     size_t total = 0, at = 0;
     int width = step ? MARK_WORDS : GRAPH_LETTER;
-    for (uint64_t i = 0; i < g->crews; i++)
-        total += step ? g->crew[i].steps.count : g->crew[i].states.count;
+    for (uint64_t i = 0; i < g->thread_count; i++)
+        total += step ? g->thread[i].steps.count : g->thread[i].states.count;
     LabelEntry *entries = graph_new_array(g, total, 2 * sizeof *entries);   /* to sort too */
-    for (uint64_t i = 0; entries && i < g->crews; i++) {
-        GraphCrew *c = &g->crew[i];
+    for (uint64_t i = 0; entries && i < g->thread_count; i++) {
+        GraphThread *c = &g->thread[i];
         const GraphLabels *labels = step ? &c->steps : &c->states;
         uint32_t *to = graph_new_array(g, labels->count, sizeof *to);
         *(step ? &c->to_step : &c->to_state) = to;

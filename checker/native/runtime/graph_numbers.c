@@ -94,7 +94,7 @@ static uint64_t level_end_of(const Search *s, size_t level)
 }
 
 /* One thread's share of the levels. */
-static void levels_share(GraphCrew *c)
+static void levels_share(GraphThread *c)
 {
     Graph *g = c->graph;
     const Search *s = g->search;
@@ -122,7 +122,7 @@ static bool graph_block_claim(Graph *g, uint64_t *block, uint64_t *from, uint64_
 }
 
 /* One thread's share of filling the table. */
-static void numbers_share(GraphCrew *c)
+static void numbers_share(GraphThread *c)
 {
     Graph *g = c->graph;
     uint64_t block, from, to, hashes[GRAPH_BLOCK];

@@ -12,11 +12,11 @@ static int escapes_compare(const void *a, const void *b)
     return (one->action > other->action) - (one->action < other->action);
 }
 
-/* Puts the escapes of all crews into one list, in the order of states and actions. */
+/* Puts the escapes of all threads into one list, in the order of states and actions. */
 static bool escapes_gather(Graph *g)
 {
-    for (uint64_t i = 0; i < g->crews; i++) {
-        const GraphCrew *c = &g->crew[i];
+    for (uint64_t i = 0; i < g->thread_count; i++) {
+        const GraphThread *c = &g->thread[i];
         size_t needed = g->escape_count + c->escape_count;
         if (!c->escape_count) continue;
         if (!graph_reserve(g, &g->escapes, &g->escape_capacity, needed, 2 * sizeof(GraphEscape)))
@@ -29,9 +29,9 @@ static bool escapes_gather(Graph *g)
     return true;
 }
 
-static GraphCrew *graph_host(Graph *g)
+static GraphThread *graph_host(Graph *g)
 {
-    return &g->crew[g->crews - 1];
+    return &g->thread[g->thread_count - 1];
 }
 
 EXPORT uint64_t quorate_graph_escapes(const Graph *g)
@@ -52,7 +52,7 @@ EXPORT int64_t quorate_graph_answer(Graph *g, uint64_t number, uint64_t *words)
                        sizeof(GraphPatch)))
         return ERROR_MEMORY;
     GraphPatch *patch = &g->patches[g->patch_count++];
-    const GraphCrew *owner = &g->crew[g->block[escape.state / GRAPH_BLOCK].crew];
+    const GraphThread *owner = &g->thread[g->block[escape.state / GRAPH_BLOCK].thread];
     const uint64_t *row = label_row(&owner->states, g->state_label[escape.state]);
     memcpy(patch->letter, row, sizeof patch->letter);
     patch->state = escape.state;

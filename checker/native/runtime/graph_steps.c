@@ -68,7 +68,7 @@ static inline bool successor_inside(const State *t, int bound)
 
 static void graph_found(Worker *w, const State *t, Entry *e, int bound)
 {
-    GraphCrew *c = w->context;
+    GraphThread *c = w->context;
     GraphBatch *b = &c->batch;
     if (!bound && words_equal(e->words, w->words)) return;
     if ((b->step_count == b->step_capacity || 2 * (b->step_count - b->first + 1) > b->known_count)
@@ -113,7 +113,7 @@ static __attribute__((noinline)) bool atoms_find(Worker *w, const State *s, uint
 }
 
 /* Expands a stored state: its letter, and its steps. What escapes is left out, and noted. */
-static GraphExpanded *batch_expand(GraphCrew *c, uint64_t number, const uint64_t *words)
+static GraphExpanded *batch_expand(GraphThread *c, uint64_t number, const uint64_t *words)
 {
     GraphBatch *b = &c->batch;
     Worker *w = c->worker;

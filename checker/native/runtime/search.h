@@ -57,7 +57,8 @@ typedef struct Options {
     uint64_t memory_bytes;                        /* default: what the machine has */
     uint64_t max_states, max_depth;
     uint64_t compact_bits;                        /* 0 exact, or 32..64; see table.c */
-    uint64_t seed, behaviours, walk_depth;
+    uint64_t seed;                                /* of walks, traces, depth-first order, fingerprints */
+    uint64_t behaviours, walk_depth;
     uint64_t always, step, sometimes;             /* masks: which properties to ask */
     uint64_t deadlock, keep_going, symmetry;      /* 0 or 1 */
     uint64_t table_slots;                         /* slots to begin with, for tests */

@@ -1,7 +1,7 @@
 /* Traces without parent pointers: from a state back to an initial one, level by level.
  *
  * A state of level k + 1 has a predecessor in level k. It is found by expanding that level again;
- * of several the one with the smallest words is taken, so the trace does not depend on who found
+ * of several the first in the order of the seed is taken, so the trace does not depend on who found
  * what. With symmetry levels hold representatives, and a successor's representative is what is
  * compared. Depth-first searches have parents, random walks keep their paths. This runs between
  * searches: no worker of the search is disturbed.
@@ -105,7 +105,8 @@ static void hunt_offer(Hunt *hunt, const uint64_t *words)
     uint64_t index = (uint64_t)(words - s->arena.words) / STATE_WORDS;
     if (hunt->depth && path_length(s, index) != hunt->depth) return;
     pthread_mutex_lock(&hunt->lock);
-    if (!hunt->best || words_compare(words, hunt->best) < 0) hunt->best = words;
+    if (!hunt->best || words_compare_seeded(words, hunt->best, s->options.seed) < 0)
+        hunt->best = words;
     pthread_mutex_unlock(&hunt->lock);
 }
 
@@ -157,7 +158,8 @@ static const uint64_t *offered_better(const Search *s, const Hunt *hunt, uint64_
     for (size_t i = 0; i < s->offered_count; i++) {
         const Offered *edge = &s->offered[i];
         if (edge->depth != depth || !words_equal(edge->words, hunt->target)) continue;
-        if (!best || words_compare(edge->parent, best) < 0) best = edge->parent;
+        if (!best || words_compare_seeded(edge->parent, best, s->options.seed) < 0)
+            best = edge->parent;
     }
     return best;
 }

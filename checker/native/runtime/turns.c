@@ -304,9 +304,9 @@ EXPORT int quorate_expand(Search *s, uint64_t depth, uint64_t levels)
     return threads_start(s);
 }
 
-/* Finds among some states the smallest from which a step leads to what is stored as `target`; 0 if there is none. */
+/* Finds among some states the first in the order of the seed from which a step leads to what is stored as `target`; 0 if there is none. */
 EXPORT int quorate_before(uint64_t symmetry, const uint64_t *target, const uint64_t *states, uint64_t count,
-                          uint64_t *best)
+                          uint64_t seed, uint64_t *best)
 {
     Hit hit = { .target = target };
     Worker *w = scratch_new(symmetry, hunt_found, &hit);
@@ -315,7 +315,7 @@ EXPORT int quorate_before(uint64_t symmetry, const uint64_t *target, const uint6
     for (uint64_t i = 0; i < count; i++) {
         const uint64_t *words = states + i * STATE_WORDS;
         State state;
-        if (found && words_compare(words, found) >= 0) continue;
+        if (found && words_compare_seeded(words, found, seed) >= 0) continue;
         state_unpack(words, &state);
         hit.met = false;
         successors_find(w, &state, words);

@@ -27,6 +27,16 @@ static inline int words_compare(const uint64_t *a, const uint64_t *b)
     return 0;
 }
 
+/* The order in which a trace prefers predecessors. Seed 0 gives that of words_compare.
+ * `stored_trace.py` mirrors it. */
+static inline int words_compare_seeded(const uint64_t *a, const uint64_t *b, uint64_t seed)
+{
+    uint64_t mask = seed * 0x9e3779b97f4a7c15ULL;
+    for (int i = 0; i < STATE_WORDS; i++)
+        if (a[i] != b[i]) return (a[i] ^ mask) < (b[i] ^ mask) ? -1 : 1;
+    return 0;
+}
+
 /* Spreads 64 bits over 64 bits, one to one. */
 static inline uint64_t mix(uint64_t x)
 {

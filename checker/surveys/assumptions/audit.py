@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import takewhile
 from typing import Any
 
-from checker.explore.budget import ProgressSink
+from checker.explore.budget import INTERRUPTED, ProgressSink
 from checker.lang.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, identify
@@ -56,7 +56,7 @@ def audit(
         rows = [without_one(one, names, within, progress, stopped) for one in left]
     else:
         rows = [*others(made, names)]
-    rows += [_left_open(one, names, stopped="interrupted") for one in made[len(rows) :]]
+    rows += [_left_open(one, names, stopped=INTERRUPTED) for one in made[len(rows) :]]
     return Audit(
         spec=name or identify(type(model)),
         constants=first.constants,

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 
 from attrs import evolve, frozen
 
+from checker.diagnostics import Diagnostic
 from checker.explore.exploration import Exploration, Move, Violation
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import OutOfBudget, Predicate
@@ -25,7 +26,7 @@ class Refining:
     declaration: Declaration
     mappings: tuple[Mapping, ...]
     violations: tuple[Violation, ...]
-    stopped: str | None = None
+    stopped: Diagnostic | None = None
 
     @property
     def steps(self) -> tuple[Predicate, ...]:

@@ -21,6 +21,7 @@ from typing import Any
 
 from attrs import field, frozen
 
+from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.system import State
 from checker.lang.declarations import FAIRNESS, Declaration, Refinement, Temporal
 from checker.lang.model import Model
@@ -174,13 +175,13 @@ def fairness_of(mappings: Sequence[Mapping]) -> tuple[Temporal, ...]:
 
 def without_fairness(
     declaration: Declaration, chosen: Sequence[Refinement], why: str
-) -> tuple[tuple[Refinement, ...], tuple[str, ...]]:
-    """The parts of refinements that are about initial states and steps, and remarks on what that leaves out.
+) -> tuple[tuple[Refinement, ...], tuple[Diagnostic, ...]]:
+    """The parts of refinements that are about initial states and steps, and notes on what that leaves out.
 
     `why` says for what reason.  Nothing is left out of one whose abstract model has no fairness.
     """
     parts: list[Refinement] = []
-    notes: list[str] = []
+    notes: list[Diagnostic] = []
     for one in chosen:
         mapping = Mapping(declaration, one, abstract_of(declaration, one))
         if one.steps_only or not fairness_formulas(mapping):
@@ -188,5 +189,6 @@ def without_fairness(
             continue
         parts.append(one.steps)
         kept = f"that the fairness of {mapping.abstract.name} is kept"
-        notes.append(f"left out: `{one.name}{FAIRNESS}`, {kept}; {why}.")
+        text = f"left out: `{one.name}{FAIRNESS}`, {kept}; {why}."
+        notes.append(Diagnostic(NoteCode.PROPERTIES_SKIPPED, text, name=one.name))
     return tuple(parts), tuple(notes)

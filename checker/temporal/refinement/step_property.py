@@ -12,6 +12,7 @@ from collections.abc import Sequence
 
 from attrs import evolve, frozen
 
+from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.exploration import Move, Violation
 from checker.explore.system import OutOfBudget, State
 from checker.lang.declarations import FAIRNESS, Declaration, Property, Refinement
@@ -101,7 +102,9 @@ def proving(declaration: Declaration, chosen: Sequence[Refinement]) -> Proving:
 
     def poll() -> None:
         if time.monotonic() > until:
-            raise OutOfBudget(f"CPython looks at them for {BEGINNINGS_S:g} s")
+            raise OutOfBudget(
+                Diagnostic(StopReason.PHASE_TIME_LIMIT, f"CPython looks at them for {BEGINNINGS_S:g} s")
+            )
 
     parts = {one.whole: _provable(declaration, one) for one in chosen}
     refined = refining(declaration, [part for part, _ in parts.values()], poll)

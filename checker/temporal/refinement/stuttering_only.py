@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from checker.explore.exploration import VacuityWarning
+from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Predicate, State
 from checker.temporal.refinement.mapping import Mapping
 
 
-def unmoved(system: ReferenceSystem, steps: Sequence[Predicate], states: Sequence[State]) -> tuple[str, ...]:
-    """A remark for each refinement among some properties of steps that no step tests.
+def unmoved(
+    system: ReferenceSystem, steps: Sequence[Predicate], states: Sequence[State]
+) -> tuple[Diagnostic, ...]:
+    """Return a warning for each refinement among some properties of steps that no step tests.
 
     `states` are all that the model reaches, one for each orbit at least; of a part of them nothing follows.
     """
@@ -19,12 +21,8 @@ def unmoved(system: ReferenceSystem, steps: Sequence[Predicate], states: Sequenc
     for predicate in steps:
         mapping = getattr(predicate.holds, "__self__", None)
         if isinstance(mapping, Mapping) and not _moves(system, mapping, states):
-            found.append(
-                VacuityWarning.about(
-                    predicate.name,
-                    f"every step is mapped to none of {mapping.abstract.name}, so nothing tests `{predicate.name}`.",
-                )
-            )
+            text = f"every step is mapped to none of {mapping.abstract.name}, so nothing tests `{predicate.name}`."
+            found.append(Diagnostic(WarningCode.VACUOUS_PROPERTY, text, name=predicate.name))
     return tuple(found)
 
 

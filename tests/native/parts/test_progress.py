@@ -7,16 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from checker.checking import native_search
 from checker.cli.watch import describe
 from checker.explore.budget import Meter, Progress
 from checker.explore.storage import DiskOptions, RayOptions
-from checker.native.parts import spread_search
-from checker.native.parts.crew import LocalCrew
+from checker.native.parts import distributed_search, ray_pool
 from checker.native.parts.disk_search import DiskSearch
-from checker.native.parts.spread_search import Team
+from checker.native.parts.distributed_search import PoolPlan
 from checker.native.parts.turns import Turns
 from specs.transactions.two_phase_commit import TwoPhaseCommit
+from tests.native.parts.local_pool import LocalPool
 from tests.native.parts.test_disk_search import in_turns, native
 
 MODEL = TwoPhaseCommit(rms=5)
@@ -42,7 +41,7 @@ def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.Mo
     monkeypatch.setattr(Turns, "_fits", in_turns(1))
     monkeypatch.setattr(DiskSearch, "_until_aside", looking)
     whole = native(MODEL, symmetry=False, disk=DiskOptions(folder, resume=True), progress=seen.append).states
-    seen = [one for one in seen if one.remark and one.states]
+    seen = [one for one in seen if one.detail and one.states]
     assert (seen[0].states, seen[0].generated_before) == (before.distinct, before.generated)
     assert (seen[-1].states, seen[-1].generated) == (whole.distinct, whole.generated)
     for one, later in pairwise(seen):
@@ -53,23 +52,23 @@ def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 @pytest.mark.slow
-def test_keepers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_workers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[Progress] = []
 
-    def muster(job, look):
-        class Watched(LocalCrew):
+    def start(job, look):
+        class Watched(LocalPool):
             def parcels(self):
                 look(self)
                 return super().parcels()
 
         return Watched(job)
 
-    monkeypatch.setattr(native_search, "team_of", lambda *_: Team(2, muster))
-    monkeypatch.setattr(spread_search, "ASK_EVERY_S", 0.0)
+    monkeypatch.setattr(ray_pool, "plan_pool", lambda *_: PoolPlan(2, start))
+    monkeypatch.setattr(distributed_search, "ASK_EVERY_S", 0.0)
     native(MODEL, symmetry=False, ray=RayOptions("local", 2), progress=seen.append)
     (line,) = {describe(one).split("   ")[2] for one in seen if one.depth == 5}
     assert line == "depth 5 (100%)"
-    assert any(one.remark.startswith("levels grow by") for one in seen)
+    assert any(one.detail.startswith("levels grow by") for one in seen)
 
 
 def test_the_rate_of_a_resumed_search_is_that_of_this_process() -> None:

@@ -1,4 +1,4 @@
-"""Keepers as actors of Ray, in a network that has nothing but loopback: Ray looks for its address by way of a public one."""
+"""Workers as actors of Ray, in a network that has nothing but loopback: Ray looks for its address by way of a public one."""
 
 from __future__ import annotations
 
@@ -24,22 +24,22 @@ import os, signal, sys
 import psutil
 from checker.api import check
 from checker.explore.storage import DiskOptions, RayOptions
-from checker.native.parts import ray_crew, turns
+from checker.native.parts import ray_pool, turns
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 
 turns.SAVE_EVERY_S, turns.SAVE_SHARE = 0.0, 1e9
-parcels, left, calls = ray_crew.RayCrew.parcels, {4, 9}, iter(range(1, 1000))
+batches, left, calls = ray_pool.RayPool.batches, {4, 9}, iter(range(1, 1000))
 
-def killing(crew):
+def killing(pool):
     if (call := next(calls)) in left:
         left.remove(call)
-        keepers = [one for one in psutil.Process().children(recursive=True) if "Keeper" in " ".join(one.cmdline())]
-        keepers[-1].send_signal(signal.SIGKILL)
-    return parcels(crew)
+        workers = [one for one in psutil.Process().children(recursive=True) if "PartitionWorker" in " ".join(one.cmdline())]
+        workers[-1].send_signal(signal.SIGKILL)
+    return batches(pool)
 
-ray_crew.RayCrew.parcels = killing
-shelter = DiskOptions(__import__("pathlib").Path(sys.argv[1])) if len(sys.argv) > 1 else None
-found = check(TwoPhaseCommit(rms=5), symmetry=False, temporal=False, ray=RayOptions("local", 2), disk=shelter)
+ray_pool.RayPool.batches = killing
+disk = DiskOptions(__import__("pathlib").Path(sys.argv[1])) if len(sys.argv) > 1 else None
+found = check(TwoPhaseCommit(rms=5), symmetry=False, temporal=False, ray=RayOptions("local", 2), disk=disk)
 print(found.states.distinct, found.states.generated, found.states.depth, found.stopped, left or 'killed')
 """
 
@@ -49,7 +49,7 @@ def run(*command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([*ALONE, sys.executable, *command], capture_output=True, text=True, env=env)
 
 
-def test_two_keepers_find_what_one_process_finds() -> None:
+def test_two_workers_find_what_one_process_finds() -> None:
     """The command, with a violation and its trace."""
     command = (
         "-m",
@@ -60,7 +60,7 @@ def test_two_keepers_find_what_one_process_finds() -> None:
         "json",
         "--no-temporal",
     )
-    found = run(*command, "--ray", "local", "--keepers", "2")
+    found = run(*command, "--ray", "local", "--ray-workers", "2")
     assert found.returncode == 1, found.stderr
     several, one = json.loads(found.stdout), json.loads(run(*command, "--engine", "native").stdout)
     for result in (several, one):
@@ -101,7 +101,7 @@ def test_behaviours_and_assumptions_are_distributed() -> None:
 
 
 @pytest.mark.full
-def test_a_keeper_that_dies_is_replaced(tmp_path: Path) -> None:
+def test_a_worker_that_dies_is_replaced(tmp_path: Path) -> None:
     """Where the states are on disk, the search goes on from its last checkpoint."""
     found = run("-c", KILLING, str(tmp_path / "states"))
     assert found.stdout.split() == ["8832", "58146", "17", "None", "killed"], found.stderr

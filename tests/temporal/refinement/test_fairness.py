@@ -10,6 +10,7 @@ from checker.checking.python_search import search_by_python
 from checker.checking.task import Task
 from checker.explore.budget import Budget, Meter
 from checker.explore.exploration import Finding
+from checker.explore.options import CheckOptions
 from checker.lang import Model, action, evolve, fairness, frozen, initial, refines
 from checker.lang.declarations import declare
 from checker.lang.temporal import Formula, all_of, strongly_fair, taken, weakly_fair
@@ -105,7 +106,7 @@ def finding(model: Model[Any]) -> Finding:
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
     liveness = liveness_of(declaration, fairness_of([mapping]))
     meter = Meter(Budget(), None, None)
-    done = search_by_python(Task(declaration, (), meter, deadlock=False, liveness=liveness))
+    done = search_by_python(Task(declaration, (), CheckOptions(), meter, deadlock=False, liveness=liveness))
     (found,) = done.exploration.findings
     return found
 

@@ -1,6 +1,6 @@
-"""Keepers as actors of Ray: each is a process of its own, on this machine or on another one.
+"""Workers as actors of Ray: each is a process of its own, on this machine or on another one.
 
-What one keeper has found for another goes from the one to the other, and not through the leader.
+What one worker has found for another goes from the one to the other, and not through the leader.
 """
 
 from __future__ import annotations
@@ -12,22 +12,24 @@ from typing import Any
 
 from attrs import define, field
 
+from checker.diagnostics import Diagnostic, StopReason
+from checker.explore.budget import GIB
+from checker.explore.options import CheckOptions
 from checker.explore.ray_cluster import connect, machines
-from checker.explore.storage import RayOptions
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import CallError
-from checker.native.parts.crew import Crew, Lost
-from checker.native.parts.keeper import Job, Keeper
-from checker.native.parts.spread_search import Team
+from checker.native.parts.distributed_search import PoolPlan
+from checker.native.parts.pool import WorkerLost, WorkerPool
+from checker.native.parts.worker import Job, PartitionWorker
 
 LOOK_EVERY_S = 0.1
 
 
 @define
-class RayCrew:
-    """Keepers on the machines of a cluster; `look` is called while they work, and may raise."""
+class RayPool:
+    """Workers on the machines of a cluster; `look` is called while they work, and may raise."""
 
-    look: Callable[[Crew], None]
+    look: Callable[[WorkerPool], None]
     actors: list[Any] = field(factory=list)
     names: dict[str, str] = field(factory=dict)
     """The machine of each actor."""
@@ -36,18 +38,21 @@ class RayCrew:
 
     @property
     def ready(self) -> bool:
-        """See `Crew`."""
+        """See `WorkerPool`."""
         return bool(self.names)
 
     @classmethod
-    def of(cls, job: Job, workers: int, look: Callable[[Crew], None]) -> RayCrew:
-        """Start a keeper for each group of parts, with so many processors."""
+    def of(cls, job: Job, threads: int, look: Callable[[WorkerPool], None]) -> RayPool:
+        """Start a worker for each group of parts, with so many processors."""
         import ray
 
-        room = room_for_keepers(workers)
+        room = room_for_workers(threads)
         if room < len(job.groups):
-            raise OutOfBudget(f"the cluster has room for {room} of {len(job.groups)} keepers")
-        actor = ray.remote(Keeper).options(num_cpus=workers, max_concurrency=4, scheduling_strategy="SPREAD")
+            text = f"the cluster has room for {room} of {len(job.groups)} workers"
+            raise OutOfBudget(Diagnostic(StopReason.WORKER_LOST, text))
+        actor = ray.remote(PartitionWorker).options(
+            num_cpus=threads, max_concurrency=4, scheduling_strategy="SPREAD"
+        )
         made = cls(look)
         made.output.enter_context(redirect_stdout(sys.stderr))  # Ray writes messages among the results
         made.actors = [actor.remote(job, number) for number in range(len(job.groups))]
@@ -56,14 +61,14 @@ class RayCrew:
         return made
 
     def call(self, method: str, arguments: Sequence[tuple[Any, ...]], **options: Any) -> list[Any]:
-        """See `Crew`."""
+        """See `WorkerPool`."""
         return self._results([
             getattr(actor, method).remote(*given, **options)
             for actor, given in zip(self.actors, arguments, strict=True)
         ])  # fmt: skip
 
-    def parcels(self) -> list[list[Any]]:
-        """See `Crew`; what goes from one keeper to another does not pass through this process."""
+    def batches(self) -> list[list[Any]]:
+        """See `WorkerPool`; what goes from one worker to another does not pass through this process."""
         count = len(self.actors)
         if count == 1:
             return [list(found) for found in self.call("collect", [()])]
@@ -71,13 +76,13 @@ class RayCrew:
         return [list(column) for column in zip(*found, strict=True)]
 
     def close(self) -> None:
-        """See `Crew`."""
+        """See `WorkerPool`."""
         import ray
 
         for actor in self.actors:
             ray.kill(actor)
         self.actors = []
-        ray.shutdown()  # or messages about keepers would still come among the results
+        ray.shutdown()  # or messages about workers would still come among the results
         self.output.close()
 
     def _results(self, promised: list[Any]) -> list[Any]:
@@ -92,7 +97,7 @@ class RayCrew:
         try:
             return list(ray.get(promised))
         except (RayTaskError, RayActorError, ObjectLostError) as error:
-            # What another keeper was to send fails the one that waits for it.
+            # What another worker was to send fails the one that waits for it.
             cause = getattr(error, "cause", None) or error
             if isinstance(cause, (RayActorError, ObjectLostError)):
                 raise self._lost(cause) from None
@@ -105,38 +110,39 @@ class RayCrew:
         finally:
             self._looking = False
 
-    def _lost(self, error: Any) -> Lost:
-        lost = Lost(self.names.get(str(getattr(error, "actor_id", "")), "of a keeper"))
+    def _lost(self, error: Any) -> WorkerLost:
+        lost = WorkerLost(self.names.get(str(getattr(error, "actor_id", "")), "of a worker"))
         self.close()
         return lost
 
 
-def room_for_keepers(workers: int) -> int:
-    """How many keepers with so many processors the machines of the cluster can have."""
-    return sum(processors // workers for _, processors in machines())
+def room_for_workers(threads: int) -> int:
+    """How many workers with so many processors the machines of the cluster can have."""
+    return sum(processors // threads for _, processors in machines())
 
 
-def ray_team(spread: RayOptions, workers: int | None, memory_bytes: int) -> Team:
-    """The keepers of a cluster: as many as were asked for, or one on each machine; CallError where there is no room.
+def plan_pool(options: CheckOptions) -> PoolPlan:
+    """Plan the workers of a Ray cluster: by default one on each machine, with as many threads as all of them can have.
 
-    Each has so many `workers`, or as many as all can have.
+    Raises CallError if there is no cluster, or if it has too few processors.
     """
-    connect(spread.address)
+    ray, memory_gib = options.ray, options.budget.memory_gib
+    assert ray is not None
+    connect(ray.address)
     found = machines()
-    keepers = spread.keepers or len(found)
+    size = ray.workers or len(found)
     most = max((processors for _, processors in found), default=1)
-    each = workers or next((n for n in range(most, 0, -1) if room_for_keepers(n) >= keepers), 1)
-    room = room_for_keepers(each)
-    if room < keepers:
+    threads = options.workers or next((n for n in range(most, 0, -1) if room_for_workers(n) >= size), 1)
+    room = room_for_workers(threads)
+    if room < size:
         raise CallError(
             "ray/keepers",
-            f"the cluster has room for {room} keepers with {each} processors each, and {keepers} are asked for",
-            instead=f"Write --keepers {room}, or fewer --workers." if room else "Write fewer --workers.",
+            f"the cluster has room for {room} workers with {threads} processors each, and {size} are asked for",
+            instead=f"Write --ray-workers {room}, or fewer --workers." if room else "Write fewer --workers.",
         )
-    neighbours = -(-keepers // len(found))
 
-    def muster(job: Job, look: Callable[[Crew], None]) -> Crew:
-        connect(spread.address)
-        return RayCrew.of(job, each, look)
+    def start(job: Job, look: Callable[[WorkerPool], None]) -> WorkerPool:
+        connect(ray.address)
+        return RayPool.of(job, threads, look)
 
-    return Team(keepers, muster, neighbours, each, memory_bytes)
+    return PoolPlan(size, start, -(-size // len(found)), threads, int((memory_gib or 0) * GIB))

@@ -1,6 +1,6 @@
 """One of several processes that search together: it keeps some parts of the states in memory.
 
-A keeper knows no spec.  It is given generated code, and what that code leaves to CPython goes back to the leader of the
+A worker knows no spec.  It is given generated code, and what that code leaves to CPython goes back to the leader of the
 search.  All that goes in and out are numbers, texts and bytes.
 """
 
@@ -26,6 +26,7 @@ from checker.native.parts.divided import Divided, Recalled, Tally
 from checker.native.parts.loaded_parts import LoadedParts
 from checker.native.parts.part_files import PartFiles
 from checker.native.parts.records import RecordRoom, Records
+from checker.native.parts.stored_trace import first_by_seed
 
 AT_ONCE = 1 << 18
 """States that are copied between memory and files at a time."""
@@ -33,9 +34,9 @@ AT_ONCE = 1 << 18
 
 @frozen
 class Job:
-    """What every keeper of a search is told; `options` are those of `Options`.
+    """What every worker of a search is told; `options` are those of `Options`.
 
-    `groups` are the parts that each of them keeps, and `neighbours` is how many keepers share a machine.
+    `groups` are the parts that each of them keeps, and `neighbours` is how many workers share a machine.
     """
 
     source: cache.Source
@@ -67,18 +68,20 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 
-def working(method: Callable[Concatenate[Keeper, P], R]) -> Callable[Concatenate[Keeper, P], R]:
-    """A method of a keeper that searches: `halt` waits for its end."""
+def working(
+    method: Callable[Concatenate[PartitionWorker, P], R],
+) -> Callable[Concatenate[PartitionWorker, P], R]:
+    """A method of a worker that searches: `halt` waits for its end."""
 
     @wraps(method)
-    def at_work(self: Keeper, /, *given: P.args, **options: P.kwargs) -> R:
+    def at_work(self: PartitionWorker, /, *given: P.args, **options: P.kwargs) -> R:
         with self.at_work:
             return method(self, *given, **options)
 
     return at_work
 
 
-class Keeper:
+class PartitionWorker:
     """Keeps the parts of one group; `number` says which."""
 
     def __init__(self, job: Job, number: int) -> None:
@@ -114,7 +117,7 @@ class Keeper:
     def begin(self, initial: bool) -> Suspension:
         """Find the initial states, or have none.
 
-        All keepers begin with the smallest table.  So their tables grow in the same level, and none waits for that alone.
+        All workers begin with the smallest table.  So their tables grow in the same level, and none waits for that alone.
         """
         if initial:
             self._running.must("begin")
@@ -218,20 +221,21 @@ class Keeper:
         return self._running.offered()
 
     def before(self, target: Words, depth: int) -> Words | None:
-        """The smallest state of a depth from which a step leads to another state."""
+        """The first state of a depth, in the order of the seed, from which a step leads to another state."""
         running, starts = self._running, self._running.level_starts()
         end = starts[depth] if depth < len(starts) else int(running.place().numbered)
         library, first = running.library, starts[depth - 1]
+        seed = self._job.options["seed"]
         room, best, found = library.room(AT_ONCE), library.room(), []
         while first < end:
             count = min(AT_ONCE, end - first)
             running.call("states", first, count, room)
             if library.call(
-                "before", self._job.options["symmetry"], library.packed(target), room, count, best
+                "before", self._job.options["symmetry"], library.packed(target), room, count, seed, best
             ):
                 found.append(library.split(best, 1)[0])
             first += count
-        return min(found, default=None)
+        return first_by_seed(found, seed)
 
     # -- on disk --
 
@@ -257,7 +261,7 @@ class Keeper:
         return self._loaded.parts
 
 
-def groups_of(parts: int, keepers: int) -> tuple[range, ...]:
+def groups_of(parts: int, workers: int) -> tuple[range, ...]:
     """The parts, shared out evenly."""
-    ends = [parts * number // keepers for number in range(keepers + 1)]
+    ends = [parts * number // workers for number in range(workers + 1)]
     return tuple(range(first, last) for first, last in pairwise(ends))

@@ -9,7 +9,7 @@ from checker.native.parts.part_files import size_text
 from checker.result.unfinished import Unfinished
 
 
-def remark(levels: Sequence[int], disk_bytes: int | None, saved_at: float | None) -> str:
+def format_detail(levels: Sequence[int], disk_bytes: int | None, saved_at: float | None) -> str:
     """What is on the disk and since when, where there is a folder; and how the complete levels grow."""
     known = Unfinished(len(levels), tuple(levels))
     words = [] if disk_bytes is None else [f"{size_text(disk_bytes)} on disk"]

@@ -1,6 +1,6 @@
-"""The native engine spread over several processes: each keeps some parts of the states, and this one leads them.
+"""The native engine distributed over several processes: each keeps some parts of the states, and this one leads them.
 
-A level ends everywhere before the next one begins: keepers take in what others have found for them, then all of them expand.
+A level ends everywhere before the next one begins: workers take in what others have found for them, then all of them expand.
 So what is found does not depend on how many there are.  What generated code leaves to CPython is answered here, so no other
 machine needs the spec.
 """
@@ -16,6 +16,7 @@ from typing import Any
 
 from attrs import define, evolve, field, frozen
 
+from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.exploration import Exploration
 from checker.explore.storage import PARTS, DiskOptions
 from checker.explore.system import OutOfBudget, faults_of
@@ -25,53 +26,52 @@ from checker.native.engine import NativeSearch
 from checker.native.library import Options, Reason, Running, Words
 from checker.native.parts import checkpoint, part_files
 from checker.native.parts.checkpoint import Checkpoint
-from checker.native.parts.crew import Crew, Lost
 from checker.native.parts.divided import Tally
 from checker.native.parts.folder import claimed
-from checker.native.parts.keeper import Answers, Job, Suspension, groups_of
 from checker.native.parts.limits import Limits
 from checker.native.parts.part_files import not_written
-from checker.native.parts.remark import remark
+from checker.native.parts.pool import WorkerLost, WorkerPool
+from checker.native.parts.progress import format_detail
 from checker.native.parts.stored_trace import trace_back
 from checker.native.parts.turns import pause_after
 from checker.native.parts.whole import Whole, WholeSearch
+from checker.native.parts.worker import Answers, Job, Suspension, groups_of
 
 MOST_LOSSES = 10
-"""So often keepers may die and be replaced before a search gives up."""
+"""So often workers may die and be replaced before a search gives up."""
 
 ASK_EVERY_S = 1.0
-"""Between two questions how far the keepers are.  All keepers wait for one that is disturbed."""
+"""Between two questions how far the workers are.  All workers wait for one that is disturbed."""
 
 
 @frozen
-class Team:
-    """The processes of a search: `muster` makes `keepers` of them, and `neighbours` of them share a machine."""
+class PoolPlan:
+    """The size of a worker pool, and how to start it. `neighbours` of the `size` workers share a machine."""
 
-    keepers: int
-    muster: Callable[[Job, Callable[[Crew], None]], Crew]
+    size: int
+    start: Callable[[Job, Callable[[WorkerPool], None]], WorkerPool]
     neighbours: int = 1
-    workers: int = 1
+    threads: int = 1
     memory_bytes: int = 0
-    """What each keeper may use; 0 for its share of what its machine has."""
+    """What each worker may use; 0 for its share of what its machine has."""
 
 
 @define
-class SpreadSearch(NativeSearch):
-    """One search by several keepers: see `NativeSearch`."""
+class DistributedSearch(NativeSearch):
+    """One search by several workers: see `NativeSearch`."""
 
-    team: Team = field(kw_only=True)
+    plan: PoolPlan = field(kw_only=True)
     spec: str = field(kw_only=True)
-    shelter: DiskOptions | None = field(kw_only=True, default=None)
     _job: Job = field(init=False)
     _saved: Checkpoint | None = field(init=False, default=None)
-    _crew: Crew | None = field(init=False, default=None)
+    _pool: WorkerPool | None = field(init=False, default=None)
     _levels: list[int] = field(init=False, factory=list)
     _counted: Tally = field(init=False)
     _limits: Limits = field(init=False)
     _ended: Reason = field(init=False, default=Reason.NONE)
     _audit: Audit = field(init=False)
     _began: float = field(init=False, default=0.0)
-    _no_trace: str = field(init=False, default="")
+    _no_trace: Diagnostic | None = field(init=False, default=None)
     """Why the states cannot be asked for traces."""
     _seen: tuple[int, int, int, int] = field(init=False, default=(0, 0, 0, 0))
     _seen_at: float = field(init=False, default=-math.inf)
@@ -85,33 +85,33 @@ class SpreadSearch(NativeSearch):
 
     # -- before the search --
 
-    def _begun(self, options: Options) -> Running:
-        shelter = self.shelter
-        if shelter is not None:
+    def _begun(self, c_options: Options) -> Running:
+        disk = self.options.disk
+        if disk is not None:
             with ExitStack() as held:
-                self._saved = held.enter_context(claimed(shelter, self.model, self.spec, options))
-                _must_be_between_levels(self._saved, shelter)
+                self._saved = held.enter_context(claimed(disk, self.model, self.spec, c_options))
+                _must_be_between_levels(self._saved, disk)
                 self._held = held.pop_all()
-        parts = len(self._saved.parts) if self._saved else max(PARTS, self.team.keepers)
-        given = {name: int(getattr(options, name)) for name, _ in options._fields_}
-        given |= {"workers": self.team.workers, "memory_bytes": self.team.memory_bytes}
-        given |= {"max_states": 0, "level_states": 0, "max_depth": 0}  # no keeper can count them
+        parts = len(self._saved.parts) if self._saved else max(PARTS, self.plan.size)
+        given = {name: int(getattr(c_options, name)) for name, _ in c_options._fields_}
+        given |= {"workers": self.plan.threads, "memory_bytes": self.plan.memory_bytes}
+        given |= {"max_states": 0, "level_states": 0, "max_depth": 0}  # no worker can count them
         self._job = Job(
             source=self.model.source,
             options=given,
             parts=parts,
-            groups=groups_of(parts, self.team.keepers),
+            groups=groups_of(parts, self.plan.size),
             faults=tuple(faults_of(self.system)),
-            neighbours=self.team.neighbours,
-            folder=None if shelter is None else shelter.folder.absolute(),
+            neighbours=self.plan.neighbours,
+            folder=None if disk is None else disk.folder.absolute(),
         )
-        options.workers, options.memory_bytes = 1, 1 << 24  # this process keeps no states
-        running = WholeSearch(self.model.library, options, parts)
+        c_options.workers, c_options.memory_bytes = 1, 1 << 24  # this process keeps no states
+        running = WholeSearch(self.model.library, c_options, parts)
         budget = self.meter.budget
-        self._limits = Limits(budget.max_states, budget.max_depth, self.request.keep_going)
+        self._limits = Limits(budget.max_states, budget.max_depth, self.options.keep_going)
         self._counted = Tally(self.model.library)
         self.host.known = lambda kind, number: self._counted.met(kind, number)
-        self.meter.remark = self._remark
+        self.meter.detail = self._detail
         if self._saved is not None and self._saved.counted:
             self.meter.generated_before = int(Tally(self.model.library, self._saved.counted).totals.generated)
         return running
@@ -121,23 +121,23 @@ class SpreadSearch(NativeSearch):
     def _reason(self) -> Reason:
         return self._ended
 
-    def _watch(self, audit: Audit) -> str | None:
+    def _watch(self, audit: Audit) -> Diagnostic | None:
         """Search as far as possible; why the search was stopped from here, if it was."""
         self._audit, self._began = audit, time.monotonic()
-        stopped: str | None = None
+        stopped: Diagnostic | None = None
         losses = 0
         while self._ended is Reason.NONE:
-            self._crew = None
+            self._pool = None
             try:
-                self._crew = self.team.muster(self._job, self._look_at)
-                self._ended = self._search(self._crew)
-            except Lost as lost:
+                self._pool = self.plan.start(self._job, self._look_at)
+                self._ended = self._search(self._pool)
+            except WorkerLost as lost:
                 losses += 1
                 if self._saved is None or losses > MOST_LOSSES:
                     stopped = self._no_trace = _what_was_lost(lost, saved=self._saved is not None)
                     self._ended = Reason.STOPPED
-                elif self.shelter is not None and checkpoint.exists(self.shelter.folder):
-                    self._saved = checkpoint.read(self.shelter.folder)
+                elif self.options.disk is not None and checkpoint.exists(self.options.disk.folder):
+                    self._saved = checkpoint.read(self.options.disk.folder)
             except (OutOfBudget, OSError) as error:
                 stopped = error.reason if isinstance(error, OutOfBudget) else not_written(error)
                 self._ended = Reason.STOPPED
@@ -146,16 +146,16 @@ class SpreadSearch(NativeSearch):
         return stopped
 
     def _halt(self) -> None:
-        """Let keepers that still search end, so that they can be asked for traces."""
-        if self._crew is None:
-            self._no_trace = "no keeper had begun"
+        """Let workers that still search end, so that they can be asked for traces."""
+        if self._pool is None:
+            self._no_trace = Diagnostic(StopReason.WORKER_LOST, "no worker had started")
             return
         try:
             self._each("halt")
-        except Lost as lost:
+        except WorkerLost as lost:
             self._no_trace = _what_was_lost(lost, saved=self._saved is not None)
 
-    def _search(self, crew: Crew) -> Reason:
+    def _search(self, pool: WorkerPool) -> Reason:
         """Search level by level, from the start or from the last checkpoint."""
         depth = self._start()
         while True:
@@ -165,22 +165,22 @@ class SpreadSearch(NativeSearch):
                 if reason is not Reason.NONE:
                     return reason
                 self._each("close_properties", self._counted.content)
-                self._run("expand", [(depth,)] * self.team.keepers)
+                self._run("expand", [(depth,)] * self.plan.size)
             depth += 1
-            self._run("take", [(depth, *given) for given in crew.parcels()])
+            self._run("take", [(depth, *given) for given in pool.batches()])
             new = self._closed()
             if not new:
                 return Reason.EXHAUSTED
             self._levels.append(new)
 
     def _start(self) -> int:
-        """Let all keepers know the states of some depth, of which none is expanded; 0 if only the initial ones are found."""
+        """Let all workers know the states of some depth, of which none is expanded; 0 if only the initial ones are found."""
         saved, library = self._saved, self.model.library
         if saved is None or not saved.counted:
             self._counted, self._levels = Tally(library), []
             if saved is not None:
                 self._each("keep_in_folder", saved, load=False)
-            self._run("begin", [(number == 0,) for number in range(self.team.keepers)])
+            self._run("begin", [(number == 0,) for number in range(self.plan.size)])
             return 0
         self._counted = Tally(library, saved.counted)
         self._levels = [*saved.levels(settled=True)[0]]
@@ -195,25 +195,25 @@ class SpreadSearch(NativeSearch):
             self._counted.add(Tally(self.model.library, tally))
         return new
 
-    # -- the keepers --
+    # -- the workers --
 
     def _each(self, method: str, *given: Any, **options: Any) -> list[Any]:
-        assert self._crew is not None
-        return self._crew.call(method, [given] * self.team.keepers, **options)
+        assert self._pool is not None
+        return self._pool.call(method, [given] * self.plan.size, **options)
 
     def _run(self, method: str, arguments: list[tuple[Any, ...]]) -> None:
-        """Let all keepers do something, and answer what they ask; OutOfBudget if one cannot go on."""
-        assert self._crew is not None
-        told: list[Suspension] = self._crew.call(method, arguments)
+        """Let all workers do something, and answer what they ask; OutOfBudget if one cannot go on."""
+        assert self._pool is not None
+        told: list[Suspension] = self._pool.call(method, arguments)
         while any(told):
             with self.meter.patient():
                 answers = [self._answers(asked) for asked in told]
-            told = self._crew.call("answer", [(one,) for one in answers])
+            told = self._pool.call("answer", [(one,) for one in answers])
         for number, asked in enumerate(told):
             self._must_go_on(number, asked.reason)
 
     def _answers(self, asked: Suspension) -> Answers:
-        """What CPython makes of the questions of one keeper."""
+        """What CPython makes of the questions of one worker."""
         host = self.host
         steps = [list(host.steps(words, action)) for words, action in asked.escapes]
         return steps, [host.says(kind, number, states) for kind, number, states in asked.questions]
@@ -225,37 +225,38 @@ class SpreadSearch(NativeSearch):
             raise self._cannot_start()
         if reason in (Reason.MEMORY, Reason.FAILED):
             where = self._each("where")[number]
-            raise OutOfBudget(f"the machine {where} has no more memory for its part of the states")
-        raise InternalError(f"a keeper was set aside for {reason.name}")
+            text = f"the machine {where} has no more memory for its part of the states"
+            raise OutOfBudget(Diagnostic(StopReason.OUT_OF_MEMORY, text))
+        raise InternalError(f"a worker was set aside for {reason.name}")
 
-    def _look_at(self, crew: Crew) -> None:
-        """Watch the budgets while keepers work; OutOfBudget if one has run out."""
+    def _look_at(self, pool: WorkerPool) -> None:
+        """Watch the budgets while workers work; OutOfBudget if one has run out."""
         if self._ended is not Reason.NONE:
             return
         now = time.monotonic()
         self._audit.go_on(now + 0.02, now - self._began)
         if not self.meter.due():
             return
-        if crew.ready and now >= self._seen_at + ASK_EVERY_S:
-            self._seen, self._seen_at = self._how_far(crew), now
+        if pool.ready and now >= self._seen_at + ASK_EVERY_S:
+            self._seen, self._seen_at = self._how_far(pool), now
         reason = self.meter.look(*self._seen)
         if reason is not None:
             raise OutOfBudget(reason)
 
-    def _how_far(self, crew: Crew) -> tuple[int, int, int, int]:
-        """The states, the generated ones, the depth and the queue of all keepers."""
-        seen = crew.call("progress", [()] * self.team.keepers)
+    def _how_far(self, pool: WorkerPool) -> tuple[int, int, int, int]:
+        """The states, the generated ones, the depth and the queue of all workers."""
+        seen = pool.call("progress", [()] * self.plan.size)
         states, generated, expanded, level = (sum(column) for column in zip(*seen, strict=True))
         self.meter.level_done = expanded / level if level else None
         counted = self._counted.totals
         queue = max(0, states - int(counted.expanded))
         return states, generated + int(counted.generated), len(self._levels), queue
 
-    def _remark(self) -> str:
-        if self.shelter is None:
-            return remark(self._levels, None, None)
-        folder = self.shelter.folder
-        return remark(
+    def _detail(self) -> str:
+        if self.options.disk is None:
+            return format_detail(self._levels, None, None)
+        folder = self.options.disk.folder
+        return format_detail(
             self._levels, part_files.used(folder), self._saved_at if checkpoint.exists(folder) else None
         )
 
@@ -263,40 +264,41 @@ class SpreadSearch(NativeSearch):
 
     def _save(self, depth: int, *, last: bool) -> None:
         """Write a checkpoint, if it is time: all states of a depth are known, and none of them is expanded."""
-        saved, shelter = self._saved, self.shelter
+        saved, disk = self._saved, self.options.disk
         began = time.monotonic()
         is_due = last or began >= self._saved_at + pause_after(self._save_s)
-        if saved is None or shelter is None or not is_due:
+        if saved is None or disk is None or not is_due:
             return
-        limit = shelter.limit_bytes
-        if limit is not None and part_files.used(shelter.folder) > limit:
-            raise OutOfBudget(f"the disk budget of {part_files.size_text(limit)} ran out")
+        limit = disk.limit_bytes
+        if limit is not None and part_files.used(disk.folder) > limit:
+            raise OutOfBudget(part_files.out_of_disk(limit))
         saved.parts = [part for parts in self._each("save", depth) for part in parts]
         saved.depth, saved.decided = depth, False
         saved.counted = saved.settled = self._counted.content
         saved.offered = [step for steps in self._each("offered") for step in steps]
         saved.left_to_python = dict(self.host.escaped)
-        checkpoint.write(shelter.folder, saved)
+        checkpoint.write(disk.folder, saved)
         self._saved_at = time.monotonic()
         self._save_s = self._saved_at - began
 
     def leave(self, found: Exploration) -> Exploration:
         """Remove the files of a search that has a result; of another one they stay, to be resumed."""
-        if self.shelter is None or self._saved is None:
+        if self.options.disk is None or self._saved is None:
             return found
         if found.stopped is None and not self._saved.kept:
-            part_files.remove(self.shelter.folder, made=self._saved.made_folder)
+            part_files.remove(self.options.disk.folder, made=self._saved.made_folder)
             return found
         return evolve(
-            found, saved_in=str(self.shelter.folder) if checkpoint.exists(self.shelter.folder) else ""
+            found,
+            saved_in=str(self.options.disk.folder) if checkpoint.exists(self.options.disk.folder) else "",
         )
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
         super().__exit__(kind, error, trace)
-        if self._crew is not None:
-            self._crew.close()
+        if self._pool is not None:
+            self._pool.close()
         self._held.close()
 
     # -- after the search --
@@ -310,19 +312,19 @@ class SpreadSearch(NativeSearch):
         running.whole = Whole(self._counted, tuple(self._levels), complete, self)
 
     def trace(self, words: Words, depth: int) -> list[Words]:
-        """The stored states that lead from an initial one to a state of some depth: every keeper is asked, the smallest wins."""
+        """The stored states that lead from an initial one to a state of some depth: every worker is asked, and the seed chooses."""
         if self._no_trace:
             raise OutOfBudget(self._no_trace)
         target = self.model.library.canonical(words)[0] if self.symmetry else words
         offered = [step for steps in self._each("offered") for step in steps]
-        return trace_back(target, depth, offered, self._before)
+        return trace_back(target, depth, offered, self._before, self.seed)
 
     def _before(self, target: Words, depth: int) -> list[Words]:
-        """The smallest predecessor that each keeper has, if there is one."""
+        """The first predecessor that each worker has, if there is one."""
         return [one for one in self._each("before", target, depth) if one is not None]
 
 
-def _must_be_between_levels(saved: Checkpoint, shelter: DiskOptions) -> None:
+def _must_be_between_levels(saved: Checkpoint, disk: DiskOptions) -> None:
     """CallError for a search that was set aside in the midst of a level, which only one process can end."""
     started = any(part.expanded > part.last_level for part in saved.parts)
     waiting = any(parcel.records for parcel in saved.next_parcels)
@@ -330,17 +332,17 @@ def _must_be_between_levels(saved: Checkpoint, shelter: DiskOptions) -> None:
         return
     raise CallError(
         "disk/within-level",
-        f"the search in {shelter.folder} was set aside in the midst of a level",
+        f"the search in {disk.folder} was set aside in the midst of a level",
         why="Several processes can go on with a level only from its beginning.",
-        instead=f"Go on with one process until the next level: `quorate check --resume {shelter.folder} --max-depth "
+        instead=f"Go on with one process until the next level: `quorate check --resume {disk.folder} --max-depth "
         f"{saved.depth + 1}`. Then resume the search with --ray.",
     )
 
 
-def _what_was_lost(lost: Lost, *, saved: bool) -> str:
-    """Why a search ends whose keepers die."""
+def _what_was_lost(lost: WorkerLost, *, saved: bool) -> Diagnostic:
+    """Return the stop reason of a search whose workers have died."""
     if saved:
-        return f"keepers have died more than {MOST_LOSSES} times, the last one on the machine {lost.where}"
-    return (
-        f"the machine {lost.where} was lost, and its part of the states with it; --disk would have kept them"
-    )
+        text = f"workers have died more than {MOST_LOSSES} times, the last one on the machine {lost.where}"
+    else:
+        text = f"the machine {lost.where} was lost, and its part of the states with it; --disk would have kept them"
+    return Diagnostic(StopReason.WORKER_LOST, text)

@@ -1,4 +1,4 @@
-"""Several keepers find what one search finds, whatever their number."""
+"""Several workers find what one search finds, whatever their number."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from checker.checking import native_search
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.system import OutOfBudget
-from checker.native.parts.crew import LocalCrew
-from checker.native.parts.spread_search import Team
+from checker.native.parts import ray_pool
+from checker.native.parts.distributed_search import PoolPlan
+from tests.native.parts.local_pool import LocalPool
 from tests.native.parts.test_disk_search import MODELS, UNUSUAL, native, told
 from tests.native.specs import Board
 
@@ -21,15 +21,15 @@ pytestmark = pytest.mark.slow
 @pytest.fixture(autouse=True)
 def _in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        native_search, "team_of", lambda spread, *_: Team(spread.keepers, lambda job, look: LocalCrew(job))
+        ray_pool, "plan_pool", lambda options: PoolPlan(options.ray.workers, lambda job, look: LocalPool(job))
     )
 
 
-@pytest.mark.parametrize(("keepers", "symmetry"), [(1, True), (2, False), (7, True)])
+@pytest.mark.parametrize(("workers", "symmetry"), [(1, True), (2, False), (7, True)])
 @pytest.mark.parametrize("name", MODELS)
-def test_the_result_is_that_of_one_search(name: str, keepers: int, symmetry: bool) -> None:
+def test_the_result_is_that_of_one_search(name: str, workers: int, symmetry: bool) -> None:
     expected = told(native(MODELS[name], symmetry=symmetry))
-    assert told(native(MODELS[name], symmetry=symmetry, ray=RayOptions("local", keepers))) == expected
+    assert told(native(MODELS[name], symmetry=symmetry, ray=RayOptions("local", workers))) == expected
 
 
 @pytest.mark.parametrize("name", UNUSUAL)
@@ -38,7 +38,7 @@ def test_what_native_code_does_not_do_every_day(name: str) -> None:
     assert told(native(UNUSUAL[name], ray=RayOptions("local", 3))) == told(native(UNUSUAL[name]))
 
 
-def test_a_keeper_that_asks_within_a_parcel_loses_no_state() -> None:
+def test_a_worker_that_asks_within_a_parcel_loses_no_state() -> None:
     """The runtime pauses after some thousand questions, and goes on with the same parcel."""
     found = native(Board(), deadlock=False, ray=RayOptions("local", 2))
     assert found.states is not None
@@ -46,16 +46,16 @@ def test_a_keeper_that_asks_within_a_parcel_loses_no_state() -> None:
 
 
 def test_a_budget_that_ends_a_search_leaves_what_was_reached(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Keepers stop first, and are then asked for the behaviour."""
+    """Workers stop first, and are then asked for the behaviour."""
     expansions = iter(range(100))
 
-    def call(self: LocalCrew, method: str, arguments: Any, **options: Any) -> Any:
+    def call(self: LocalPool, method: str, arguments: Any, **options: Any) -> Any:
         if method == "expand" and next(expansions) == 14:
             raise OutOfBudget("enough")
-        return keepers_called(self, method, arguments, **options)
+        return workers_called(self, method, arguments, **options)
 
-    keepers_called = LocalCrew.call
-    monkeypatch.setattr(LocalCrew, "call", call)
+    workers_called = LocalPool.call
+    monkeypatch.setattr(LocalPool, "call", call)
     found = native(MODELS["two-phase commit"], symmetry=False, ray=RayOptions("local", 3))
     assert found.stopped == "enough"
     assert (

@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from checker import simulate
-from checker.checking.task import Walks
+from checker.explore.options import CheckOptions, Walks
 from checker.library.finding import find
-from checker.surveys import spread_behaviours
-from checker.surveys.spread_behaviours import SimulationRequest, shares, simulate_on_cluster
+from checker.surveys import distributed_simulation
+from checker.surveys.distributed_simulation import SimulationRequest, shares, simulate_on_cluster
 from tests.explore.test_simulate import shown
 
 
@@ -24,12 +24,12 @@ def _one_process(monkeypatch: pytest.MonkeyPatch) -> None:
     ) -> Iterator[Any]:
         return (function(one, lambda: False) for one in inputs if not stopped())
 
-    monkeypatch.setattr(spread_behaviours, "side_by_side", side_by_side)
-    monkeypatch.setattr(spread_behaviours, "machines", lambda: [("a", 1), ("b", 2)])
+    monkeypatch.setattr(distributed_simulation, "side_by_side", side_by_side)
+    monkeypatch.setattr(distributed_simulation, "machines", lambda: [("a", 1), ("b", 2)])
 
 
 def asked(spec: str, behaviours: int = 100, **options: Any) -> SimulationRequest:
-    return SimulationRequest(spec, (), Walks(behaviours, 30, seed=3), **options)
+    return SimulationRequest(spec, (), CheckOptions(seed=3, walks=Walks(behaviours, 30)), **options)
 
 
 @pytest.mark.slow

@@ -1,0 +1,121 @@
+"""The warnings and notes of a result: what to know about a run, and why a pass may mean less than it seems to."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from attrs import evolve
+
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
+from checker.explore.exploration import Exploration
+from checker.explore.stuttering import hidden_deadlocks
+from checker.lang.declarations import Declaration, declare
+from checker.lang.model import Model
+from checker.library.finding import is_broken
+from checker.lint import lint
+from checker.result.places import locate
+from checker.result.result import PropertyResult, Result
+
+NO_SOMETIMES = (
+    "no `sometimes` property was checked, so nothing shows that the model does anything of interest."
+)
+
+
+def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
+    """Return the warnings about the functions of a spec. Raises SpecError for what can only be a mistake."""
+    return all_with_code(WarningCode.SUSPICIOUS_CODE, lint(declaration))
+
+
+def declaration_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
+    """Return the warnings about the classes of a spec, such as a method that seems to lack a decorator."""
+    return all_with_code(WarningCode.SUSPICIOUS_DECLARATION, declaration.notes)
+
+
+def search_notes(
+    exploration: Exploration, results: Sequence[PropertyResult], declaration: Declaration
+) -> list[Diagnostic]:
+    """Return the notes about a search."""
+    notes = []
+    for witness in exploration.reached:
+        if witness.left_out:
+            text = (
+                f"how `{witness.name}` was reached is left out: {witness.left_out} before the "
+                f"{witness.depth:,} states were found again that lead there."
+            )
+            notes.append(Diagnostic(NoteCode.WITNESS_OMITTED, text, name=witness.name))
+    for name, times in exploration.left_to_python:
+        text = (
+            f"CPython ran `{name}` for {times:,} states in place of generated code, whose storage its values "
+            "outgrow: exact, but slower."
+        )
+        notes.append(Diagnostic(NoteCode.PYTHON_FALLBACK, text))
+    if results and not _of_interest(results) and _declared(declaration):
+        notes.append(
+            Diagnostic(NoteCode.SOMETIMES_SKIPPED, NO_SOMETIMES)
+        )  # no warning: the user chose the properties
+    return notes
+
+
+def search_warnings(
+    exploration: Exploration, results: Sequence[PropertyResult], declaration: Declaration
+) -> list[Diagnostic]:
+    """Return the warnings about a search."""
+    warnings = [warning for finding in exploration.findings for warning in finding.warnings]
+    if exploration.abandoned:
+        text = (
+            f"{exploration.abandoned:,} behaviours ended early, where generated code could not go on. They may hide a "
+            "violation or an error in the spec; --engine python walks every behaviour to its end."
+        )
+        warnings.append(Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text))
+    warnings += all_with_code(WarningCode.ACTION_NOT_TAKEN, _never_taken(exploration))
+    if not results:
+        text = "no property was checked at all: this run counted states, and shows nothing else."
+        warnings.append(Diagnostic(WarningCode.NO_PROPERTIES, text))
+    elif not _of_interest(results) and not _declared(declaration):
+        warnings.append(Diagnostic(WarningCode.NO_SOMETIMES, NO_SOMETIMES))
+    return [*warnings, *hidden_deadlocks(exploration.stuttering)]
+
+
+def _of_interest(judged: Sequence[PropertyResult]) -> bool:
+    """Whether a property was judged that holds only if something happens."""
+    return any(prop.kind in ("sometimes", "temporal") for prop in judged)
+
+
+def _declared(declaration: Declaration) -> bool:
+    """Whether the model has such a property."""
+    return bool(declaration.temporal) or any(prop.kind == "sometimes" for prop in declaration.properties)
+
+
+def _never_taken(found: Exploration) -> list[str]:
+    """The actions that no step made, in words that are true of how the search ended."""
+    never = ", ".join(f"`{name}`" for name, count in found.actions.items() if count.taken == 0)
+    if not never or (found.violations and not found.complete):
+        return []
+    unchecked = "What they would do has not been checked."
+    if found.behaviours:
+        return [f"not taken in any of these behaviours: {never}. {unchecked}"]
+    if not found.complete:
+        return [f"not taken so far: {never}. {unchecked}"]
+    within = ", within the bounds that were reached" if found.bounds else ""
+    return [f"never taken: {never}{within}. {unchecked}"]
+
+
+def flag_unexpected_pass(result: Result, model: Model[Any] | Declaration) -> Result:
+    """Add a warning if a model marked "Broken:" passed, or only a note if some of its properties were not checked."""
+    if not (result.holds and is_broken(type(model.model if isinstance(model, Declaration) else model))):
+        return result
+    declaration = model if isinstance(model, Declaration) else declare(model)
+    checked = {prop.name for prop in result.properties}
+    groups = (declaration.properties, declaration.temporal, declaration.refinements)
+    skipped = [f"`{prop.name}`" for group in groups for prop in group if prop.name not in checked]
+    marked = f'`{declaration.name}` is marked "Broken:"'
+    if skipped:
+        note = f"{marked}, and may violate what was not checked: {', '.join(skipped)}."
+        return evolve(result, notes=(*result.notes, Diagnostic(NoteCode.BROKEN_VARIANT_PARTLY_CHECKED, note)))
+    text = (
+        f"{marked}, but no property is violated. Its bug may need larger constants, or a property that detects it; if "
+        "it is correct, change the docstring."
+    )
+    (warning,) = locate([Diagnostic(WarningCode.BROKEN_VARIANT_PASSED, text)], result.places)
+    return evolve(result, notes=(*result.notes, warning), warnings=(*result.warnings, warning))

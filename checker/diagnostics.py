@@ -1,0 +1,134 @@
+"""Stop reasons, warnings and notes as typed values.
+
+Logic reads the `code` of a diagnostic and never its text, so rewording a message cannot change a verdict. docs/results.md
+lists every code. Errors have codes of their own: see `checker.lang.errors.Problem`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from enum import Enum
+from typing import TYPE_CHECKING, Any, Literal
+
+if TYPE_CHECKING:
+    from checker.lang.errors import Location
+
+Severity = Literal["error", "stop", "warning", "note"]
+
+
+class StopReason(Enum):
+    """Why a search or a proof ended before it was complete."""
+
+    INTERRUPTED = "interrupted"
+    TIME_LIMIT = "time-limit"
+    STATE_LIMIT = "state-limit"
+    DEPTH_LIMIT = "depth-limit"
+    MEMORY_LIMIT = "memory-limit"
+    DISK_LIMIT = "disk-limit"
+    QUERY_TIME_LIMIT = "query-time-limit"
+    PHASE_TIME_LIMIT = "phase-time-limit"
+    OUT_OF_MEMORY = "out-of-memory"
+    DISK_ERROR = "disk-error"
+    WORKER_LOST = "worker-lost"
+    TOO_LARGE = "too-large"
+    ENDLESS_LOOP = "endless-loop"
+    OTHER = "other-stop"
+
+
+class WarningCode(Enum):
+    """Why a pass may mean less than it seems to. With `--strict`, any warning makes a pass inconclusive."""
+
+    NO_PROPERTIES = "no-properties"
+    NO_SOMETIMES = "no-sometimes"
+    ACTION_NOT_TAKEN = "action-not-taken"
+    NO_STEPS = "no-steps"
+    VACUOUS_PROPERTY = "vacuous-property"
+    PARTLY_VACUOUS_PROPERTY = "partly-vacuous-property"
+    INITIAL_STATE_ONLY = "initial-state-only"
+    LOOP_BEYOND_BOUND = "loop-beyond-bound"
+    POSSIBLE_LOOP_BEYOND_BOUND = "possible-loop-beyond-bound"
+    HIDDEN_DEADLOCK = "hidden-deadlock"
+    ORDER_DEPENDENT_CHOICE = "order-dependent-choice"
+    SUSPICIOUS_CODE = "suspicious-code"
+    SUSPICIOUS_DECLARATION = "suspicious-declaration"
+    BEHAVIOURS_ABANDONED = "behaviours-abandoned"
+    BROKEN_VARIANT_PASSED = "broken-variant-passed"
+    OTHER = "other-warning"
+
+
+class NoteCode(Enum):
+    """Information about a run that casts no doubt on its verdict."""
+
+    PROPERTIES_SKIPPED = "properties-skipped"
+    SOMETIMES_SKIPPED = "sometimes-skipped"
+    BROKEN_VARIANT_PARTLY_CHECKED = "broken-variant-partly-checked"
+    WITNESS_OMITTED = "witness-omitted"
+    NO_SYMMETRY = "no-symmetry"
+    COUNT_OVERFLOW = "count-overflow"
+    NATIVE_UNAVAILABLE = "native-unavailable"
+    PYTHON_FALLBACK = "python-fallback"
+    SEARCH_RESTARTED = "search-restarted"
+    CALL_INTERRUPTED = "call-interrupted"
+    SEED = "seed"
+    LEMMA_SEARCH_INCOMPLETE = "lemma-search-incomplete"
+    K_INDUCTION_FAILED = "k-induction-failed"
+    CONDITIONS_INCOMPLETE = "conditions-incomplete"
+    SOLVER_MEMORY_UNLIMITED = "solver-memory-unlimited"
+    CROSS_CHECKED = "cross-checked"
+    NOT_CROSS_CHECKED = "not-cross-checked"
+    OTHER = "other-note"
+
+
+Code = StopReason | WarningCode | NoteCode
+
+_SEVERITIES: dict[type[Code], Severity] = {StopReason: "stop", WarningCode: "warning", NoteCode: "note"}
+
+
+class Diagnostic(str):
+    """A message with a code, a severity and, where there is one, a source location.
+
+    It is a string so that programs can print, search and compare `Result.stopped`, `warnings` and `notes` as text.
+    `name` is the property that the message is about, if any.
+    """
+
+    code: Code
+    at: Location | None
+    name: str | None
+
+    def __new__(
+        cls, code: Code, text: str, at: Location | None = None, name: str | None = None
+    ) -> Diagnostic:
+        """Create a diagnostic."""
+        diagnostic = super().__new__(cls, text)
+        diagnostic.code, diagnostic.at, diagnostic.name = code, at, name
+        return diagnostic
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Diagnostic, (self.code, str(self), self.at, self.name)
+
+    @property
+    def severity(self) -> Severity:
+        """The severity, which follows from the code."""
+        return _SEVERITIES[type(self.code)]
+
+    def with_suffix(self, suffix: str) -> Diagnostic:
+        """Return a copy with more text at the end. Plain concatenation would lose the code."""
+        return Diagnostic(self.code, self + suffix, self.at, self.name)
+
+
+def with_code(default: Code, text: str) -> Diagnostic:
+    """Return `text` if it is a diagnostic already, and otherwise give it the default code."""
+    return text if isinstance(text, Diagnostic) else Diagnostic(default, text)
+
+
+def all_with_code(default: Code, texts: Iterable[str]) -> tuple[Diagnostic, ...]:
+    """Apply `with_code` to each message."""
+    return tuple(with_code(default, text) for text in texts)
+
+
+def stop_reason_of(message: str | None) -> StopReason | None:
+    """Return the code of a stop message: None if there is no message, and `OTHER` if it has no code."""
+    if not message:
+        return None
+    code = with_code(StopReason.OTHER, message).code
+    return code if isinstance(code, StopReason) else StopReason.OTHER
