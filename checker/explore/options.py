@@ -143,15 +143,15 @@ def require_choice(option: str, value: object, choices: Sequence[str]) -> None:
         raise _invalid(option, value, suggestion(str(value), choices))
 
 
-def require_number(option: str, value: float | None, least: float) -> None:
+def require_number(option: str, value: object, least: float) -> None:
     """Raise CallError unless the value is None or a number that is at least `least`."""
-    if value is not None and not (isinstance(value, Real) and value >= least):
+    if value is not None and not (isinstance(value, Real) and float(value) >= least):
         raise _invalid(option, value, f"Give a number that is at least {least}.")
 
 
-def require_integer(option: str, value: int | None, least: float = -inf, most: float = inf) -> None:
+def require_integer(option: str, value: object, least: float = -inf, most: float = inf) -> None:
     """Raise CallError unless the value is None or an integer in the range."""
-    if value is not None and not (isinstance(value, Integral) and least <= value <= most):
+    if value is not None and not (isinstance(value, Integral) and least <= int(value) <= most):
         limits = (f" from {least}" if least > -inf else "") + (f" to {most}" if most < inf else "")
         raise _invalid(option, value, f"Give an integer{limits}.")
 

@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from attrs import evolve, frozen
 
 from checker.checking.judge import STRENGTH, judge
+from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.exploration import Exploration, Violation
 from checker.explore.search import DEADLOCK
 from checker.lang.declarations import Declaration, Property
@@ -148,7 +149,7 @@ class Verdicts:
             reached=(found,) if reached else (),
             actions={},
             bounds=(),
-            stopped="bounded",
+            stopped=Diagnostic(StopReason.DEPTH_LIMIT, "bounded"),
             complete=False,
         )
         result = judge(

@@ -35,6 +35,7 @@ class Lamp:
     broken: bool
 
 
+@frozen
 class Careless(Model[Lamp]):
     """Broken: it has one of each of several mistakes that give a warning."""
 
@@ -116,7 +117,7 @@ def test_a_stop_reason_reaches_the_result_and_json(engine: Any, limit: str, reas
 
 def test_a_diagnostic_is_a_string_that_keeps_its_code_when_copied() -> None:
     original = Diagnostic(WarningCode.VACUOUS_PROPERTY, "text", name="safe")
-    for clone in (pickle.loads(pickle.dumps(original)), copy.deepcopy(original)):  # noqa: S301
+    for clone in (pickle.loads(pickle.dumps(original)), copy.deepcopy(original)):
         assert (clone, clone.code, clone.name) == ("text", original.code, "safe")
     assert json.dumps([original]) == '["text"]'
 
