@@ -14,15 +14,15 @@ from attrs import evolve
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from impl.bank.client import BankClient
 from impl.cluster import local, settings
 from impl.cluster.client import Client
 from impl.cluster.creation import make
-from impl.store.client import StoreClient
-from impl.store.export_file import read
-from impl.store.export_lines import head_of, lines
-from impl.store.machine import Lock
-from impl.store.operations import Entry
+from impl.services.bank.client import BankClient
+from impl.services.store.client import StoreClient
+from impl.services.store.export_file import read
+from impl.services.store.export_lines import head_of, lines
+from impl.services.store.machine import Lock
+from impl.services.store.operations import Entry
 
 HERE = Path(__file__).parent
 ROUTES: dict[str, dict[str, dict[str, list[str]]]] = json.loads((HERE / "routes.json").read_text())

@@ -14,7 +14,6 @@ from attrs import evolve
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.faults import outside
-from checker.compiler.ir.demands import holds_identity
 from checker.compiler.ir.nodes import (
     BOOL,
     And,
@@ -36,6 +35,7 @@ from checker.compiler.ir.passes.facts import Facts
 from checker.compiler.ir.passes.fold import fold_constants
 from checker.compiler.ir.passes.guards import hoist_guards
 from checker.compiler.ir.program import Function, Predicate, Program
+from checker.compiler.ir.typing import holds_identity
 from checker.compiler.ir.walk import transformed
 from checker.compiler.mapping import compile_mapping
 from checker.compiler.renaming import unique
