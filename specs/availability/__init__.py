@@ -1,1 +1,1 @@
-"""Availability: who fails is noticed, and somebody takes its place."""
+"""Availability: detecting failures and replacing failed nodes."""

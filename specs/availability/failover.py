@@ -1,39 +1,43 @@
-"""Failover: a primary with backups, and a service that appoints another primary when one falls silent.
+"""Failover: a primary with backups, and a service that replaces the primary when it goes silent.
 
-Sources: Peter Alsberg and John Day, "A Principle for Resilient Sharing of Distributed Resources", ICSE 1976 (primary
-and backups); Navin Budhiraja, Keith Marzullo, Fred Schneider and Sam Toueg, "The Primary-Backup Approach", in
-"Distributed Systems", 1993 (what it promises); Wei Lin, Mao Yang, Lintao Zhang and Lidong Zhou, "PacificA:
-Replication in Log-Based Distributed Storage Systems", Microsoft Research, 2008 (configurations, and leases for reads).
+Sources: Peter Alsberg and John Day, "A Principle for Resilient Sharing of Distributed Resources", ICSE 1976
+(primary and backups); Navin Budhiraja, Keith Marzullo, Fred Schneider and Sam Toueg, "The Primary-Backup
+Approach", in "Distributed Systems", 1993 (the guarantees); Wei Lin, Mao Yang, Lintao Zhang and Lidong Zhou,
+"PacificA: Replication in Log-Based Distributed Storage Systems", Microsoft Research, 2008 (configurations,
+and leases for reads).
 
-A service says who is the primary and who its backups are.  This is a configuration, and its number is its epoch.
-Clients write to the primary.  It puts a write at the end of its log, sends the log to all backups, and acknowledges
-the write once all of them have it.  When the service has not heard a replica for too long, it makes a new
-configuration without it.  If that was the primary, any backup can take its place, since each has every acknowledged
-write.  The new primary sends its log to the others under the new epoch, and from then on they obey no older one.
+A configuration service names the primary and its backups. Each configuration is numbered by an epoch. Clients
+write to the primary, which appends the write to its log, sends the log to all backups, and acknowledges the
+write once all of them have stored it. When the service has not heard from a replica for too long, it creates
+a new configuration without that replica. If that was the primary, any backup can replace it, since each has
+every acknowledged write. The new primary sends its log to the others under the new epoch, and from then on
+they reject older epochs.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- No failure loses an acknowledged write.  This rests on epochs, and not on clocks.  A primary that was replaced
-  may go on for as long as it likes: what its successor does not have, it cannot get acknowledged.
-- At any time at most one replica answers reads, and it knows all that was acknowledged.  This rests on clocks: a
-  primary answers for as long as its lease lasts, and the service gives up on nobody before that.
-- The service resumes, and every write is acknowledged in the end.  This rests on one replica that does not fail, and
-  on messages that arrive.
+- No failure loses an acknowledged write. This depends on epochs, not on clocks. A deposed primary may keep
+  running indefinitely, but cannot get a write acknowledged that its successor lacks.
+- At any time at most one replica serves reads, and it has all acknowledged writes. This depends on clocks: a
+  primary serves reads only during its lease, and the service removes no replica before the lease expires.
+- The service resumes, and every write is eventually acknowledged. This assumes that one replica does not fail
+  and that messages are delivered.
 
 Modelling decisions.
 
-- A replica that falls silent has crashed, or is paused, or is cut off: nobody can tell.  So there is no action for a
-  crash.  A silent replica may go on, and what it sends may arrive; if it does nothing more, it has crashed.
-- A silent replica stays so.  A replica that was left out would have to be admitted again, with a copy of the log, and
-  that is not modelled.  So there are no more epochs than replicas.
-- The service never fails: it is replicated itself, by consensus.  In each tick it hears everybody who is not silent,
-  so that both count the same ticks of a lease.  What delays and drift do to leases is in `pessimistic-lock`.
-- A primary has its lease from the service.  In PacificA it has one from each backup, which comes to the same: a backup that
-  could replace it has to wait until the lease has ended.
-- Messages are never removed, so that they may arrive late or never.  Each carries the whole log.
-- A client tries again until its write is acknowledged.  A primary that has the write does not take it twice.
+- A crashed, a paused and a partitioned replica are indistinguishable: all are silent. So there is no crash
+  action. A silent replica may keep running and its messages may arrive; one that takes no more steps has
+  crashed.
+- A silent replica stays silent. Readmitting a removed replica would need a copy of the log, and is not
+  modelled. So there are no more epochs than replicas.
+- The service never fails: it is itself replicated by consensus. In each tick it hears from every replica that
+  is not silent, so both sides count the same ticks of a lease. `pessimistic-lock` models the effect of delay
+  and drift on leases.
+- The service grants the primary's lease. In PacificA each backup grants one, which is equivalent: a backup
+  that could replace the primary has to wait until the lease has expired.
+- Messages are never removed, so that they may arrive late or never. Each carries the whole log.
+- A client retries until its write is acknowledged. A primary does not append a write that it already has.
 
-Its state is in `specs.availability.failover_world`, and why its promises hold in
+Its state is in `specs.availability.failover_world`, and the proof of its properties in
 `specs.availability.failover_lemmas`.
 """
 
@@ -104,7 +108,7 @@ __all__ = [
 
 @frozen
 class Failover(FailoverLemmas, Model[State]):
-    """A log that is kept by a primary and its backups, some of which fall silent."""
+    """A log replicated on a primary and its backups, some of which go silent."""
 
     replicas: Size[Replica] = 3
     writes: Size[Write] = 2
@@ -136,29 +140,29 @@ class Failover(FailoverLemmas, Model[State]):
 
     @action
     def client_writes(self, s: State, r: Replica, w: Write) -> State | None:
-        """A replica that takes itself for the primary appends a write to its log, and sends the log to its backups."""
+        """A replica that believes it is the primary appends a write and sends its log to the backups."""
         local = s.local[r]
         if not self.is_primary(s, r) or w in local.log:
             return None
         return self.sending(s, r, Local(local.epoch, (*local.log, w)))
 
     def sending(self, s: State, r: Replica, local: Local) -> State:
-        """A primary has another log, or epoch, and says so."""
+        """Update a primary's log or epoch, and send both to its backups."""
         return evolve(s, local=s.local.set(r, local), sent=s.sent | {Append(local.epoch, local.log)})
 
     def is_primary(self, s: State, r: Replica) -> bool:
-        """Whether a replica takes itself for the primary."""
+        """True if the replica believes it is the primary."""
         return s.local[r].epoch > 0 and self.primary(s, s.local[r].epoch) == r
 
     def appends(self, s: State) -> frozenset[Append]:
-        """What primaries have sent."""
+        """The Append messages sent so far."""
         return frozenset(m for m in s.sent if isinstance(m, Append))
 
     @action
     def primary_acknowledges(self, s: State, m: Append = one_of(appends)) -> State | None:
-        """The log that a primary has sent is committed, so it tells the clients, unless it obeys another by now.
+        """A primary acknowledges a committed log to the clients, unless it now follows another primary.
 
-        It only can where replicas obey older epochs, as in a broken variant.
+        That exception arises only if replicas accept older epochs, as in one broken variant.
         """
         if not self.is_primary(s, self.primary(s, m.epoch)) or not self.is_committed(s, m):
             return None
@@ -167,26 +171,26 @@ class Failover(FailoverLemmas, Model[State]):
         return evolve(s, acknowledged=m.log)
 
     def is_committed(self, s: State, m: Append) -> bool:
-        """Whether all backups have the log that their primary has sent."""
+        """True if all backups have stored the log in the message."""
         return self.stored(s, m) == self.backups(s, m.epoch)
 
     def stored(self, s: State, m: Append) -> frozenset[Replica]:
-        """The backups that have said that they have it."""
+        """The backups that have confirmed the log in the message."""
         answers = frozenset(a for a in s.sent if isinstance(a, Stored))
         return frozenset(a.backup for a in answers if a.epoch == m.epoch and a.length >= len(m.log))
 
     @action
     def client_reads(self, s: State, r: Replica) -> State | None:
-        """A client learns from a replica of writes that nobody has acknowledged yet."""
+        """A client's read returns writes that have not been acknowledged yet."""
         log = self.answer(s, r)
         if log is None or self.begins_with(s.acknowledged, log):
             return None
         return evolve(s, acknowledged=log)
 
     def answer(self, s: State, r: Replica) -> Log | None:
-        """What a replica answers: as much of its log as it knows to be committed, if it is the primary with a lease.
+        """The result of a read: the prefix known to be committed, if the replica is a primary with a lease.
 
-        Before all backups have answered it, a new primary knows of nothing.
+        A new primary serves no reads until all backups have replied to it.
         """
         epoch, log = s.local[r].epoch, s.local[r].log
         if not self.is_primary(s, r) or not self.has_lease(s, r):
@@ -195,14 +199,14 @@ class Failover(FailoverLemmas, Model[State]):
         return known[-1] if known else None
 
     def has_lease(self, s: State, r: Replica) -> bool:
-        """Whether the service has heard a replica not long ago."""
+        """True if the service has heard from the replica within the lease period."""
         return s.missed[r] < self.lease
 
     # -- the backups --
 
     @action
     def backup_stores(self, s: State, r: Replica, m: Append = one_of(appends)) -> State | None:
-        """A backup takes over the log of a primary, unless it has as much of it, and answers."""
+        """A backup stores a primary's log and replies, unless its own log of that epoch is as long."""
         local = s.local[r]
         if r not in self.backups(s, m.epoch) or not self.obeys(local, m):
             return None
@@ -215,14 +219,14 @@ class Failover(FailoverLemmas, Model[State]):
         )
 
     def obeys(self, local: Local, m: Append) -> bool:
-        """Whether a message is from no older epoch than a replica has reached: this is the fence."""
+        """The fencing check: true if the message's epoch is not older than the replica's."""
         return m.epoch >= local.epoch
 
     # -- the service --
 
     @action
     def service_leaves_out(self, s: State, gone: Replica, primary: Replica) -> State | None:
-        """A new configuration without a replica that was silent for too long; the primary stays if it can."""
+        """The service removes a replica that has been silent too long, keeping the primary if possible."""
         last = s.configurations[-1]
         rest = last.members - {gone}
         if gone not in last.members or s.missed[gone] < self.patience:
@@ -243,20 +247,20 @@ class Failover(FailoverLemmas, Model[State]):
 
     @action
     def time_passes(self, s: State) -> State | None:
-        """A tick, in which the service hears from all but the silent."""
+        """One tick passes, in which the service hears from every replica that is not silent."""
         return evolve(s, missed=s.missed.update({r: min(s.missed[r] + 1, self.patience) for r in s.silent}))
 
     @action(fault=True)
     def replica_falls_silent(self, s: State, r: Replica) -> State | None:
-        """It crashes, pauses, or is cut off from the service."""
+        """A replica crashes, pauses, or is partitioned from the service."""
         if len(s.silent) == self.failures:
             return None
         return evolve(s, silent=s.silent | {r})
 
-    # -- what is guaranteed --
+    # -- safety --
 
     def begins_with(self, log: Log, first: Log) -> bool:
-        """Whether one log is the beginning of another."""
+        """True if `first` is a prefix of `log`."""
         return log[: len(first)] == first
 
     @always
@@ -266,12 +270,12 @@ class Failover(FailoverLemmas, Model[State]):
 
     @always
     def what_is_acknowledged_stays(self, before: State, after: State) -> bool:
-        """What clients newly learn extends what they knew, as if there were one replica, which never fails."""
+        """The acknowledged log only grows, as if there were a single replica that never fails."""
         return self.begins_with(after.acknowledged, before.acknowledged)
 
     @always
     def one_log_in_each_epoch(self, s: State) -> bool:
-        """Replicas in the same epoch have the same log, as far as they have it: they obey one primary."""
+        """Of two replicas in the same epoch, one's log is a prefix of the other's."""
         return all(
             self.begins_with(s.local[a].log, s.local[b].log)
             or self.begins_with(s.local[b].log, s.local[a].log)
@@ -282,7 +286,7 @@ class Failover(FailoverLemmas, Model[State]):
 
     @always
     def no_write_is_kept_twice(self, s: State) -> bool:
-        """However often a client tries, its write is in a log once."""
+        """A write appears in a log at most once, however often the client retries."""
         return all(len(frozenset(local.log)) == len(local.log) for local in s.local.values())
 
     @always
@@ -304,7 +308,7 @@ class Failover(FailoverLemmas, Model[State]):
 
     @lemma
     def whoever_is_left_out_was_missed(self, s: State) -> bool:
-        """Only the silent are missed, and those that are left out were missed for all the patience of the service."""
+        """Only silent replicas miss ticks, and a removed replica has missed `patience` of them."""
         # So a primary that was replaced has no lease.
         return all(
             (s.missed[r] == 0 or r in s.silent)
@@ -312,18 +316,18 @@ class Failover(FailoverLemmas, Model[State]):
             for r in s.missed
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def the_world_goes_on(self) -> Formula[State]:
         return all_of(self.the_silent_are_left_out(), self.replicas_work(), self.messages_arrive())
 
     def the_silent_are_left_out(self) -> Formula[State]:
-        """Time goes on, and the service does not wait for the silent for ever."""
+        """Time advances, and the service eventually removes silent replicas."""
         return all_of(weakly_fair(self.time_passes), weakly_fair(self.service_leaves_out))
 
     def replicas_work(self) -> Formula[State]:
-        """Replicas that are not silent do what they can, and clients write to them."""
+        """Replicas that are not silent keep taking steps, and clients write to them."""
         return all_of(
             weakly_fair(taken(self.primary_takes_over, where=self.is_heard)),
             weakly_fair(taken(self.client_writes, where=self.is_heard)),
@@ -333,11 +337,11 @@ class Failover(FailoverLemmas, Model[State]):
         )
 
     def messages_arrive(self) -> Formula[State]:
-        """What is sent to replicas that are not silent arrives."""
+        """Messages to replicas that are not silent are delivered."""
         return weakly_fair(taken(self.backup_stores, where=self.is_heard))
 
     def is_heard(self, s: State, r: Replica) -> bool:
-        """Whether a replica is not silent."""
+        """True if a replica is not silent."""
         return r not in s.silent
 
     @final
@@ -346,19 +350,19 @@ class Failover(FailoverLemmas, Model[State]):
 
     @temporal
     def every_write_is_acknowledged(self) -> Formula[State]:
-        """Clients can write, whichever replica fails."""
+        """Every write is eventually acknowledged, whichever replica fails."""
         return eventually(lambda s: len(s.acknowledged) == self.writes)
 
     @temporal
     def the_service_resumes(self) -> Formula[State]:
-        """From some time on somebody answers reads."""
+        """From some point on, there is always a replica that serves reads."""
         return eventually_always(lambda s: any(self.answer(s, r) is not None for r in s.local))
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def an_old_primary_goes_on(self, s: State) -> bool:
-        """A primary that was replaced has a write without which its successor has begun."""
+        """A deposed primary has a write that its successor started without."""
         return any(
             self.is_primary(s, a) and self.is_primary(s, b) and s.local[a].log != () and s.local[b].log == ()
             for a in s.local
@@ -368,17 +372,17 @@ class Failover(FailoverLemmas, Model[State]):
 
     @sometimes
     def the_last_one_has_everything(self, s: State) -> bool:
-        """All but one have failed one after the other, each a primary, and clients have written in between."""
+        """Every replica has been the primary in turn, and all writes are acknowledged."""
         primaries = frozenset(c.primary for c in s.configurations)
         return primaries == self.every(Replica) and len(s.acknowledged) == self.writes
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Replica, ...]:
         return tuple(s.local)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """The log that a backup stores comes from its primary; time and the service are in no lane."""
+        """Draw a stored log as a message from its primary; ticks and the service have no lane."""
         r: Any = arguments.get("r")
         m: Any = arguments.get("m")
         match action:
@@ -406,7 +410,7 @@ class Failover(FailoverLemmas, Model[State]):
                 return None, "a tick"
 
     def named(self, log: Log) -> tuple[Any, ...]:
-        """The writes in a log."""
+        """Format the writes of a log for display."""
         return tuple(part for w in log for part in (", ", w))[1:] or ("an empty log",)
 
     def lane_state(self, lane: Replica, s: State) -> tuple[object, ...]:
@@ -415,14 +419,15 @@ class Failover(FailoverLemmas, Model[State]):
         return role, f"epoch {s.local[lane].epoch}", s.local[lane].log
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class FailoverSketch(Failover):
-    """Broken: the sketch of introductory texts: if the primary fails, a backup takes over.
+    """Broken: the textbook sketch: if the primary fails, a backup takes over.
 
-    The sketch says nothing of when a write is acknowledged, of a primary that is only slow, and of who obeys whom.
+    The sketch does not say when a write is acknowledged, what happens if the primary is only slow, or which
+    primary a replica follows.
     """
 
     def is_committed(self, s: State, m: Append) -> bool:
@@ -439,8 +444,9 @@ class FailoverSketch(Failover):
 class FailoverAsynchronous(Failover):
     """Broken: the primary acknowledges a write before its backups have it, and a failover loses the write.
 
-    It is the default of PostgreSQL and MySQL.  At GitHub in October 2018 the new primaries lacked the last seconds of
-    writes of the old ones, and it took a day to mend that ("October 21 post-incident analysis").
+    This is the default of PostgreSQL and MySQL. At GitHub in October 2018 the new primaries lacked the last
+    seconds of writes of the old ones, and it took a day to repair the damage ("October 21 post-incident
+    analysis").
     """
 
     def is_committed(self, s: State, m: Append) -> bool:
@@ -460,10 +466,10 @@ class FailoverWaitsForOne(Failover):
 
 @frozen
 class FailoverWithoutFencing(Failover):
-    """Broken: replicas take the log of any primary, also of one that was replaced: split brain.
+    """Broken: replicas accept the log of any primary, even a deposed one: split brain.
 
-    PostgreSQL's documentation ("Failover") asks for a way to tell the old primary that it is one no longer, as
-    otherwise data is lost.
+    PostgreSQL's documentation ("Failover") asks for a way to tell the old primary that it is no longer the
+    primary, as otherwise data is lost.
     """
 
     def obeys(self, local: Local, m: Append) -> bool:
@@ -472,7 +478,7 @@ class FailoverWithoutFencing(Failover):
 
 @frozen
 class FailoverHurries(Failover):
-    """Broken: the service appoints another primary while the old one has a lease, and answers with old data.
+    """Broken: the service replaces a primary that still holds a lease and so serves stale reads.
 
     Lin et al. 2008: a node that gives up on a primary waits for at least as long as the primary's lease.
     """

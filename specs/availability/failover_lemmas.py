@@ -1,8 +1,8 @@
-"""The proof of failover: why its promises hold.
+"""The inductive proof of failover's safety properties.
 
-A lemma is an auxiliary invariant: no promise of the protocol, but what must be known of a state to see that no step
-leads out of the promises.  Every later primary is a backup of each earlier epoch, or its primary.  So it has stored a
-log of that epoch before it went on, or that log is never committed.
+A lemma is an auxiliary invariant: it is not a guarantee of the protocol, but is needed to make the properties
+inductive. The key idea: every later primary was a member of each earlier epoch. So either it stored a log of
+that epoch before moving on, or that log is never committed.
 """
 
 from __future__ import annotations
@@ -27,13 +27,13 @@ from specs.availability.failover_world import (
 
 @frozen
 class FailoverLemmas(Universe, ABC):
-    """Auxiliary invariants, and the words that they are said in; no model."""
+    """Auxiliary invariants and their helper definitions; not a model by itself."""
 
-    # -- words of the model --
+    # -- definitions that the model provides --
 
     @abstractmethod
     def appends(self, s: State) -> frozenset[Append]:
-        """What primaries have sent."""
+        """The Append messages sent so far."""
 
     @abstractmethod
     def primary(self, s: State, epoch: Epoch) -> Replica:
@@ -45,21 +45,21 @@ class FailoverLemmas(Universe, ABC):
 
     @abstractmethod
     def stored(self, s: State, m: Append) -> frozenset[Replica]:
-        """The backups that have said that they have it."""
+        """The backups that have confirmed the log in the message."""
 
     @abstractmethod
     def is_committed(self, s: State, m: Append) -> bool:
-        """Whether all backups have the log that their primary has sent."""
+        """True if all backups have stored the log in the message."""
 
     @abstractmethod
     def begins_with(self, log: Log, first: Log) -> bool:
-        """Whether one log is the beginning of another."""
+        """True if `first` is a prefix of `log`."""
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def configurations_only_lose_the_silent(self, s: State) -> bool:
-        """A configuration has its primary, and fewer members than the earlier ones; a primary stays while it is a member."""
+        """Membership only shrinks, and a primary is a member and stays primary while it is one."""
         # So every later primary is a backup of each earlier epoch, or its primary.
         return len(s.configurations) > 0 and all(
             later.primary in later.members
@@ -73,8 +73,8 @@ class FailoverLemmas(Universe, ABC):
 
     @lemma
     def every_log_was_sent(self, s: State) -> bool:
-        """A replica has the empty log of the beginning, or a log that was sent in its epoch."""
-        # So replicas inherit what is known of messages.
+        """A replica has its initial empty log, or a log that was sent in its epoch."""
+        # So invariants about messages carry over to replicas.
         return all(
             local.log == () if local.epoch == 0 else Append(local.epoch, local.log) in s.sent
             for local in s.local.values()
@@ -82,7 +82,7 @@ class FailoverLemmas(Universe, ABC):
 
     @lemma
     def primaries_send_from_their_logs(self, s: State) -> bool:
-        """What is sent has no write twice, and is in the log of its primary, unless that has reached a later epoch."""
+        """A sent log has no duplicates, and its primary still has it or has reached a later epoch."""
         # So the next log of the epoch extends it.
         return all(
             m.epoch <= len(s.configurations)
@@ -92,13 +92,13 @@ class FailoverLemmas(Universe, ABC):
         )
 
     def has_reached(self, local: Local, m: Append) -> bool:
-        """Whether a replica has a log that was sent, or is in a later epoch."""
+        """True if a replica has a log that was sent, or is in a later epoch."""
         return local.epoch > m.epoch or (local.epoch == m.epoch and self.begins_with(local.log, m.log))
 
     @lemma
     def the_logs_of_an_epoch_extend_each_other(self, s: State) -> bool:
-        """Of two logs that were sent in an epoch, the longer begins with the shorter."""
-        # An answer names only a length, also when the primary has gone on.
+        """Of two logs sent in one epoch, the shorter is a prefix of the longer."""
+        # A reply carries only a length, which must identify a log even after the primary has moved on.
         return all(
             self.begins_with(a.log, b.log)
             for a in self.appends(s)
@@ -108,7 +108,7 @@ class FailoverLemmas(Universe, ABC):
 
     @lemma
     def backups_keep_what_they_have_stored(self, s: State) -> bool:
-        """An answer is to a log that was sent, and its backup has that log, or is in a later epoch."""
+        """Every reply confirms a log that was sent, and the backup still has it or is in a later epoch."""
         # If the backup is appointed, it begins with that log.
         return all(
             any(
@@ -123,8 +123,8 @@ class FailoverLemmas(Universe, ABC):
 
     @lemma
     def later_logs_have_what_may_be_committed(self, s: State) -> bool:
-        """A log of a later epoch has the beginning of an earlier log, unless a backup has fenced that off."""
-        # What is fenced off is never committed, however long its primary goes on.
+        """A log of a later epoch contains each prefix of an earlier log that is not fenced off."""
+        # A prefix that is fenced off is never committed, however long its primary keeps running.
         return all(
             self.begins_with(later.log, m.log[:n]) or self.is_fenced_off(s, Append(m.epoch, m.log[:n]))
             for m in self.appends(s)
@@ -134,12 +134,12 @@ class FailoverLemmas(Universe, ABC):
         )
 
     def is_fenced_off(self, s: State, m: Append) -> bool:
-        """Whether a backup has gone on to a later epoch without storing a log."""
+        """True if a backup has moved to a later epoch without storing the message's log."""
         return any(s.local[r].epoch > m.epoch for r in self.backups(s, m.epoch) - self.stored(s, m))
 
     @lemma
     def what_is_acknowledged_was_committed(self, s: State) -> bool:
-        """The acknowledged writes are the beginning of a log that was sent, and all its backups have stored them."""
+        """The acknowledged writes are a prefix of a sent log, and all its backups have stored them."""
         # So they are not fenced off, and all later logs have them.
         return s.acknowledged == () or any(
             self.begins_with(m.log, s.acknowledged) and self.is_committed(s, Append(m.epoch, s.acknowledged))

@@ -1,11 +1,11 @@
-"""Failover, one node: a primary that tells its backups, and backups that replace it when it falls silent.
+"""Failover, one node: a primary replicates to its backups, which replace it when it goes silent.
 
 Sources: Brian Oki and Barbara Liskov, "Viewstamped Replication: A New Primary Copy Method to Support Highly-Available
 Distributed Systems", PODC 1988; Wei Lin, Mao Yang, Lintao Zhang and Lidong Zhou, "PacificA: Replication in Log-Based
 Distributed Storage Systems", Microsoft Research, 2008.
 
-The idea, what it guarantees and the modelling decisions are in `specs.availability.failover_servers`, where nodes
-meet a network.  Nothing here knows of other nodes but by their messages.
+See `specs.availability.failover_servers` for the idea, the guarantees and the modelling decisions. A node
+learns about other nodes only through messages.
 """
 
 from __future__ import annotations
@@ -31,18 +31,18 @@ from checker.lang import (
 
 
 class Node(Sort, label="n"):
-    """Keeps a copy; any of them may be the primary."""
+    """A node that stores a copy and may become the primary."""
 
 
 class Value(Sort, label="v"):
-    """What clients keep."""
+    """A value that clients store."""
 
 
 class Timer(Enum):
-    """What a node can wait for."""
+    """The timers of a node."""
 
-    HEARTBEAT = "heartbeat"  # the time between two signs of life of a primary
-    SUSPICION = "suspicion"  # the longest silence that is taken for nothing
+    HEARTBEAT = "heartbeat"  # the interval between a primary's heartbeats
+    SUSPICION = "suspicion"  # the longest silence that a node tolerates
 
 
 Epoch = Annotated[int, Between(0, "max_epoch")]
@@ -51,7 +51,7 @@ Number = Annotated[int, Between(0, "max_number")]
 
 @frozen
 class Copy:
-    """The value after so many requests, as the primary of an epoch has it."""
+    """A version of the value, identified by an epoch and a request number."""
 
     shown_as: ClassVar[str] = "{epoch}.{number} {value}"
     epoch: Epoch
@@ -59,12 +59,12 @@ class Copy:
     value: Value | None
 
 
-# -- what clients ask -----------------------------------------------------------------------------
+# -- client requests ------------------------------------------------------------------------------
 
 
 @frozen
 class Keep:
-    """Keep this, in place of what there was."""
+    """A request to overwrite the stored value."""
 
     shown_as: ClassVar[str] = "keep {value}"
     value: Value
@@ -72,7 +72,7 @@ class Keep:
 
 @frozen
 class Read:
-    """What is kept?"""
+    """A request to read the stored value."""
 
     shown_as: ClassVar[str] = "read"
 
@@ -85,7 +85,7 @@ Command = Keep | Read
 
 @frozen
 class Call:
-    """From a node that misses a peer, to all: join me in this epoch, and obey no older one."""
+    """From a node that suspects a peer, to all: join this epoch, and reject older ones."""
 
     shown_as: ClassVar[str] = "join epoch {epoch}"
     epoch: Epoch
@@ -93,7 +93,7 @@ class Call:
 
 @frozen
 class Join:
-    """The answer: I do, and this is my copy."""
+    """The reply to Call: the node joins the epoch and reports its copy."""
 
     shown_as: ClassVar[str] = "joins epoch {epoch}, has {copy}"
     epoch: Epoch
@@ -102,7 +102,7 @@ class Join:
 
 @frozen
 class Store:
-    """From the primary, to all: this is the copy to keep.  Also a sign of life."""
+    """From the primary, to all: store this copy. Also serves as a heartbeat."""
 
     shown_as: ClassVar[str] = "store {copy}"
     copy: Copy
@@ -110,7 +110,7 @@ class Store:
 
 @frozen
 class Stored:
-    """The answer: I have it."""
+    """The reply to Store: the node has stored the copy."""
 
     shown_as: ClassVar[str] = "has {epoch}.{number}"
     epoch: Epoch
@@ -125,15 +125,15 @@ Message = Call | Join | Store | Stored
 
 @frozen
 class Local:
-    """What a node holds."""
+    """The state of one node."""
 
-    epoch: Durable[Epoch]  # the epoch that it has joined: it obeys no older one
+    epoch: Durable[Epoch]  # the epoch that it has joined; it rejects older ones
     copy: Durable[Copy]
     members: Volatile[
         frozenset[Node]
-    ]  # who has joined the epoch that it has called; a majority makes it the primary
-    stored: Volatile[frozenset[Node]]  # of a primary: who has its copy
-    asked: Volatile[bool]  # of a primary: whether a client waits for its answer
+    ]  # the nodes that have joined the epoch it called; a majority makes it the primary
+    stored: Volatile[frozenset[Node]]  # primary only: the nodes that have its copy
+    asked: Volatile[bool]  # primary only: true while a client awaits a reply
 
 
 Next = Step[Local, Node, Message, Timer, Copy]
@@ -141,7 +141,7 @@ Next = Step[Local, Node, Message, Timer, Copy]
 
 @frozen
 class FailoverServer(NodeProtocol[Node, Local, Message, Timer, Command, Copy]):
-    """What one node does."""
+    """The protocol of one node."""
 
     nodes: Size[Node] = 3
     values: Size[Value] = 1
@@ -177,7 +177,7 @@ class FailoverServer(NodeProtocol[Node, Local, Message, Timer, Command, Copy]):
     # the primary
 
     def request(self, me: Node, local: Local, command: Command) -> Next | None:
-        """The primary takes one request at a time.  To read is to write what is there already."""
+        """The primary takes one request at a time, and treats a read as a write of the current value."""
         if not self.is_primary(local) or local.asked:
             return None
         value = command.value if isinstance(command, Keep) else local.copy.value
@@ -185,11 +185,11 @@ class FailoverServer(NodeProtocol[Node, Local, Message, Timer, Command, Copy]):
         return self.tell(me, evolve(local, copy=copy, stored=frozenset({me}), asked=True))
 
     def tell(self, me: Node, primary: Local) -> Next:
-        """Send the copy to all, also to those who were left out, and again as long as somebody may lack it."""
+        """Send the copy to all nodes, non-members included, and set the timer to resend it."""
         return primary, (*self.to_others(me, Store(primary.copy)), SetTimer(Timer.HEARTBEAT))
 
     def on_stored(self, local: Local, sender: Node, m: Stored) -> Next:
-        """A node that answers is a member from then on.  Once all members have the copy, the client has its answer."""
+        """Admit the sender as a member, and reply to the client once all members have the copy."""
         if not self.is_primary(local) or m.epoch != local.epoch:
             return local, ()
         has_it = frozenset({sender}) if m.number == local.copy.number else frozenset()
@@ -200,41 +200,41 @@ class FailoverServer(NodeProtocol[Node, Local, Message, Timer, Command, Copy]):
         return evolve(counted, asked=False), (*reply, SetTimer(Timer.SUSPICION))
 
     def is_primary(self, local: Local) -> bool:
-        """Whether a majority has followed its call."""
+        """True if a majority has joined the epoch that this node called."""
         return 2 * len(local.members) > self.nodes
 
     def is_stored(self, local: Local) -> bool:
-        """Whether all members have the copy."""
+        """True if all members have the copy."""
         return local.members <= local.stored
 
     # the backups
 
     def on_store(self, local: Local, sender: Node, m: Store) -> Next:
-        """Keep what the primary says, unless one of a newer epoch has called."""
+        """Store the primary's copy, unless this node has joined a newer epoch."""
         if not self.obeys(local, m):
             return local, ()
         stored = self.backup(m.copy.epoch, self.later(local.copy, m.copy))
         return stored, (Send(sender, Stored(m.copy.epoch, m.copy.number)), *self.waits())
 
     def obeys(self, local: Local, m: Store) -> bool:
-        """Whether a copy comes from no older epoch than the node has joined: this is the fence."""
+        """The fencing check: true if the copy's epoch is not older than the node's."""
         return m.copy.epoch >= local.epoch
 
     # the next epoch
 
     def call(self, me: Node, local: Local) -> Next:
-        """A node that has missed a peer for too long calls all others into the next epoch."""
+        """Ask all other nodes to join the next epoch, after a peer has been silent too long."""
         caller = evolve(self.backup(local.epoch + 1, local.copy), members=frozenset({me}))
         return caller, (*self.to_others(me, Call(caller.epoch)), *self.waits())
 
     def on_call(self, local: Local, sender: Node, m: Call) -> Next:
-        """Join an epoch that is newer than one's own: so nobody joins two callers of one epoch."""
+        """Join the epoch only if it is newer, so that no node joins two callers of one epoch."""
         if m.epoch <= local.epoch:
             return local, ()
         return self.backup(m.epoch, local.copy), (Send(sender, Join(m.epoch, local.copy)), *self.waits())
 
     def on_join(self, me: Node, local: Local, sender: Node, m: Join) -> Next:
-        """Once a majority has joined, begin as the primary, with the latest of their copies."""
+        """Once a majority has joined, become the primary with the latest of their copies."""
         if len(local.members) == 0 or self.is_primary(local) or m.epoch != local.epoch:
             return local, ()
         caller = evolve(local, members=local.members | {sender}, copy=self.later(local.copy, m.copy))
@@ -246,17 +246,17 @@ class FailoverServer(NodeProtocol[Node, Local, Message, Timer, Command, Copy]):
     # helpers
 
     def backup(self, epoch: int, copy: Copy) -> Local:
-        """A node that is no primary, and calls nobody."""
+        """The state of a backup that is not calling an epoch."""
         return Local(epoch=epoch, copy=copy, members=frozenset(), stored=frozenset(), asked=False)
 
     def later(self, one: Copy, other: Copy) -> Copy:
-        """The copy of the later epoch, or the later one of the same."""
+        """The later of two copies, by epoch and then by number."""
         if other.epoch > one.epoch or (other.epoch == one.epoch and other.number > one.number):
             return other
         return one
 
     def waits(self) -> tuple[CancelTimer[Timer], SetTimer[Timer]]:
-        """A node that is no primary gives no signs of life, and waits for them."""
+        """The timer changes for a backup: stop sending heartbeats, and wait for the primary's."""
         return CancelTimer(Timer.HEARTBEAT), SetTimer(Timer.SUSPICION)
 
     def to_others(self, me: Node, message: Message) -> tuple[Send[Node, Message], ...]:

@@ -1,39 +1,41 @@
-"""Failover among equals: a primary with backups, any of which takes its place, and no service outside to appoint it.
+"""Failover among peers: any backup can replace the primary, with no external configuration service.
 
 Sources: those of `specs.availability.failover_server`; Amr El Abbadi, Dale Skeen and Flaviu Cristian, "An Efficient,
 Fault-Tolerant Protocol for Replicated Data Management", PODS 1985 (epochs that a majority has to join).
 
-Clients ask the primary.  It gives the request a number, sends the new copy to all, and answers once every member of its
-epoch has it.  Now and then it sends the copy again, as a sign of life.  A backup may miss the primary for too long,
-or the primary a backup.  That node calls all others into the next epoch.  Nodes that join report their copies, and obey
-no older epoch any more.  Once a majority has joined, the caller is the primary, and goes on with the latest copy.
+Clients send requests to the primary. It numbers the request, sends the new copy to all nodes, and replies
+once every member of its epoch has stored it. It resends the copy periodically as a heartbeat. When a backup
+times out on the primary, or the primary on a backup, that node calls all others into the next epoch. Nodes
+that join report their copies and reject older epochs from then on. Once a majority has joined, the caller
+becomes the primary and continues from the latest copy.
 
-The members of an epoch are a majority at first, and then also every node that answers the primary.  Nobody
-is left out within an epoch, but only by the next one.
+An epoch's members start as a majority, and every node that replies to the primary is added. A member is
+removed only by a new epoch.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- One primary in each epoch.  This rests on a majority, and on epochs that are on disk before a node joins.
-- No acknowledged write is lost, and reads are up to date, as if there were one node that never fails.  This rests on the
-  same, on copies that are on disk, and on no clock.  A primary that was replaced may go on, but a majority ignores it.
-- Whatever is acknowledged is on all nodes that the primary has heard, and not only on a majority.
-- The service resumes if a majority is up, and nobody calls while another one's call is under way.  That is a matter of
-  patience, which a running system draws at random, and which no property here is about.
+- Each epoch has one primary. This depends on majorities, and on a node persisting an epoch before joining it.
+- No acknowledged write is lost, and reads are up to date, as if there were one node that never fails. This
+  also depends on persisted copies, but not on clocks. A deposed primary may keep running, but a majority
+  ignores it.
+- An acknowledged write is on every node that the primary has heard from, not only on a majority.
+- The service resumes if a majority is up and no node calls an epoch while another call is in progress. A
+  running system achieves that with randomised timeouts; no property here checks it.
 
     failover_server.py   the protocol of one node
-    failover_servers.py  the nodes in a world, what they guarantee, and broken variants
+    failover_servers.py  the cluster model, its properties, and broken variants
 
-`specs.availability.failover` has a service outside that appoints primaries.  There one survivor is enough.
+In `specs.availability.failover` an external service appoints primaries, and one surviving replica is enough.
 
 Modelling decisions.
 
-- Timers carry no time: a node may lose patience at any moment, also with somebody who is well.
-- What is kept is one value, and it is sent as a whole.  So there is no log that grows, and nobody has to catch up.
-- A read is confirmed by all members, as a write is.  With a lease the primary could answer alone, but that takes clocks.
-- A client whose primary fails may get no answer.  Then its write may be kept or not.
-- A message that is under way already is not sent twice, and what is sent to a node that is down is lost.
+- Timers have no duration: a node may time out at any moment, even on a healthy peer.
+- The data is one value, sent whole. So there is no growing log and no catch-up.
+- A read is confirmed by all members, as a write is. With a lease the primary could answer alone, but that takes clocks.
+- A client whose primary fails may get no reply. Its write then may or may not have taken effect.
+- A message that is already in flight is not sent again, and a message to a crashed node is lost.
 
-Its state is in `specs.availability.failover_servers_world`, and why its promises hold in
+Its state is in `specs.availability.failover_servers_world`, and the proof of its properties in
 `specs.availability.failover_servers_lemmas`.
 """
 
@@ -67,7 +69,7 @@ __all__ = [
 
 @frozen
 class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer, Command, Copy, History]):
-    """Nodes that crash and come back, on a network that loses messages: there is always one that knows everything."""
+    """Failover nodes that crash and restart on a lossy network, and lose no acknowledged write."""
 
     lossy: bool = True
     crashes: Annotated[int, Between(0, 9)] = 1
@@ -75,7 +77,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
     max_in_flight: Annotated[int, Between(1, 64)] = 1
 
     def with_message(self, w: State, packet: Packet[Node, Message]) -> State:
-        """What is under way already is not sent twice, and nothing reaches a node that is down."""
+        """Add a message to the network, unless it is already in flight or its receiver is down."""
         return w if packet in w.in_flight or packet.to in w.down else super().with_message(w, packet)
 
     def begin_history(self) -> History:
@@ -90,20 +92,20 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         return history
 
     def answers(self, before: Local, after: Local) -> bool:
-        """Whether a client waits no more, and not because its primary was replaced."""
+        """True if the node replies to its client in this step, as opposed to being deposed."""
         return before.asked and not after.asked and self.is_primary(after)
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def one_primary_in_each_epoch(self, w: State) -> bool:
-        """No two nodes take themselves for the primary of one epoch."""
+        """No two nodes believe they are the primary of the same epoch."""
         primaries = [n for n in w.nodes if self.is_primary(w.nodes[n])]
         return all(a == b or w.nodes[a].epoch != w.nodes[b].epoch for a in primaries for b in primaries)
 
     @always
     def no_acknowledged_write_is_lost(self, w: State) -> bool:
-        """A primary has what clients were told last, or something later, unless it was replaced."""
+        """A primary that is not deposed has the last acknowledged value or a later one."""
         last = w.history.last
         return all(
             w.nodes[n].copy.value == last.value or w.nodes[n].copy.number > last.number
@@ -113,12 +115,12 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
     @always
     def no_answer_is_out_of_date(self, before: State, after: State) -> bool:
-        """Once clients have heard from a primary, those before it can answer nobody who asks from then on."""
+        """Once a primary has replied to a client, earlier primaries cannot answer any new request."""
         return not any(self.answers(before.nodes[n], after.nodes[n]) for n in before.history.late)
 
     @always
     def answers_need_all_members(self, before: State, after: State) -> bool:
-        """When a client gets its answer, all members of the primary's epoch have it on disk."""
+        """When a client gets a reply, all members of the primary's epoch have that copy on disk."""
         return all(
             self.is_kept(after.nodes[m], after.nodes[n].copy)
             for n in after.nodes
@@ -128,7 +130,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
     @always
     def one_request_at_a_time(self, before: State, after: State) -> bool:
-        """While a client waits, its primary keeps the copy that it has asked for."""
+        """A primary's copy does not change while a client awaits a reply."""
         return all(
             before.nodes[n].copy == after.nodes[n].copy
             for n in before.nodes
@@ -137,7 +139,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
     @always
     def nobody_confirms_a_copy_twice(self, before: State, after: State) -> bool:
-        """A primary forgets who has its copy only once all members have it, or there is another copy."""
+        """A primary discards confirmations only when all members have confirmed or the copy changes."""
         return all(
             before.nodes[n].stored <= after.nodes[n].stored or self.is_stored(before.nodes[n])
             for n in before.nodes
@@ -148,7 +150,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
     @always
     def whoever_leads_has_called(self, w: State) -> bool:
-        """A node counts others only as a member of its own epoch, and their copies only as its primary."""
+        """A node that counts members is one of them, and only a primary counts confirmations."""
         return all(
             (len(w.nodes[n].members) == 0 or n in w.nodes[n].members)
             and (len(w.nodes[n].stored) == 0 or self.is_primary(w.nodes[n]))
@@ -157,14 +159,14 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
     @always
     def a_primary_has_a_copy_of_its_epoch(self, w: State) -> bool:
-        """So whatever it has is later than all that was there before.  One node alone has nobody to tell."""
+        """A primary's copy carries its own epoch, so it supersedes earlier ones (unless there is one node)."""
         return self.nodes == 1 or all(
             w.nodes[n].copy.epoch == w.nodes[n].epoch for n in w.nodes if self.is_primary(w.nodes[n])
         )
 
     @always
     def only_a_later_epoch_replaces_a_primary(self, before: State, after: State) -> bool:
-        """Nobody stops being the primary for another reason, unless it crashes."""
+        """A primary steps down only by crashing or by moving to a later epoch."""
         return after.crashes > before.crashes or not any(
             self.is_primary(before.nodes[n])
             and not self.is_primary(after.nodes[n])
@@ -174,20 +176,20 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
     @always
     def only_who_waits_is_answered(self, before: State, after: State) -> bool:
-        """Nobody gets an answer to a request that was answered before, or never made."""
+        """A reply is sent only for a pending request."""
         return after.replies == before.replies or any(
             self.answers(before.nodes[n], after.nodes[n]) for n in before.nodes
         )
 
     def is_kept(self, local: Local, copy: Copy) -> bool:
-        """Whether a node has a copy, or a later one."""
+        """True if a node has a copy, or a later one."""
         return self.later(local.copy, copy) == local.copy
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_later_epoch_goes_on(self, w: State) -> bool:
-        """Clients have had an answer in the second epoch, and somebody is down."""
+        """A client has had a reply in the second epoch, and a node is down."""
         return w.history.last.epoch == w.history.last.number == 2 and len(w.down) > 0
 
     @sometimes
@@ -196,7 +198,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
 
     @sometimes
     def an_old_primary_goes_on(self, w: State) -> bool:
-        """There are two primaries.  The older one has a write that is not acknowledged."""
+        """There are two primaries, and the older one has an unacknowledged write."""
         return any(
             self.is_primary(w.nodes[a])
             and self.is_primary(w.nodes[b])
@@ -211,7 +213,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         """A node that was not among the majority has been admitted."""
         return any(w.nodes[n].members == self.every(Node) for n in w.nodes)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Node, w: State) -> tuple[object, ...]:
         """The role, the epoch and the copy of a node."""
@@ -219,14 +221,14 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         return "primary" if self.is_primary(local) else "backup", f"epoch {local.epoch}", (local.copy,)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class FailoverServersWithoutMajority(FailoverServers):
-    """Broken: a node that misses the primary takes over without asking; two nodes that miss each other both do.
+    """Broken: a node that suspects the primary takes over without a majority, so two can take over.
 
-    So do clusters of two nodes, where each can only guess what has become of the other.
+    Two-node clusters behave like this, since each node can only guess whether the other has failed.
     """
 
     def is_primary(self, local: Local) -> bool:
@@ -235,7 +237,7 @@ class FailoverServersWithoutMajority(FailoverServers):
 
 @frozen
 class FailoverServersWithoutFencing(FailoverServers):
-    """Broken: nodes store the copies of any primary, also of one that was replaced, and it acknowledges what is lost."""
+    """Broken: nodes accept copies from a deposed primary, which then acknowledges lost writes."""
 
     def obeys(self, local: Local, m: Store) -> bool:
         return True
@@ -243,7 +245,7 @@ class FailoverServersWithoutFencing(FailoverServers):
 
 @frozen
 class FailoverServersAnswerFirst(FailoverServers):
-    """Broken: the primary does not wait for all members, and the next one may lack what clients were told."""
+    """Broken: the primary replies before all members have the copy, and its successor may lack it."""
 
     def is_stored(self, local: Local) -> bool:
         return len(local.stored) > 0

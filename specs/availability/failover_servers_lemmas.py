@@ -1,8 +1,8 @@
-"""The proof of failover between nodes: why its promises hold.
+"""The inductive proof of the safety properties of failover among peers.
 
-A lemma is an auxiliary invariant: no promise of the protocol, but what must be known of a state to see that no step
-leads out of the promises.  The first lemmas say why an epoch has one primary; the others why every later primary
-knows what was acknowledged.
+A lemma is an auxiliary invariant: it is not a guarantee of the protocol, but is needed to make the properties
+inductive. The first lemmas show that an epoch has one primary; the others, that every later primary has the
+acknowledged writes.
 """
 
 from __future__ import annotations
@@ -27,20 +27,20 @@ from specs.availability.failover_servers_world import State
 
 @frozen
 class FailoverServersLemmas(FailoverServer, ABC):
-    """Auxiliary invariants, and the words that they are said in; no model."""
+    """Auxiliary invariants and their helper definitions; not a model by itself."""
 
-    # -- words of the model --
+    # -- definitions that the model provides --
 
     @abstractmethod
     def is_kept(self, local: Local, copy: Copy) -> bool:
-        """Whether a node has a copy, or a later one."""
+        """True if a node has a copy, or a later one."""
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def only_primaries_serve(self, w: State) -> bool:
-        """Only a primary has a request, or a timer for heartbeats."""
-        # A heartbeat sends the copy, and asks nobody whether it may.
+        """Only a primary has a pending request or a heartbeat timer."""
+        # A heartbeat sends the copy without checking the node's role.
         return all(
             self.is_primary(local)
             for n, local in w.nodes.items()
@@ -49,7 +49,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
 
     @lemma
     def nothing_is_ahead_of_its_epoch(self, w: State) -> bool:
-        """A node has reached the epoch of its copy, of its calls and answers to calls, and of every node that counts it."""
+        """A node's epoch is at least that of its copy, its messages, and any node that counts it as a member."""
         # So it joins no second caller of that epoch.
         return all(
             local.copy.epoch <= local.epoch and all(w.nodes[m].epoch >= local.epoch for m in local.members)
@@ -57,7 +57,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         ) and all(self.is_in_time(w, packet) for packet in w.in_flight)
 
     def is_in_time(self, w: State, p: Packet[Node, Message]) -> bool:
-        """Whether the nodes have reached the epoch of a message, as far as it says so."""
+        """True if the message's epoch is consistent with the epochs of its sender and receiver."""
         match p.message:
             case Call(epoch) | Stored(epoch):
                 return epoch <= w.nodes[p.sender].epoch
@@ -69,7 +69,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
     @lemma
     def nobody_joins_two_callers(self, w: State) -> bool:
         """Two callers of one epoch have no supporter in common."""
-        # So only one of them gets a majority.  It rests on epochs that are on disk.
+        # So only one of them gets a majority. This depends on epochs being persisted.
         return all(
             a == b
             or w.nodes[a].epoch != w.nodes[b].epoch
@@ -79,13 +79,13 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     def callers(self, w: State) -> frozenset[Node]:
-        """The nodes that have called, and have no majority yet."""
+        """The nodes that have called an epoch and do not have a majority yet."""
         return frozenset(
             n for n in w.nodes if len(w.nodes[n].members) > 0 and not self.is_primary(w.nodes[n])
         )
 
     def supporters(self, w: State, n: Node) -> frozenset[Node]:
-        """The nodes that have joined a caller, also if their answer is under way."""
+        """The nodes that have joined a caller, including those whose reply is still in flight."""
         return w.nodes[n].members | frozenset(
             p.sender
             for p in w.in_flight
@@ -95,7 +95,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
     @lemma
     def an_epoch_with_a_copy_is_taken(self, w: State) -> bool:
         """Once a copy of an epoch exists, a majority has reached that epoch, and no caller can win it."""
-        # Its primary may have crashed, and forgotten who has joined.
+        # Its primary may have crashed and forgotten which nodes joined.
         return all(
             self.is_majority(w, frozenset(n for n in w.nodes if w.nodes[n].epoch >= epoch))
             and not any(
@@ -110,7 +110,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     def is_majority(self, w: State, nodes: frozenset[Node]) -> bool:
-        """Whether these are more than half of the nodes."""
+        """True if `nodes` contains more than half of all nodes."""
         return 2 * len(nodes) > len(w.nodes)
 
     def copies(self, w: State) -> frozenset[Copy]:
@@ -119,13 +119,13 @@ class FailoverServersLemmas(FailoverServer, ABC):
         return frozenset(local.copy for local in w.nodes.values()) | sent | {w.history.last}
 
     def confirmations(self, w: State) -> frozenset[Stored]:
-        """The answers to copies that are under way."""
+        """The Stored messages in flight."""
         return frozenset(p.message for p in w.in_flight if isinstance(p.message, Stored))
 
     @lemma
     def a_primary_has_the_latest_copy_of_its_epoch(self, w: State) -> bool:
-        """Every other copy of its epoch has a lower number, and no higher number is confirmed."""
-        # So a number names one copy, and nobody has confirmed the next one yet.
+        """In a primary's epoch, every other copy has a lower number, and no higher number is confirmed."""
+        # So a number identifies one copy, and no node has confirmed the next one yet.
         return all(
             all(
                 copy == local.copy or copy.number < local.copy.number
@@ -139,8 +139,8 @@ class FailoverServersLemmas(FailoverServer, ABC):
 
     @lemma
     def whoever_confirms_passes_the_copy_on(self, w: State) -> bool:
-        """A node that has confirmed a copy tells every later caller of it; a majority does so for the acknowledged one."""
-        # Every later primary has heard one of that majority.
+        """Nodes pass confirmed copies on to later callers, and a majority passes on the acknowledged one."""
+        # Every later primary has heard from a member of that majority.
         return (
             all(self.passes_on(w, n, local.copy) for local in w.nodes.values() for n in local.stored)
             and all(
@@ -152,7 +152,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     def passes_on(self, w: State, n: Node, copy: Copy) -> bool:
-        """Whether a node has a copy or a later one, as have its answers to later callers, and those that count it."""
+        """True if the node has `copy` or a later one, and has passed it on to every later caller it joined."""
         return (
             self.is_kept(w.nodes[n], copy)
             and all(
@@ -176,7 +176,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     def is_extended(self, w: State, copy: Copy) -> bool:
-        """Whether all copies that are not earlier than this one build on it."""
+        """True if every copy that is not earlier than `copy` has the same value or a higher number."""
         return all(
             other.number > copy.number or (other.number == copy.number and other.value == copy.value)
             for other in self.copies(w)
@@ -184,7 +184,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     def can_answer(self, w: State, local: Local) -> bool:
-        """Whether this is a primary whose copy a majority has confirmed, or has no later epoch to refuse."""
+        """True if the node is a primary whose copy a majority has confirmed or can still confirm."""
         confirmed = frozenset(
             p.sender for p in w.in_flight if p.message == Stored(local.epoch, local.copy.number)
         )
@@ -193,6 +193,6 @@ class FailoverServersLemmas(FailoverServer, ABC):
 
     @lemma
     def a_late_request_finds_no_majority(self, w: State) -> bool:
-        """A primary that took its request after a later epoch had answered cannot answer it."""
+        """A primary cannot answer a request that it took after a later epoch had replied to a client."""
         # A majority had reached that later epoch, and refuses the copy.
         return not any(w.nodes[n].asked and self.can_answer(w, w.nodes[n]) for n in w.history.late)

@@ -1,4 +1,4 @@
-"""The types and the state of failover between nodes, which the model (`specs.availability.failover_servers`) and its lemmas share."""
+"""The types and state shared by `specs.availability.failover_servers` and its lemmas."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ from specs.availability.failover_server import (
 
 @frozen
 class History:
-    """What clients know, and no node does."""
+    """History variables: what clients have observed. Nodes cannot read them."""
 
-    last: Copy  # the latest answer
-    late: frozenset[Node]  # who has taken a request since then, and is the primary of an older epoch
+    last: Copy  # the latest reply
+    late: frozenset[Node]  # the primaries of older epochs that have taken a request since then
 
 
 State = World[Node, Local, Message, Timer, Copy, History]

@@ -14,11 +14,11 @@ from checker.lang import (
 
 
 class Replica(Sort, label="r"):
-    """Keeps a copy of the log."""
+    """A server that stores a copy of the log."""
 
 
 class Write(Sort, label="w"):
-    """What a client wants to be kept."""
+    """A client's write."""
 
 
 Epoch = Annotated[int, Between(1, "replicas")]
@@ -28,7 +28,7 @@ Ticks = Annotated[int, Between(0, "patience")]
 
 @frozen
 class Configuration:
-    """The primary and the members of an epoch.  The members are the primary and its backups."""
+    """The primary and the members of an epoch. The members are the primary and its backups."""
 
     primary: Replica
     members: frozenset[Replica]
@@ -36,7 +36,7 @@ class Configuration:
 
 @frozen
 class Append:
-    """From the primary of an epoch to its backups: this is the log."""
+    """From the primary of an epoch to its backups: store this log."""
 
     epoch: Epoch
     log: Log
@@ -44,7 +44,7 @@ class Append:
 
 @frozen
 class Stored:
-    """From a backup to the primary of an epoch: I have so much of your log."""
+    """From a backup to the primary of an epoch: confirms the first `length` entries of the log."""
 
     epoch: Epoch
     backup: Replica
@@ -67,8 +67,8 @@ class State:
     """The service, the replicas, the network, and what clients know."""
 
     configurations: Annotated[tuple[Configuration, ...], MaxLen("replicas")]  # of epochs 1, 2, ...
-    silent: frozenset[Replica]  # whom the service does not hear any more
-    missed: Map[Replica, Ticks]  # for how many ticks
+    silent: frozenset[Replica]  # the replicas that the service no longer hears from
+    missed: Map[Replica, Ticks]  # ticks since the service heard from each replica
     local: Map[Replica, Local]
     sent: frozenset[Message]  # every message ever sent
-    acknowledged: Log  # what clients were told is there, by acknowledgements and reads
+    acknowledged: Log  # the writes that clients have seen, through acknowledgements or reads

@@ -1,32 +1,33 @@
-"""Failure detectors: heartbeats, and timeouts that learn how long to wait.
+"""Failure detectors: heartbeats with adaptive timeouts.
 
 Sources: Tushar Chandra and Sam Toueg, "Unreliable Failure Detectors for Reliable Distributed Systems", JACM 43(2),
 1996 (figure 10 is the algorithm); Cynthia Dwork, Nancy Lynch and Larry Stockmeyer, "Consensus in the Presence of
 Partial Synchrony", JACM 35(2), 1988, section 2.3 (delays that are bounded from some time on).
 
-From outside, a process that has crashed and one that is slow look the same.  So each process says again and again
-that it is alive.  A process suspects a peer that has been silent for a whole timeout.  If it hears from the peer
-after all, it drops the suspicion, and from then on it waits longer.
+A crashed process is indistinguishable from a slow one. So each process sends periodic heartbeats, and
+suspects a peer that has been silent for a whole timeout. If it later hears from that peer, it drops the
+suspicion and increases the timeout.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- Strong completeness: in the end every live process suspects a crashed one for ever.  This rests on clocks that
-  tick, and asks nothing of delays: however late the heartbeats of the dead are, they run out.
-- Eventual strong accuracy: in the end nobody is suspected who has not crashed.  This rests on a network that
-  settles: from some time on no heartbeat takes longer than some bound.  Nobody has to know the time or the bound.
-  With both, the detector is eventually perfect.
-- Strong accuracy: nobody is suspected before it crashes.  This rests on delays that are bounded from the beginning,
-  and on a timeout above the bound.  With strong completeness, the detector is perfect: `perfect-failure-detector`.
+- Strong completeness: eventually every live process permanently suspects every crashed process. This assumes
+  that clocks tick, but nothing about delays: a crashed process has sent only finitely many heartbeats.
+- Eventual strong accuracy: eventually no live process is suspected. This assumes partial synchrony: from some
+  time on, the delay of heartbeats is bounded. The processes need not know the time or the bound. With both
+  properties, the detector is eventually perfect.
+- Strong accuracy: no process is suspected before it crashes. This depends on delays that are bounded from the
+  beginning, and on a timeout above the bound. With strong completeness, the detector is perfect:
+  `perfect-failure-detector`.
 
 Modelling decisions.
 
-- A tick is the time between two heartbeats, and all clocks tick together.  That processes differ in speed is left
-  out: one that is slow is one whose heartbeats are late.
-- A heartbeat that is under way has so many ticks left to arrive.  Before the network has settled these do not count.
-  Those that have equally many left arrive together, as if they were one.
-- Timeouts grow up to `longest`, so that there are finitely many states.  It has to be above the bound, and then a
+- A tick is the interval between two heartbeats, and all clocks tick together. Process speeds are not
+  modelled: a slow process is one whose heartbeats are late.
+- A heartbeat in flight carries the number of ticks within which it must arrive. The countdown starts only
+  once the network has settled. Heartbeats on a link with the same count are merged.
+- Timeouts grow up to `longest`, so that there are finitely many states. It has to be above the bound, and then a
   larger one changes no verdict.
-- Any number of processes may crash.  None comes back.
+- Any number of processes may crash. None comes back.
 - Whether one process suspects another does not depend on a third, so by default there are two.
 """
 
@@ -61,7 +62,7 @@ from checker.lang import (
 
 
 class Process(Sort, label="p"):
-    """Says that it is alive, and watches the others."""
+    """A process that sends heartbeats and monitors the others."""
 
 
 Pair = tuple[Process, Process]
@@ -71,26 +72,26 @@ Delay = Annotated[int, Between(0, "delay")]
 
 @frozen
 class Watch:
-    """What one process knows of another."""
+    """The state that one process keeps about a peer."""
 
     suspected: bool
-    timeout: Timeout  # for how many ticks it waits for a heartbeat
-    left: Timeout  # how many of them are left; none if it does not wait
+    timeout: Timeout  # how many ticks to wait for a heartbeat
+    left: Timeout  # ticks remaining; 0 if it is not waiting
 
 
 @frozen
 class State:
-    """`watch[p, q]` is what p knows of q, and `heartbeats[p, q]` are those on their way from q to p."""
+    """`watch[p, q]` is p's view of q, and `heartbeats[p, q]` are the heartbeats in flight from q to p."""
 
     watch: Map[Pair, Watch]
-    heartbeats: Map[Pair, frozenset[Delay]]  # how many ticks each has left to arrive
+    heartbeats: Map[Pair, frozenset[Delay]]  # the ticks within which each must arrive
     crashed: frozenset[Process]
-    settled: bool  # whether delays are bounded by now
+    settled: bool  # true once delays are bounded
 
 
 @frozen
 class FailureDetector(Model[State]):
-    """An eventually perfect failure detector, on a network that settles some time."""
+    """An eventually perfect failure detector on a partially synchronous network."""
 
     processes: Size[Process] = 2
     delay: Annotated[int, Between(1, 5)] = 1
@@ -100,7 +101,7 @@ class FailureDetector(Model[State]):
 
     @initial
     def begins(self) -> State:
-        """Everybody waits for the first heartbeat of everybody else."""
+        """Every process waits for the first heartbeat of every other."""
         pairs = [(p, q) for p in self.every(Process) for q in self.every(Process)]
         return State(
             watch=Map({(p, q): self.no_watch() if p == q else self.first_watch() for p, q in pairs}),
@@ -114,14 +115,14 @@ class FailureDetector(Model[State]):
         return Watch(suspected=False, timeout=0, left=0)
 
     def first_watch(self) -> Watch:
-        """What a process knows of another one at first."""
+        """A process's initial view of a peer."""
         return Watch(suspected=False, timeout=self.timeout, left=self.timeout)
 
     # -- time --
 
     @action
     def time_passes(self, s: State) -> State | None:
-        """A tick: everybody has waited longer, and sends a heartbeat to all others."""
+        """One tick passes: timeouts count down, and every live process sends heartbeats."""
         if any(0 in s.heartbeats[pair] for pair in s.heartbeats):
             return None
         return evolve(
@@ -131,13 +132,13 @@ class FailureDetector(Model[State]):
         )
 
     def later(self, watch: Watch) -> Watch:
-        """What a process knows after a tick: if it has waited in vain, it suspects."""
+        """The view of a peer one tick later: the peer is suspected if the timeout expires."""
         if watch.left == 1:
             return evolve(watch, left=0, suspected=True)
         return evolve(watch, left=max(0, watch.left - 1))
 
     def nearer(self, s: State, p: Process, q: Process) -> frozenset[Delay]:
-        """The heartbeats from q to p that were under way before a tick; once delays are bounded, that counts."""
+        """The heartbeats in flight from q to p one tick later; they count down only once delays are bounded."""
         return frozenset(left - 1 for left in s.heartbeats[p, q]) if s.settled else s.heartbeats[p, q]
 
     def sent(self, s: State, p: Process, q: Process) -> frozenset[Delay]:
@@ -146,14 +147,14 @@ class FailureDetector(Model[State]):
 
     @action(when="not synchronous")
     def network_settles(self, s: State) -> State | None:
-        """From now on delays are bounded, also for what is under way."""
+        """From now on delays are bounded, including those of heartbeats in flight."""
         return evolve(s, settled=True)
 
     # -- the processes --
 
     @action
     def heartbeat_arrives(self, s: State, p: Process, q: Process, left: Delay) -> State | None:
-        """p hears from q."""
+        """Process p receives a heartbeat from q."""
         if left not in s.heartbeats[p, q]:
             return None
         return evolve(
@@ -163,17 +164,17 @@ class FailureDetector(Model[State]):
         )
 
     def heard(self, watch: Watch) -> Watch:
-        """A process that is heard is alive; if it was suspected, the timeout was too short."""
+        """The view of a peer after its heartbeat: not suspected, and with a longer timeout if it was."""
         timeout = self.longer(watch.timeout) if watch.suspected else watch.timeout
         return Watch(suspected=False, timeout=timeout, left=timeout)
 
     def longer(self, timeout: Timeout) -> Timeout:
-        """The timeout after one that was too short."""
+        """The increased timeout after a false suspicion."""
         return min(timeout + 1, self.longest)
 
     @action(fault=True)
     def process_crashes(self, s: State, p: Process) -> State | None:
-        """It sends nothing more and watches nobody; what it has sent may still arrive."""
+        """A process stops sending and monitoring; its heartbeats in flight may still arrive."""
         return evolve(
             s,
             crashed=s.crashed | {p},
@@ -184,7 +185,7 @@ class FailureDetector(Model[State]):
     def all_have_crashed(self, s: State) -> bool:
         return len(s.crashed) == self.processes
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def only_the_living_watch(self, s: State) -> bool:
@@ -193,20 +194,20 @@ class FailureDetector(Model[State]):
 
     @always
     def nobody_watches_itself(self, s: State) -> bool:
-        """Processes have to do with others alone."""
+        """No process monitors itself or sends itself heartbeats."""
         return all(
             s.watch[p, p] == self.no_watch() and s.heartbeats[p, p] == frozenset()
             for p in self.every(Process)
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def the_world_goes_on(self) -> Formula[State]:
         return all_of(self.time_goes_on(), self.the_network_settles())
 
     def time_goes_on(self) -> Formula[State]:
-        """Clocks tick for ever, and what has to arrive before the next tick does."""
+        """Clocks tick forever, and heartbeats that are due before the next tick arrive."""
         return weakly_fair(taken(self.time_passes) | taken(self.heartbeat_arrives))
 
     def the_network_settles(self) -> Formula[State]:
@@ -224,14 +225,14 @@ class FailureDetector(Model[State]):
 
     @temporal
     def eventual_strong_accuracy(self) -> Formula[State]:
-        """From some time on, nobody is suspected who has not crashed."""
+        """From some time on, no live process is suspected."""
         return eventually_always(self.suspicions_are_right)
 
     def suspicions_are_right(self, s: State) -> bool:
-        """Whether everybody who is suspected has crashed."""
+        """True if every suspected process has crashed."""
         return all(q in s.crashed for p, q in s.watch if s.watch[p, q].suspected)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_crash_is_noticed(self, s: State) -> bool:
@@ -239,21 +240,21 @@ class FailureDetector(Model[State]):
 
     @sometimes
     def the_dead_are_still_heard(self, s: State) -> bool:
-        """A heartbeat is under way from somebody who has crashed since."""
+        """A heartbeat from a crashed process is still in flight."""
         return any(q in s.crashed and len(s.heartbeats[p, q]) > 0 for p, q in s.heartbeats)
 
     @sometimes
     def delays_exceed_the_bound(self, s: State) -> bool:
-        """Somebody has waited in vain for longer than it need wait in the end; unless delays were always bounded."""
+        """A timeout has grown beyond what bounded delays require (trivially true if `synchronous`)."""
         return self.synchronous or any(s.watch[pair].timeout > self.delay + 2 for pair in s.watch)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Process, ...]:
         return tuple(p for p, q in s.watch if p == q)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """With a heartbeat, what its receiver makes of it; with a tick, who is suspected after it."""
+        """Describe a heartbeat by its effect on the receiver, and a tick by the suspicions after it."""
         match action:
             case "heartbeat_arrives":
                 p, q = arguments["p"], arguments["q"]
@@ -267,7 +268,7 @@ class FailureDetector(Model[State]):
                 return arguments["p"], "crashes"
 
     def made_of_it(self, after: State, p: Process, q: Process) -> tuple[Any, ...]:
-        """What p does after a heartbeat from q."""
+        """Describe how p reacts to a heartbeat from q."""
         if p in after.crashed:
             return p, " has crashed"
         if after.watch[p, q].suspected:
@@ -277,22 +278,22 @@ class FailureDetector(Model[State]):
 
 @frozen
 class PerfectFailureDetector(FailureDetector):
-    """The same where delays are bounded from the beginning, and the timeout is above the bound: it is perfect."""
+    """A perfect failure detector: delays are bounded from the start, and the timeout exceeds the bound."""
 
     timeout: Annotated[int, Between(1, 9), Relaxed(2, "the timeout leaves out how long heartbeats take")] = 3
     synchronous: bool = True
 
     @always
     def strong_accuracy(self, s: State) -> bool:
-        """Nobody is suspected who has not crashed."""
+        """No live process is suspected."""
         return self.suspicions_are_right(s)
 
-    # Why this holds.  A process is heard before the timeout for it ends, unless it has crashed.
+    # Proof outline: a live process's next heartbeat always arrives before the timeout for it expires.
 
     @lemma
     def heartbeats_come_in_time(self, s: State) -> bool:
         """The next heartbeat of a live process takes fewer ticks than are left to wait for it."""
-        # Otherwise a tick might make somebody suspect it.
+        # Otherwise a tick might cause a false suspicion.
         return all(
             s.watch[p, q].left > min(s.heartbeats[p, q], default=self.delay + 1)
             for p, q in s.watch
@@ -301,7 +302,7 @@ class PerfectFailureDetector(FailureDetector):
 
     @lemma
     def timeouts_are_above_the_bound(self, s: State) -> bool:
-        """Everybody waits for longer than the next heartbeat can take."""
+        """Every timeout is longer than the next heartbeat can take."""
         # Each heartbeat that arrives starts a new wait of this length.
         return all(
             s.watch[p, q].timeout > self.delay + 1 for p, q in s.watch if p != q and p not in s.crashed
@@ -310,19 +311,19 @@ class PerfectFailureDetector(FailureDetector):
     @lemma
     def delays_are_bounded(self, s: State) -> bool:
         """The network is settled."""
-        # Otherwise heartbeats would come no nearer.
+        # Otherwise the heartbeats in flight would not count down.
         return s.settled
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class FailureDetectorFixedTimeout(FailureDetector):
-    """Broken: the timeout stays as it is, and somebody who is alive is suspected and trusted again, for ever.
+    """Broken: the timeout never grows, so a live process is falsely suspected again and again.
 
-    Nobody knows the bound, so nobody knows a timeout that is long enough.  The algorithm of Chandra and Toueg 1996
-    finds one, by waiting longer after each mistake.
+    The bound on delays is unknown, so no fixed timeout is known to be long enough. The algorithm of Chandra
+    and Toueg 1996 finds one by waiting longer after each mistake.
     """
 
     def longer(self, timeout: Timeout) -> Timeout:
@@ -331,10 +332,10 @@ class FailureDetectorFixedTimeout(FailureDetector):
 
 @frozen
 class FailureDetectorSketch(FailureDetector):
-    """Broken: the sketch of introductory texts: one timer, and when it ends a node has failed.
+    """Broken: the textbook sketch: one timer, and a node counts as failed once it expires.
 
-    A node is alive or failed, says the sketch, and nothing of what happens if a heartbeat comes late.  So a node that was
-    late once has failed for ever.
+    In the sketch a node is either alive or failed, and late heartbeats are not considered. So a node that was
+    late once is suspected forever.
     """
 
     def heard(self, watch: Watch) -> Watch:
@@ -343,7 +344,7 @@ class FailureDetectorSketch(FailureDetector):
 
 @frozen
 class FailureDetectorWaitsForTheFirst(FailureDetector):
-    """Broken: a process is watched from its first heartbeat on, and if it crashes before, nobody ever notices.
+    """Broken: monitoring starts at the first heartbeat, so an earlier crash is never detected.
 
     Akka's failure detector has a setting against this, `expected-response-after`: after that time it begins to watch
     although no heartbeat has come.
@@ -355,7 +356,7 @@ class FailureDetectorWaitsForTheFirst(FailureDetector):
 
 @frozen
 class PerfectFailureDetectorHurries(PerfectFailureDetector):
-    """Broken: the timeout allows for the time between two heartbeats, and not for the time that they take.
+    """Broken: the timeout covers the heartbeat interval but not the network delay.
 
     The documentation of etcd ("Tuning") asks for a timeout of at least ten round trips, for this reason.
     """

@@ -1,9 +1,9 @@
-"""A failure detector, one node: it says that it is alive, and counts for how long others have not.
+"""A failure detector, one node: it sends heartbeats and counts the ticks since each peer's last one.
 
 Source: Tushar Chandra and Sam Toueg, "Unreliable Failure Detectors for Reliable Distributed Systems", JACM 43(2), 1996,
 figure 10.
 
-What it guarantees and the modelling decisions are in `specs.availability.heartbeat_nodes`, where nodes meet a network.
+See `specs.availability.heartbeat_nodes` for the guarantees and the modelling decisions.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from specs.availability.failure_detector import Process
 
 
 class Timer(Enum):
-    """What a node can wait for."""
+    """The timers of a node."""
 
     TICK = "tick"  # the time between two heartbeats
 
@@ -26,15 +26,15 @@ Ticks = Annotated[int, Between(0, "longest")]
 
 @frozen
 class Heartbeat:
-    """I am alive."""
+    """A message that shows that its sender is alive."""
 
 
 @frozen
 class Local:
-    """What a node knows of each other one."""
+    """The state that a node keeps about each peer."""
 
-    silent: Volatile[Map[Process, Ticks]]  # for how many ticks it was not heard
-    patience: Volatile[Map[Process, Ticks]]  # how many are too many
+    silent: Volatile[Map[Process, Ticks]]  # ticks since the peer's last heartbeat
+    patience: Volatile[Map[Process, Ticks]]  # the timeout, in ticks
 
 
 Next = Step[Local, Process, Heartbeat, Timer]
@@ -42,7 +42,7 @@ Next = Step[Local, Process, Heartbeat, Timer]
 
 @frozen
 class HeartbeatNode(NodeProtocol[Process, Local, Heartbeat, Timer]):
-    """What one node does."""
+    """The protocol of one node."""
 
     processes: Size[Process] = 2
     shortest: Annotated[int, Between(1, 99)] = 1
@@ -56,26 +56,26 @@ class HeartbeatNode(NodeProtocol[Process, Local, Heartbeat, Timer]):
         return local, (SetTimer(Timer.TICK),)
 
     def timeout(self, me: Process, local: Local, timer: Timer) -> Next:
-        """Everybody else was silent for one tick more; tell them that this node is not."""
+        """Count one more tick of silence for every peer, and send heartbeats."""
         silent = Map({p: 0 if p == me else min(n + 1, local.patience[p]) for p, n in local.silent.items()})
         tell = tuple(Send(peer, Heartbeat()) for peer in self.told(me, local))
         return evolve(local, silent=silent), (*tell, SetTimer(Timer.TICK))
 
     def told(self, me: Process, local: Local) -> frozenset[Process]:
-        """The processes that get heartbeats: all others, also those that seem to be dead."""
+        """The recipients of heartbeats: all other processes, including suspected ones."""
         return self.every(Process) - {me}
 
     def receive(self, me: Process, local: Local, sender: Process, message: Heartbeat) -> Next:
-        """A process that is heard is alive; if it was suspected, wait longer for it from now on."""
+        """Reset the sender's silence, and increase its timeout if it was suspected."""
         patience = local.patience[sender]
         if self.suspects(local, sender):
             patience = self.longer(patience)
         return Local(local.silent.set(sender, 0), local.patience.set(sender, patience)), ()
 
     def suspects(self, local: Local, peer: Process) -> bool:
-        """Whether another node was silent for too long."""
+        """True if the peer has been silent for its whole timeout."""
         return local.silent[peer] >= local.patience[peer]
 
     def longer(self, patience: int) -> int:
-        """The patience after a mistake."""
+        """The increased timeout after a false suspicion."""
         return min(patience + 1, self.longest)

@@ -1,23 +1,25 @@
-"""Failure detectors that run: nodes that tell each other that they are alive, over a network without time.
+"""A runnable failure detector: nodes exchange heartbeats over an asynchronous network.
 
 Source: Tushar Chandra and Sam Toueg, "Unreliable Failure Detectors for Reliable Distributed Systems", JACM 43(2), 1996.
 
-This is the algorithm of `specs.availability.failure_detector` as the protocol of one node.  There time is modelled, and
-with it when mistakes come to an end.  Here a tick may be short or long and a heartbeat early or late, so that less can be
-promised:
+This is the algorithm of `specs.availability.failure_detector`, written as the protocol of one node. That spec
+models time, and so can show that false suspicions end. Here ticks and delays have arbitrary lengths, so the
+guarantees are weaker:
 
-- In the end every live process suspects a crashed process for ever.  This rests on clocks that tick.
-- No live process is suspected for ever.  This rests on heartbeats of which some arrive.
-- After each mistake a node has more patience.  That is why mistakes end, once delays have a bound.
+- Eventually every live process permanently suspects every crashed process. This assumes that clocks tick.
+- No live process is suspected forever. This assumes that some heartbeats arrive.
+- A node increases its timeout after each false suspicion. That is why false suspicions end once delays are
+  bounded.
 
     heartbeat_node.py   the protocol of one node
-    heartbeat_nodes.py  the nodes in a world, what they guarantee, and broken variants
+    heartbeat_nodes.py  the cluster model, its properties, and broken variants
 
 Modelling decisions.
 
-- A node that has crashed stays down.  Another one that starts in its place knows nothing of the past.
-- Patience grows up to `longest`, so that there are finitely many states; a running system needs no such bound.
-- Heartbeats that are under way on one link are taken for one.
+- A node that has crashed stays down. Another one that starts in its place knows nothing of the past.
+- The timeout (`patience`) grows up to `longest`, so that there are finitely many states; a running system
+  needs no such bound.
+- Heartbeats in flight on the same link are merged.
 """
 
 from __future__ import annotations
@@ -50,7 +52,7 @@ State = World[Process, Local, Heartbeat, Timer, Never, None]
 
 @frozen
 class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
-    """Nodes that watch each other, on a network that loses heartbeats."""
+    """Nodes that monitor each other over a lossy network."""
 
     lossy: bool = True
     crashes: Annotated[int, Between(0, 9)] = 1
@@ -58,11 +60,11 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
     requests: Annotated[int, Between(0, 9)] = 0
 
     def with_message(self, w: State, packet: Packet[Process, Heartbeat]) -> State:
-        """A heartbeat that overtakes another one says nothing new."""
+        """Send a heartbeat, unless one is already in flight on the same link."""
         return w if packet in w.in_flight else super().with_message(w, packet)
 
     def is_suspected(self, w: State, p: Process, q: Process) -> bool:
-        """Whether p suspects q."""
+        """True if p suspects q."""
         return self.suspects(w.nodes[p], q)
 
     @final
@@ -89,7 +91,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
 
     @always
     def mistakes_teach_patience(self, before: State, after: State) -> bool:
-        """A process that takes back a suspicion waits longer from then on."""
+        """A process that retracts a suspicion increases its timeout for that peer."""
         return all(
             after.nodes[p].patience[q] > before.nodes[p].patience[q]
             for p in after.nodes
@@ -100,7 +102,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
 
     @always
     def only_mistakes_teach_patience(self, before: State, after: State) -> bool:
-        """Nobody waits longer for a node that it has not suspected."""
+        """The timeout for a peer grows only if that peer was suspected."""
         return all(
             after.nodes[p].patience[q] <= before.nodes[p].patience[q] or self.is_suspected(before, p, q)
             for p in after.nodes
@@ -118,7 +120,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
 
     @fairness
     def time_goes_on(self) -> Formula[State]:
-        """Clocks tick for ever, and what is sent in a tick is not lost each time."""
+        """Clocks tick forever, and what is sent in a tick is not lost each time."""
         return all_of(*(strongly_fair(self.timer_fires, p) for p in self.every(Process)))
 
     @fairness
@@ -129,7 +131,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
 
     @sometimes
     def the_living_are_suspected(self, w: State) -> bool:
-        """Two take each other for dead, and both are wrong."""
+        """All processes are alive, and all suspect each other."""
         return len(w.down) == 0 and all(
             self.is_suspected(w, p, q) for p in w.nodes for q in w.nodes if p != q
         )
@@ -138,12 +140,12 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
     def patience_has_grown(self, w: State) -> bool:
         return any(n > self.shortest for p in w.nodes for n in w.nodes[p].patience.values())
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def nobody_misses_itself(self, w: State) -> bool:
         """A node counts no ticks of its own silence."""
-        # Otherwise its next tick would end a suspicion, and teach it nothing.
+        # Otherwise its next tick would end a suspicion without increasing the timeout.
         return all(w.nodes[p].silent[p] == 0 for p in w.nodes)
 
     @lemma
@@ -153,12 +155,12 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
         return len(w.down) <= w.crashes and all(p in w.down or Timer.TICK in w.timers[p] for p in w.nodes)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class HeartbeatNodesFixedPatience(HeartbeatNodes):
-    """Broken: patience stays as it is, and the same mistake is made for ever."""
+    """Broken: the timeout never grows, so false suspicions recur forever."""
 
     def longer(self, patience: int) -> int:
         return patience
@@ -166,7 +168,7 @@ class HeartbeatNodesFixedPatience(HeartbeatNodes):
 
 @frozen
 class HeartbeatNodesIgnoreTheDead(HeartbeatNodes):
-    """Broken: a suspect gets no more heartbeats, and two processes that suspect each other once do so for ever."""
+    """Broken: suspected peers get no heartbeats, so mutual suspicion lasts forever."""
 
     def told(self, me: Process, local: Local) -> frozenset[Process]:
         return frozenset(p for p in super().told(me, local) if not self.suspects(local, p))
