@@ -1,4 +1,4 @@
-"""Consensus and Voting: what is to be done, and why it is safe.
+"""Consensus and Voting: the specification of consensus, and the abstract algorithm behind Paxos.
 
 Source: Leslie Lamport, "The Part-Time Parliament", ACM TOCS 16(2), 1998, and his TLA+ modules
 Consensus and Voting in "How to Win a Turing Award" (the course PaxosHowToWinATuringAward).
@@ -6,15 +6,15 @@ Consensus and Voting in "How to Win a Turing Award" (the course PaxosHowToWinATu
 Three models, each of which implements the one before it:
 
     Consensus   a value is chosen, once
-    Voting      acceptors vote in numbered ballots, and look at each other's votes
+    Voting      acceptors vote in numbered ballots, and read each other's votes
     Paxos       acceptors learn what they need to know from messages: `specs.consensus.paxos`
 
 Modelling decisions.
 
-- A vote is one step that looks at the votes of a whole quorum.  No message carries them: what an
-  acceptor would have to learn is all that matters here.
-- Quorums are the smallest majorities.  All that is used of them is that any two have a member in
-  common; larger ones are as good, and only make more of the same transitions.
+- A vote is one step that reads the votes of a whole quorum directly. Messages are abstracted away: only the
+  information that an acceptor needs matters here.
+- Quorums are the smallest majorities. The algorithm only needs any two quorums to intersect; larger ones
+  would add only equivalent transitions.
 """
 
 from __future__ import annotations
@@ -56,12 +56,12 @@ BallotOrNone = Annotated[int, Between(-1, "max_ballot")]
 Quorum = frozenset[Acceptor]
 
 
-# -- Consensus: what ------------------------------------------------------------------------------
+# -- Consensus: the specification -----------------------------------------------------------------
 
 
 @frozen
 class ConsensusState:
-    """Nothing but what has been chosen."""
+    """The set of chosen values."""
 
     chosen: frozenset[Value]
 
@@ -89,7 +89,7 @@ class Consensus(Model[ConsensusState]):
 
     @always
     def a_choice_stays(self, before: ConsensusState, after: ConsensusState) -> bool:
-        """What is chosen is never replaced."""
+        """A chosen value is never replaced."""
         return before.chosen <= after.chosen
 
     @sometimes
@@ -101,7 +101,7 @@ class Consensus(Model[ConsensusState]):
         return len(s.chosen) > 0
 
 
-# -- Voting: why ----------------------------------------------------------------------------------
+# -- Voting: the abstract algorithm ---------------------------------------------------------------
 
 
 @frozen
@@ -114,11 +114,10 @@ class Vote:
 
 @frozen
 class Evidence:
-    """Why a value is safe in a ballot b: no other was or will be chosen in an earlier one.
+    """Evidence that a value is safe at ballot b: no other value can be chosen in a lower ballot.
 
-    All of the quorum have left the ballots below b behind, and none of them voted between `last`
-    and b.  Either they never voted below b (`last` is -1), or `voter` voted for the value in
-    `last`, where it was safe too.
+    Every member of the quorum has reached ballot b, and none of them voted between `last` and b. Either they
+    never voted below b (`last` is -1), or `voter` voted for the value in `last`, where it was safe too.
     """
 
     quorum: Quorum
@@ -128,7 +127,7 @@ class Evidence:
 
 @frozen
 class VotingState:
-    """The votes of each acceptor, and the ballots that it has left behind."""
+    """The votes of each acceptor, and the highest ballot that it has reached."""
 
     votes: Map[Acceptor, frozenset[Vote]]
     max_bal: Map[Acceptor, BallotOrNone]  # no vote will be cast in a lower ballot
@@ -159,7 +158,7 @@ class Voting(Model[VotingState]):
         return evolve(s, max_bal=s.max_bal.set(a, b))
 
     def evidence(self, s: VotingState, b: int, v: Value) -> frozenset[Evidence]:
-        """Everything that shows v to be safe at b; nothing where it is not."""
+        """All evidence that v is safe at ballot b; empty if there is none."""
         return frozenset(
             Evidence(quorum, c, voter)
             for quorum in self.quorums()
@@ -190,7 +189,7 @@ class Voting(Model[VotingState]):
         return any(vote.bal == b and vote.val == v for vote in s.votes[a])
 
     def another_value_has_votes(self, s: VotingState, b: int, v: Value) -> bool:
-        """Whether somebody voted in ballot b for a value other than v."""
+        """True if some acceptor voted in ballot b for a value other than v."""
         return any(vote.bal == b and vote.val != v for a in s.votes for vote in s.votes[a])
 
     def chosen(self, s: VotingState) -> frozenset[Value]:
@@ -224,11 +223,11 @@ class Voting(Model[VotingState]):
 
     @always
     def votes_lie_behind(self, s: VotingState) -> bool:
-        """Nobody has voted above the ballot it has reached."""
+        """No acceptor has voted in a ballot above its `max_bal`."""
         return all(vote.bal <= s.max_bal[a] for a in s.votes for vote in s.votes[a])
 
     def safe(self, s: VotingState, b: int, v: Value) -> bool:
-        """Whether no value but v was or will be chosen in any ballot below b."""
+        """True if no value but v was or will be chosen in any ballot below b."""
         return all(
             any(
                 all(self.voted_for(s, a, c, v) or self.never_votes_in(s, a, c) for a in quorum)
@@ -238,22 +237,23 @@ class Voting(Model[VotingState]):
         )
 
     def never_votes_in(self, s: VotingState, a: Acceptor, c: int) -> bool:
-        """Whether an acceptor has left ballot c behind without a vote."""
+        """True if the acceptor has moved past ballot c without voting in it."""
         return s.max_bal[a] > c and not self.voted_in(s, a, c)
 
     @lemma
     def votes_are_for_safe_values(self, s: VotingState) -> bool:
         """An acceptor votes for a value in a ballot only if no other value can be chosen in an earlier ballot."""
-        # This is why agreement holds.  If some quorum voted for w in ballot c, then no other value has
-        # a vote in a later one: every quorum has a member in common with that one, which voted in c,
-        # and not for another value.  What was safe stays so, since nobody votes in a ballot left behind.
+        # This is why agreement holds. If some quorum voted for w in ballot c, no other value has a vote in a
+        # later ballot: every quorum contains a member of that one, which voted for w in c. A safe value stays
+        # safe, since no acceptor votes in a ballot that it has moved past.
         return all(self.safe(s, vote.bal, vote.val) for a in s.votes for vote in s.votes[a])
 
     @lemma
     def no_quorum_chooses_another(self, s: VotingState) -> bool:
-        """Where there is a vote, each quorum has a member that keeps it from choosing another value earlier."""
-        # The same reason, said of every quorum and not of some.  So a proof for any number of acceptors can use it:
-        # "for each ballot there is a quorum" leads solvers from ballots to quorums and back without an end.
+        """For every vote, each quorum has a member that blocks other values in each earlier ballot."""
+        # The previous lemma, stated for every quorum instead of some quorum. A proof for any number of
+        # acceptors needs this form: "for each ballot there is a quorum" sends the solver from ballots to
+        # quorums and back without end.
         return all(
             any(s.max_bal[a] > c and not self.voted_for(s, a, c, v) for a in quorum)
             for voter in s.votes
@@ -274,12 +274,12 @@ class Voting(Model[VotingState]):
 
     @sometimes
     def a_vote_comes_to_nothing(self, s: VotingState) -> bool:
-        """One vote alone binds nobody: there are votes for another value in another ballot."""
+        """Different ballots have votes for different values: a single vote does not decide anything."""
         return len(frozenset(vote.val for a in s.votes for vote in s.votes[a])) > 1
 
     @final
     def no_ballot_is_left(self, s: VotingState) -> bool:
-        """The ballots of this model are used up; a real one has no last ballot."""
+        """All ballots of this bounded model are used up; the real algorithm has no last ballot."""
         return all(s.max_bal[a] == self.max_ballot for a in s.max_bal)
 
     @refines(Consensus)

@@ -1,20 +1,19 @@
-"""Paxos: how to choose a value by messages.
+"""Paxos: choosing a value by passing messages.
 
 Source: Leslie Lamport, "The Part-Time Parliament", ACM TOCS 16(2), 1998, and his TLA+ module Paxos
 in "How to Win a Turing Award" (the course PaxosHowToWinATuringAward).
 
-Paxos implements Voting, which implements Consensus; `specs.consensus.consensus` has both, and with
-them why a vote is safe.
+Paxos implements Voting, which implements Consensus. `specs.consensus.consensus` defines both, and explains
+when a value is safe.
 
 Modelling decisions.
 
-- Messages are never removed: `msgs` holds every message ever sent.  So a message may arrive late,
+- Messages are never removed: `msgs` holds every message ever sent. So a message may arrive late,
   twice or never, in any order, and losing one needs no action.
-- There are no leaders and no processes for them.  Whichever node leads ballot b, all that matters is that
-  at most one value is proposed in it, which `phase2a` ensures by looking at `msgs`; a real system
-  gives each ballot to one proposer.
-- A step of an acceptor is atomic: what it promises or accepts is on its disk before its message is
-  out.  An acceptor that stops is one that takes no more steps.
+- Leaders are not modelled as processes. All that matters is that at most one value is proposed in each
+  ballot, which `phase2a` ensures by inspecting `msgs`; a real system assigns each ballot to one proposer.
+- An acceptor's step is atomic: it persists a promise or vote before sending the message. A crashed acceptor
+  simply takes no more steps.
 - Quorums are the smallest majorities, as in Voting.
 """
 
@@ -65,14 +64,14 @@ __all__ = [
 
 @frozen
 class OneA:
-    """From the leader of a ballot to all acceptors: join my ballot."""
+    """Phase 1a, from the leader of a ballot to all acceptors: a request for promises."""
 
     bal: Ballot
 
 
 @frozen
 class OneB:
-    """A promise: I take part in no ballot below this one, and here is the last vote I cast."""
+    """Phase 1b: a promise not to vote in any ballot below `bal`, with the acceptor's last vote."""
 
     acc: Acceptor
     bal: Ballot
@@ -82,7 +81,7 @@ class OneB:
 
 @frozen
 class TwoA:
-    """From the leader of a ballot to all acceptors: vote for this value."""
+    """Phase 2a, from the leader of a ballot to all acceptors: a request to vote for a value."""
 
     bal: Ballot
     val: Value
@@ -90,7 +89,7 @@ class TwoA:
 
 @frozen
 class TwoB:
-    """A vote."""
+    """Phase 2b: an acceptor's vote."""
 
     acc: Acceptor
     bal: Ballot
@@ -132,19 +131,19 @@ class Paxos(Model[PaxosState]):
 
     @action
     def phase1a(self, s: PaxosState, b: Ballot) -> PaxosState | None:
-        """The leader of ballot b asks everybody to join it."""
+        """The leader of ballot b asks all acceptors for a promise."""
         return evolve(s, msgs=s.msgs | {OneA(b)})
 
     @action
     def phase1b(self, s: PaxosState, a: Acceptor, b: Ballot) -> PaxosState | None:
-        """An acceptor that is asked to join a higher ballot promises to, and reports its last vote."""
+        """An acceptor promises a higher ballot, and reports its last vote."""
         if OneA(b) not in s.msgs or b <= s.max_bal[a]:
             return None
         promise = OneB(a, b, s.max_vbal[a], s.max_val[a])
         return evolve(s, max_bal=s.max_bal.set(a, b), msgs=s.msgs | {promise})
 
     def last_votes(self, s: PaxosState, b: Ballot, quorum: Quorum) -> frozenset[OneB | None]:
-        """The highest votes that a quorum reports to ballot b; {None} where it reports none.
+        """The highest votes that a quorum reports for ballot b; {None} if it reports none.
 
         Empty until the whole quorum has answered.
         """
@@ -165,13 +164,13 @@ class Paxos(Model[PaxosState]):
         quorum: Quorum = one_of(quorums),
         last: OneB | None = one_of(last_votes),
     ) -> PaxosState | None:
-        """The leader of b proposes a value: the last one that a quorum reports, or any."""
+        """The leader of b proposes the value of the highest vote that a quorum reports, or any value if none."""
         if any(isinstance(m, TwoA) and m.bal == b for m in s.msgs) or not self.may_propose(v, last):
             return None
         return evolve(s, msgs=s.msgs | {TwoA(b, v)})
 
     def may_propose(self, v: Value, last: OneB | None) -> bool:
-        """Whether v may be proposed when this is the highest vote reported."""
+        """True if v may be proposed when `last` is the highest vote reported."""
         return last is None or last.mval == v
 
     @action
@@ -188,7 +187,7 @@ class Paxos(Model[PaxosState]):
         )
 
     def may_accept(self, s: PaxosState, a: Acceptor, b: int) -> bool:
-        """Whether an acceptor's promises let it vote in ballot b."""
+        """True if an acceptor's promises let it vote in ballot b."""
         return b >= s.max_bal[a]
 
     def chosen(self, s: PaxosState) -> frozenset[Value]:
@@ -205,7 +204,7 @@ class Paxos(Model[PaxosState]):
 
     @final
     def no_ballot_is_left(self, s: PaxosState) -> bool:
-        """The ballots of this model are used up, and messages can only be repeated."""
+        """All ballots of this bounded model are used up, and messages can only be repeated."""
         return all(s.max_bal[a] == self.max_ballot for a in s.max_bal)
 
     @always
@@ -225,29 +224,29 @@ class Paxos(Model[PaxosState]):
 
     @always
     def only_proposals_get_votes(self, s: PaxosState) -> bool:
-        """Every vote is for what was proposed in its ballot."""
+        """Every vote is for the value proposed in its ballot."""
         return all(TwoA(m.bal, m.val) in s.msgs for m in s.msgs if isinstance(m, TwoB))
 
     @always
     def last_vote_is_remembered(self, s: PaxosState) -> bool:
-        """What an acceptor remembers as its last vote is the highest that it has cast."""
+        """An acceptor's recorded last vote is the highest that it has cast."""
         return all(
             s.max_vbal[a] >= m.bal for a in s.max_vbal for m in s.msgs if isinstance(m, TwoB) and m.acc == a
         )
 
-    # Why this holds.  Agreement follows from the last lemma as in Voting, and so does that each vote is one
-    # of Voting.  The others say that reports can be relied on: each of them is true, complete, and stays so.
+    # Proof outline. As in Voting, the last lemma implies agreement, and that each vote is a valid step of
+    # Voting. The other lemmas show that phase 1b reports are true and complete, and stay so.
 
     @lemma
     def last_votes_lie_behind(self, s: PaxosState) -> bool:
-        """Nobody has voted above the highest ballot it has taken part in."""
+        """No acceptor has voted in a ballot above its `max_bal`."""
         # Otherwise a new vote might be lower than the one remembered, which it replaces.
         return all(s.max_vbal[a] <= s.max_bal[a] for a in s.max_bal)
 
     @lemma
     def last_votes_were_cast(self, s: PaxosState) -> bool:
-        """Where an acceptor remembers a last vote, it has cast that vote."""
-        # What it remembers is what it will report.
+        """An acceptor has really cast the vote that it records as its last."""
+        # This is the vote that it will report.
         return all(
             any(s.max_val[a] == v and TwoB(a, b, v) in s.msgs for v in self.every(Value))
             for a in s.max_vbal
@@ -257,14 +256,14 @@ class Paxos(Model[PaxosState]):
 
     @lemma
     def promises_are_kept(self, s: PaxosState) -> bool:
-        """Nobody is in a ballot below one that it has promised to take part in."""
+        """An acceptor's `max_bal` is at least every ballot that it has promised."""
         # So no vote is cast below it any more, and a report to its leader stays complete.
         return all(m.bal <= s.max_bal[m.acc] for m in s.msgs if isinstance(m, OneB))
 
     @lemma
     def reported_votes_were_cast(self, s: PaxosState) -> bool:
         """Every vote that is reported has been cast."""
-        # So it was for what was proposed in its ballot, and that was safe there.
+        # So it was for the value proposed in its ballot, which was safe there.
         return all(
             any(m.mval == v and TwoB(m.acc, m.mbal, v) in s.msgs for v in self.every(Value))
             for m in s.msgs
@@ -273,14 +272,14 @@ class Paxos(Model[PaxosState]):
 
     @lemma
     def reported_votes_are_earlier(self, s: PaxosState) -> bool:
-        """Every vote that is reported was cast in a ballot before the one that is joined."""
-        # So that vote is all that a leader has to show.  It follows from the other lemmas for a few ballots, and a proof
-        # for any number of them would have to go back from vote to vote.
+        """Every reported vote was cast in a ballot below the one being promised."""
+        # So that vote is all the evidence that a leader needs. For a few ballots this follows from the other
+        # lemmas, but a proof for any number of ballots would have to go back from vote to vote.
         return all(m.mbal < m.bal for m in s.msgs if isinstance(m, OneB))
 
     @lemma
     def reports_leave_no_vote_out(self, s: PaxosState) -> bool:
-        """Between the vote that it reports and the ballot that it joins, an acceptor has cast none."""
+        """An acceptor has cast no vote between the one it reports and the ballot it promises."""
         # So nothing was chosen there: the leader need not look further back than the last vote.
         return not any(
             self.voted_in(s, m.acc, c)
@@ -291,13 +290,13 @@ class Paxos(Model[PaxosState]):
 
     @lemma
     def proposals_are_safe(self, s: PaxosState) -> bool:
-        """Where a value is proposed, the votes of a quorum show that no earlier ballot chooses another."""
+        """For every proposal, a quorum's votes show that no earlier ballot chooses another value."""
         # This is what the leader learns from a quorum, and since votes are for proposals, it is why
-        # agreement holds.  It is also what Voting asks for before a vote.
+        # agreement holds. It is also what Voting asks for before a vote.
         return all(self.shown_safe(s, m.bal, m.val) for m in s.msgs if isinstance(m, TwoA))
 
     def shown_safe(self, s: PaxosState, b: int, v: Value) -> bool:
-        """Whether a quorum has left the ballots below b behind, and its last vote there, if any, was for v."""
+        """True if a quorum has reached ballot b, and its last vote below b, if any, was for v."""
         return any(
             all(s.max_bal[a] >= b for a in quorum)
             and not any(self.voted_in(s, a, d) for a in quorum for d in range(c + 1, b))
@@ -311,8 +310,9 @@ class Paxos(Model[PaxosState]):
 
     @lemma
     def no_quorum_chooses_another(self, s: PaxosState) -> bool:
-        """Where a value is proposed, each quorum has a member that keeps it from choosing another one earlier."""
-        # The same reason, said of every quorum and not of some: a proof for any number of acceptors uses it.
+        """For every proposal, each quorum has a member that blocks other values in each earlier ballot."""
+        # The previous lemma, stated for every quorum instead of some quorum, for proofs with any number of
+        # acceptors.
         return all(
             any(s.max_bal[a] > c and TwoB(a, c, v) not in s.msgs for a in quorum)
             for m in s.msgs
@@ -347,7 +347,7 @@ class Paxos(Model[PaxosState]):
 
 @frozen
 class PaxosIgnoresPromise(Paxos):
-    """Broken: an acceptor votes although it has promised a higher ballot not to."""
+    """Broken: an acceptor votes in a ballot below one that it has promised."""
 
     def may_accept(self, s: PaxosState, a: Acceptor, b: int) -> bool:
         return True
@@ -365,7 +365,8 @@ class PaxosIgnoresReports(Paxos):
 class PaxosAnyReport(Paxos):
     """Broken: the leader proposes a value that was reported, but not that of the highest ballot.
 
-    It takes three ballots: one whose value nobody chose, one whose value was chosen, and one to mix them up.
+    The counterexample needs three ballots: one whose value was not chosen, one whose value was chosen, and
+    one that confuses them.
     """
 
     max_ballot: Annotated[int, Between(0, 9)] = 2
@@ -378,7 +379,7 @@ class PaxosAnyReport(Paxos):
 
 @frozen
 class PaxosHalfIsEnough(Paxos):
-    """Broken: half of the acceptors count as a quorum, and two halves need have nobody in common."""
+    """Broken: half of the acceptors count as a quorum, so two quorums may be disjoint."""
 
     acceptors: Size[Acceptor] = 2
 

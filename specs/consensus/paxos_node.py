@@ -1,9 +1,9 @@
-"""Paxos, one node: what it does on a message, a timeout or a client's request.
+"""Paxos, one node: the handlers for messages, timeouts and client requests.
 
 Source: Leslie Lamport, "Paxos Made Simple", ACM SIGACT News 32(4), 2001, section 2.
 
-The modelling decisions are in `specs.consensus.paxos_nodes`, where nodes meet a network.  Nothing here
-knows of other nodes but by their messages.
+See `specs.consensus.paxos_nodes` for the modelling decisions. A node learns about other nodes only through
+messages.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from specs.consensus.consensus import Acceptor, Ballot, BallotOrNone, Quorum, Va
 
 
 class Timer(Enum):
-    """What a node can wait for."""
+    """The timers of a node."""
 
     RETRY = "retry"
 
@@ -45,7 +45,7 @@ class Prepare:
 
 @frozen
 class Promise:
-    """Phase 1b, the answer: the promise, and the last vote that was cast."""
+    """Phase 1b, the reply to Prepare: a promise, with the acceptor's last vote."""
 
     bal: Ballot
     last: Vote | None
@@ -61,7 +61,7 @@ class Accept:
 
 @frozen
 class Accepted:
-    """Phase 2b, the answer: a vote for what was proposed in this ballot."""
+    """Phase 2b, the reply to Accept: a vote for the proposal of this ballot."""
 
     bal: Ballot
 
@@ -74,18 +74,18 @@ Message = Prepare | Promise | Accept | Accepted
 
 @frozen
 class Local:
-    """What a node holds."""
+    """The state of one node."""
 
     # as an acceptor
     promised: Durable[BallotOrNone]  # the highest ballot that it has taken part in
     voted: Durable[Vote | None]  # its last vote
     # as a proposer
-    mine: Durable[frozenset[Ballot]]  # the ballots that it may start, and nobody else
+    mine: Durable[frozenset[Ballot]]  # the ballots that only this node may start
     tried: Durable[BallotOrNone]  # the last of them that it has started
-    wants: Volatile[Value | None]  # what a client asks for, as long as it tries to have that chosen
+    wants: Volatile[Value | None]  # the client's value, while the node is trying to get it chosen
     last: Volatile[Vote | None]  # in phase 1: the highest vote reported
-    proposed: Volatile[Value | None]  # in phase 2: what it has asked all to vote for
-    heard: Volatile[frozenset[Acceptor]]  # who has answered its last question
+    proposed: Volatile[Value | None]  # in phase 2: the proposed value
+    heard: Volatile[frozenset[Acceptor]]  # the acceptors that have replied in the current phase
     # as a learner
     learned: Volatile[Value | None]
 
@@ -95,7 +95,7 @@ Next = Step[Local, Acceptor, Message, Timer]
 
 @frozen
 class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
-    """What one node does; every node plays every role."""
+    """The protocol of one node, which acts as proposer, acceptor and learner."""
 
     acceptors: Size[Acceptor] = 3
     values: Size[Value] = 2
@@ -128,23 +128,23 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
     # proposers
 
     def request(self, me: Acceptor, local: Local, command: Value) -> Next | None:
-        """A client asks for a value: start a ballot, unless one is going on or none is left."""
+        """Start a ballot for a client's value, unless one is in progress or none is left."""
         if local.wants is not None or local.learned is not None or len(self.ballots_left(local)) == 0:
             return None
         return self.start_ballot(evolve(local, wants=command))
 
     def timeout(self, me: Acceptor, local: Local, timer: Timer) -> Next:
-        """A proposer that has waited too long for answers tries again, in the next of its ballots."""
+        """Retry in the proposer's next ballot."""
         if len(self.ballots_left(local)) == 0:
             return local, ()
         return self.start_ballot(local)
 
     def ballots_left(self, local: Local) -> frozenset[int]:
-        """The ballots that a node has not started: it uses none twice."""
+        """The node's own ballots that it has not started yet; none is used twice."""
         return frozenset(b for b in local.mine if b > local.tried)
 
     def start_ballot(self, local: Local) -> Next:
-        """Phase 1a."""
+        """Phase 1a: start the next ballot and send Prepare to all acceptors."""
         bal = min(self.ballots_left(local))
         asking = evolve(local, tried=bal, last=None, proposed=None, heard=frozenset())
         return asking, (*self.to_all(Prepare(bal)), SetTimer(Timer.RETRY))
@@ -162,17 +162,17 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
         )
 
     def later(self, one: Vote | None, other: Vote | None) -> Vote | None:
-        """The vote of the higher ballot, if there is one."""
+        """The vote with the higher ballot; None if both are None."""
         if one is None or other is None:
             return one or other
         return other if other.bal > one.bal else one
 
     def to_propose(self, wanted: Value, last: Vote | None) -> Value:
-        """The value of the highest vote reported; what a client wants, only where none is."""
+        """The value of the highest vote reported, or the client's value if none was reported."""
         return wanted if last is None else last.val
 
     def on_accepted(self, local: Local, sender: Acceptor, m: Accepted) -> Next:
-        """Learn: what a majority has voted for is chosen."""
+        """Count a vote, and learn the value once a majority has voted for it."""
         if local.proposed is None or m.bal != local.tried:
             return local, ()
         counted = evolve(local, heard=local.heard | {sender})
@@ -190,7 +190,7 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
         return evolve(local, promised=m.bal), (Send(sender, Promise(m.bal, local.voted)),)
 
     def on_accept(self, local: Local, sender: Acceptor, m: Accept) -> Next:
-        """Phase 2b: vote, unless a higher ballot was promised not to."""
+        """Phase 2b: vote, unless the acceptor has promised a higher ballot."""
         if m.bal < local.promised:
             return local, ()
         voted = evolve(local, promised=m.bal, voted=Vote(m.bal, m.val))

@@ -1,34 +1,34 @@
-"""Paxos among nodes: every node proposes, accepts and remembers, and any of them may crash.
+"""Paxos on a cluster: every node proposes, accepts and learns, and any node may crash.
 
 Source: Leslie Lamport, "Paxos Made Simple", ACM SIGACT News 32(4), 2001: sections 2.2 (phases 1
 and 2), 2.3 (learning) and 2.5 (what is stored).
 
-A client asks a node to have a value chosen.  The node starts a ballot of its own.  In phase 1 it asks
-all nodes to promise that they take part in no lower ballot, and to report their last vote.  Once a
+A client asks a node to have a value chosen. The node starts a ballot of its own. In phase 1 it asks
+all nodes to promise that they take part in no lower ballot, and to report their last vote. Once a
 majority has answered it knows what may have been chosen already: it must propose the value of the
-highest vote reported, and is free only where there is none.  In phase 2 it asks all to vote for that
-value.  A value is chosen once a majority has voted for it in one ballot.
+highest vote reported, and is free only where there is none. In phase 2 it asks all to vote for that
+value. A value is chosen once a majority has voted for it in one ballot.
 
-Whatever is lost, late or repeated and whichever node crashes, at most one value is chosen.  That something is
-chosen takes more: `PaxosNodesReliable` says what.
+At most one value is chosen, despite crashes and lost, late or duplicated messages. Liveness needs further
+assumptions; see `PaxosNodesReliable`.
 
-`specs.consensus.paxos` has the same protocol without nodes, and the proof.  Each step of a node is a
-step there, or changes nothing that it knows of.
+`specs.consensus.paxos` has the same protocol without nodes, and the proof. Each step of a node is a step of
+that spec or a stuttering step.
 
     paxos_node.py   the protocol of one node
-    paxos_nodes.py  the nodes in a world, what they guarantee, and broken variants
+    paxos_nodes.py  the cluster model, its properties, and broken variants
 
 Modelling decisions.
 
-- A node sends to itself as to any other, over the network.  So one step plays one role: that of a
+- A node sends to itself as to any other, over the network. So one step plays one role: that of a
   proposer, of an acceptor, or of a learner.
-- Ballots belong to nodes.  Which has which is drawn when the nodes are installed, and then stays.
-- What a node promises and votes for, and which of its ballots it has started, is on disk before it
-  sends.  What it proposes and who has answered is not: after a crash it leaves that ballot alone.
-- Votes go to the proposer, which learns what is chosen.  It tells nobody else: another node learns by
-  a ballot of its own.
-- An acceptor ignores a ballot below its promise.  Many implementations answer, to save time.
-- A timer carries no time: a proposer may lose patience at any moment, and starts its next ballot.
+- Each ballot belongs to one node. The assignment is arbitrary and fixed from the start.
+- A node persists its promise, its vote and the last ballot it started before it sends. Its proposal and the
+  replies are volatile: after a crash it abandons that ballot.
+- Votes go to the proposer, which learns the chosen value and does not announce it. Another node learns the
+  value by running a ballot of its own.
+- An acceptor ignores a ballot below its promise. Many implementations answer, to save time.
+- Timers have no duration: a proposer may time out at any moment and start its next ballot.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ from specs.consensus.paxos_node import Accept, Accepted, Local, Message, PaxosNo
 
 @frozen
 class Ownership:
-    """Whose each ballot is."""
+    """The assignment of ballots to nodes."""
 
     owner: Map[Ballot, Acceptor]
 
@@ -73,7 +73,7 @@ class Ownership:
 
 @frozen
 class History:
-    """Every message ever sent, as `specs.consensus.paxos` knows them."""
+    """Every message ever sent, in the format of `specs.consensus.paxos`."""
 
     msgs: frozenset[PaxosMessage]
 
@@ -83,7 +83,7 @@ State = World[Acceptor, Local, Message, Timer, Never, History]
 
 @frozen
 class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Never, History]):
-    """Nodes that crash and come back, on a network that loses messages: at most one value is chosen."""
+    """Paxos nodes that crash and restart on a lossy network: at most one value is chosen."""
 
     lossy: bool = True
     crashes: Annotated[int, Between(0, 9)] = 1
@@ -109,7 +109,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         return History(msgs=history.msgs | self.newly_sent(me, before, after))
 
     def newly_sent(self, me: Acceptor, before: Local, after: Local) -> frozenset[PaxosMessage]:
-        """What a step of a node is in the words of Paxos: one message, or none."""
+        """The message of `specs.consensus.paxos` that corresponds to a node's step, if any."""
         if after.tried != before.tried:
             return frozenset({OneA(after.tried)})
         if after.proposed is not None and after.proposed != before.proposed:
@@ -133,7 +133,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         )
 
     def is_most(self, nodes: Quorum) -> bool:
-        """Whether these are a majority, whatever a node takes for one."""
+        """True if `nodes` is a real majority, even in a variant that overrides `is_quorum`."""
         return 2 * len(nodes) > self.acceptors
 
     @always
@@ -158,12 +158,12 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
     @always
     def promises_are_kept(self, before: State, after: State) -> bool:
-        """Nobody goes back to a lower ballot, or votes in one, crash or not."""
+        """A node's promised ballot never decreases, even across a crash."""
         return all(after.nodes[n].promised >= before.nodes[n].promised for n in before.nodes)
 
     @always
     def last_vote_is_remembered(self, w: State) -> bool:
-        """What a node remembers as its last vote is the highest that it has cast."""
+        """A node's recorded last vote is the highest that it has cast."""
         return all(self.last_ballot(w, m.acc) >= m.bal for m in w.history.msgs if isinstance(m, TwoB))
 
     def last_ballot(self, w: State, n: Acceptor) -> int:
@@ -173,12 +173,12 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
     @always
     def ballots_stay_with_their_owners(self, before: State, after: State) -> bool:
-        """Which ballots a node may start never changes, crash or not."""
+        """Which ballots a node may start never changes, even across a crash."""
         return all(after.nodes[n].mine == before.nodes[n].mine for n in before.nodes)
 
     @always
     def no_ballot_is_started_twice(self, before: State, after: State) -> bool:
-        """A proposer asks for promises only in a ballot that is new, crash or not (section 2.5)."""
+        """A proposer asks for promises only in a ballot that is new, even across a crash (section 2.5)."""
         return all(
             OneA(p.message.bal) not in before.history.msgs
             for p in after.in_flight
@@ -187,7 +187,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
     @always
     def requests_are_kept(self, before: State, after: State) -> bool:
-        """A node tries to have chosen what its client wants until it learns what is chosen, or crashes."""
+        """A node keeps its client's request until it learns the chosen value or crashes."""
         return all(
             before.nodes[n].wants is None
             or after.nodes[n].wants == before.nodes[n].wants
@@ -198,7 +198,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
     @always
     def only_who_is_asked_proposes(self, w: State) -> bool:
-        """A node counts answers only while a client waits, and no client waits once the node knows what is chosen."""
+        """A node counts replies only for a pending request, and has none once it has learned a value."""
         return all(
             len(w.nodes[n].heard) == 0 if w.nodes[n].wants is None else w.nodes[n].learned is None
             for n in w.nodes
@@ -210,19 +210,19 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
     @sometimes
     def something_is_chosen_and_nobody_knows(self, w: State) -> bool:
-        """The votes are cast, and the answers are lost or still under way."""
+        """A value is chosen, but no node has learned it: the replies are lost or in flight."""
         return len(self.chosen(w)) > 0 and all(w.nodes[n].learned is None for n in w.nodes)
 
     @sometimes
     def another_value_than_wanted_is_proposed(self, w: State) -> bool:
-        """A proposer gives up what its client asked for, since a vote was reported: the heart of Paxos."""
+        """A proposer adopts a reported value instead of its client's: the heart of Paxos."""
         return any(
             w.nodes[n].proposed is not None and w.nodes[n].proposed != w.nodes[n].wants for n in w.nodes
         )
 
     @sometimes
     def whoever_tries_again_succeeds(self, w: State) -> bool:
-        """A proposer loses patience, starts its next ballot, and learns what is chosen there."""
+        """A proposer times out, starts its next ballot, and learns the chosen value there."""
         return w.requests == 1 and any(
             w.nodes[n].learned is not None and w.nodes[n].tried > b for n in w.nodes for b in w.nodes[n].mine
         )
@@ -237,16 +237,16 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
     @final
     def nobody_waits(self, w: State) -> bool:
-        """No message is under way, and no proposer will try again.
+        """No message is in flight, and no proposer will try again.
 
-        Clients may have been given up: the ballots of this model are used up, or a crash has made
-        a node forget what it was asked.  A real one has no last ballot, and its client asks again.
+        Requests may be unanswered, because the model's ballots are used up or a crash made a node forget its
+        request. A real system has no last ballot, and its clients retry.
         """
         return len(w.in_flight) == 0 and all(len(w.timers[n]) == 0 for n in w.nodes)
 
     @refines(Paxos)
     def as_paxos(self, w: State) -> PaxosState:
-        """What the disks hold, and what was sent."""
+        """Map the durable state and the message history to a state of Paxos."""
         return PaxosState(
             max_bal=w.nodes.map(lambda local: local.promised),
             max_vbal=Map({n: self.last_ballot(w, n) for n in w.nodes}),
@@ -254,10 +254,10 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
             msgs=w.history.msgs,
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Acceptor, w: State) -> tuple[object, ...]:
-        """As an acceptor its promise and its vote; then what it proposes, and what it has learned."""
+        """A node's promise, vote, proposal and learned value."""
         local = w.nodes[lane]
         return (
             "promised nothing" if local.promised < 0 else f"promised b{local.promised}",
@@ -267,7 +267,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         )
 
     def label(self, value: object) -> str | None:
-        """Messages with their ballots."""
+        """Label a message with its ballot."""
         match value:
             case Promise(bal, last):
                 return f"Promise b{bal}, " + (
@@ -282,11 +282,11 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
 
 @frozen
 class PaxosNodesReliable(PaxosNodes):
-    """Paxos where nothing is lost and nobody crashes: something is chosen.
+    """Paxos without message loss or crashes: a value is eventually chosen.
 
-    That takes one more thing: a proposer that nobody overtakes.  Two that overtake each other, each
-    before the other has its votes, may go on for ever (section 2.4: "a distinguished proposer must be
-    selected").  Here the bound on ballots provides it: the highest ballot stays the highest.
+    Liveness also needs a proposer that is not pre-empted. Two proposers that keep pre-empting each other may
+    duel forever (section 2.4: "a distinguished proposer must be selected"). Here the bound on ballots
+    provides one: the highest ballot is never pre-empted.
     """
 
     lossy: bool = False
@@ -300,12 +300,12 @@ class PaxosNodesReliable(PaxosNodes):
 
     @temporal
     def something_is_chosen_in_the_end(self) -> Formula[State]:
-        """Once a client has asked, some value is chosen, sooner or later."""
+        """After a client's request, some value is eventually chosen."""
         return leads_to(lambda w: w.requests > 0, lambda w: len(self.chosen(w)) > 0)
 
     @temporal
     def what_is_chosen_is_learned(self) -> Formula[State]:
-        """Once a client has asked, somebody learns what is chosen, sooner or later."""
+        """After a client's request, some node eventually learns the chosen value."""
         return leads_to(lambda w: w.requests > 0, self.something_is_learned)
 
 
@@ -333,10 +333,10 @@ class PaxosNodesForgetVote(PaxosNodes):
 
 @frozen
 class PaxosNodesReuseBallot(PaxosNodes):
-    """Broken: a proposer does not write down which ballot it has started, and starts it again.
+    """Broken: a proposer does not persist the ballot it has started, and reuses it after a crash.
 
-    Then promises that it got before the crash, and that arrive once more, count for another value.  (An
-    acceptor promises a ballot once, so where no message arrives twice the second attempt comes to nothing.)
+    Duplicates of promises from before the crash then count towards another value. (An acceptor promises a
+    ballot only once, so without duplication the second attempt gets no quorum.)
     """
 
     duplicating: bool = True

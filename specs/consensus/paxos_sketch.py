@@ -1,12 +1,12 @@
 """Consensus as introductory texts sketch it: pick a leader, let it decide, count votes.
 
-Source: no paper.  The sketch, in one sentence: each node picks a random leader, the leader sends its
-decision, more than half vote for it: accepted.  What it lacks is in Leslie Lamport, "Paxos Made Simple",
+Source: no paper. The sketch, in one sentence: each node picks a random leader, the leader sends its
+decision, more than half vote for it: accepted. What it lacks is in Leslie Lamport, "Paxos Made Simple",
 ACM SIGACT News 32(4), 2001, section 2.2: numbered ballots, and a first phase in which a proposer learns
 what may have been chosen already.
 
-Two nodes may pick different leaders, for nothing in the sketch rules it out.  What then?  It does not say
-whether a node that has voted may vote again, so there are two readings.
+Nothing in the sketch stops two nodes from picking different leaders. It does not say whether a node may then
+vote again, so there are two readings.
 
     PaxosSketch            a node picks and votes once.  Votes are split, and nothing is ever accepted.
     PaxosSketchPicksAgain  a node picks again where it has waited too long.  Two values are accepted.
@@ -15,9 +15,9 @@ So the sketch is either stuck or wrong.
 
 Modelling decisions.
 
-- No message is lost and nobody crashes: the sketch fails without that.
-- A decision that is sent stays there to be received, so that a message may be late.
-- A node leads if somebody has picked it.  It decides once, for any value.
+- No message is lost and no node crashes: the sketch fails even so.
+- A sent decision stays in the network, so it may be delivered late.
+- A node leads if any node has picked it. It decides once, for any value.
 """
 
 from __future__ import annotations
@@ -50,7 +50,7 @@ from specs.consensus.paxos_nodes import PaxosNodes
 
 @frozen
 class State:
-    """Whom each node follows, what leaders have decided, and who has voted for what."""
+    """The leader that each node follows, the leaders' decisions, and each node's votes."""
 
     leader: Map[Acceptor, Acceptor | None]
     decision: Map[Acceptor, Value | None]
@@ -60,7 +60,7 @@ class State:
 @variant_of(PaxosNodes)
 @frozen
 class PaxosSketch(Model[State]):
-    """Broken: the sketch of introductory texts: random leaders split the vote, and nothing is chosen."""
+    """Broken: the textbook sketch: random leaders split the vote, and nothing is chosen."""
 
     acceptors: Size[Acceptor] = 3
     values: Size[Value] = 3
@@ -81,7 +81,7 @@ class PaxosSketch(Model[State]):
         return evolve(s, leader=s.leader.set(n, leader))
 
     def may_pick(self, s: State, n: Acceptor) -> bool:
-        """Whether a node is free to pick a leader: once."""
+        """True if the node may pick a leader, which it does only once."""
         return s.leader[n] is None
 
     @action
@@ -123,7 +123,7 @@ class PaxosSketch(Model[State]):
 
     @temporal
     def something_is_chosen_in_the_end(self) -> Formula[State]:
-        """Some value is chosen, sooner or later."""
+        """Some value is eventually chosen."""
         return eventually(lambda s: len(self.chosen(s)) > 0)
 
     @sometimes
@@ -134,13 +134,13 @@ class PaxosSketch(Model[State]):
     def all_have_voted(self, s: State) -> bool:
         return all(len(s.votes[n]) > 0 for n in s.votes)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Acceptor, ...]:
         return tuple(s.leader)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Whom a node follows, what leaders decide, and how nodes vote."""
+        """Describe a node's choice of leader, a leader's decision, or a vote."""
         n = arguments["n"]
         match action:
             case "node_picks_leader":
@@ -153,7 +153,7 @@ class PaxosSketch(Model[State]):
 
 @frozen
 class PaxosSketchPicksAgain(PaxosSketch):
-    """Broken: the sketch of introductory texts: a node that waits too long picks again, and votes again."""
+    """Broken: the textbook sketch: a node that waits too long picks again, and votes again."""
 
     values: Size[Value] = 2
 

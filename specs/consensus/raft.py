@@ -3,28 +3,28 @@
 Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consensus Algorithm
 (Extended Version)", 2014, figure 2, with the rule of section 5.4.2.
 
-`RaftServer` is the protocol: what one server does on a message, a timeout or a request.  `Raft`
-puts servers into a world with an unreliable network and crashes, and says what must hold there.
+`RaftServer` is the protocol: how one server handles a message, a timeout or a request. `Raft` runs the
+servers on an unreliable network with crashes, and states the properties.
 
     raft_server.py         the protocol: figure 2
     raft.py                the cluster, what it guarantees (figure 3), and broken variants
-    raft_world.py          the state of a cluster, its history, and words to speak of them
-    raft_log_lemmas.py     why it holds: election safety, log matching
-    raft_commit_lemmas.py  why it holds: leader completeness, state machine safety
+    raft_world.py          the state of a cluster, its history, and helper definitions
+    raft_log_lemmas.py     the proof: election safety, log matching
+    raft_commit_lemmas.py  the proof: leader completeness, state machine safety
 
 Modelling decisions.
 
-- Timers carry no time: an election timer may fire whenever it is set.  Raft's safety does not
-  depend on time; only its liveness does.
-- Log indices count from 1, as in the paper; index 0 stands before the first entry.
-- The state machine is left out: whatever it is, it applies the entries up to `commit_index` in
-  order.  `last_applied` would only say how far it has come.
+- Timers have no duration: an election timer may fire whenever it is set. Raft's safety does not depend on
+  time; only its liveness does.
+- Log indices count from 1, as in the paper; index 0 comes before the first entry.
+- The state machine is omitted: any state machine applies the entries up to `commit_index` in order.
+  `last_applied` would only track its progress.
 - A leader sends AppendEntries when it is elected and when its heartbeat timer fires; the timer may
   fire right after a client's request, so nothing sends in between.
-- Votes and progress of a server that is no candidate, or no leader, are reset.  The paper leaves
-  them lying there, without effect; resetting them makes equal states equal.
-- Terms, logs and messages under way are bounded by constants.  A step beyond a bound is not taken,
-  and the result says that it was there to take.
+- A server's votes are reset when it stops being a candidate, and its replication progress when it stops being
+  the leader. The paper keeps the stale values, which have no effect; resetting them merges equivalent states.
+- Terms, logs and messages in flight are bounded by constants. A step that exceeds a bound is pruned, and the
+  result reports that the bound was reached.
 """
 
 from __future__ import annotations
@@ -113,7 +113,7 @@ class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Neve
 
     @always
     def leader_completeness(self, w: State) -> bool:
-        """What was committed in a term is in the log of every leader of a later term."""
+        """An entry committed in a term is in the log of every leader of a later term."""
         return all(
             self.holds(w.nodes[n].log, c)
             for c in w.history.committed
@@ -148,7 +148,7 @@ class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Neve
         )
 
     def could_win(self, w: State, n: Node) -> bool:
-        """Whether a majority, the server included, has logs that are not more up-to-date."""
+        """True if the server's log is at least as up-to-date as those of a majority, itself included."""
         voters = self.voters(w.nodes[n])
         behind = [v for v in voters if self.freshness(w, v) <= self.freshness(w, n)]
         return 2 * len(behind) > len(voters)
@@ -167,7 +167,7 @@ class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Neve
 
     @sometimes
     def an_entry_of_an_earlier_term_is_committed(self, w: State) -> bool:
-        """A leader commits an entry that a leader before it received, along with one of its own."""
+        """A leader commits an entry from an earlier term, along with one of its own."""
         return any(c.entry.term < c.term for c in w.history.committed)
 
     @sometimes
@@ -188,9 +188,10 @@ class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Neve
 class RaftCommitsEarlierTerms(Raft):
     """Broken: entries of earlier terms are committed by counting replicas (the paper's figure 8).
 
-    A majority has the old entry, and yet it can be lost: a server whose log ends with an entry of a later term still gets the votes
-    of that majority, leads, and overwrites the old entry.  So a leader counts replicas only of entries of its own term.  Once a
-    majority has such an entry, no server without it can be elected, and all entries before it are safe too.
+    An old entry can be lost even though a majority stores it: a server whose log ends with an entry of a
+    later term still gets that majority's votes, becomes leader, and overwrites the entry. So a leader counts
+    replicas only of entries of its own term. Once a majority has such an entry, no server without it can be
+    elected, and all earlier entries are safe too.
     """
 
     max_term: Annotated[int, Between(1, 99)] = 3
@@ -214,8 +215,8 @@ class RaftForgetsVote(Raft):
 class RaftLosesDisk(Raft):
     """Broken: a server that has lost its disk comes back under its old name, as if it had never run.
 
-    It votes again where it has voted, and no longer has what it said that it had.  A server with no memory is new, and
-    comes in by a change of membership (`raft_membership`).
+    It may vote twice in a term, and no longer has entries that it acknowledged. A server that has lost its
+    state must join as a new server, through a membership change (`raft_membership`).
     """
 
     max_log: Annotated[int, Between(1, 99)] = 1
@@ -235,7 +236,7 @@ class RaftVotesTwice(Raft):
 
 @frozen
 class RaftVotesForAnyLog(Raft):
-    """Broken: a vote is granted to a candidate whose log lacks what may have been committed."""
+    """Broken: a server votes for a candidate whose log may lack committed entries."""
 
     def is_up_to_date(self, server: Server, m: RequestVote) -> bool:
         return True
@@ -259,10 +260,10 @@ class RaftKeepsConflicts(Raft):
 
 @frozen
 class RaftHeartbeatTruncates(Raft):
-    """Broken: a follower's log ends where the leader's message ends.
+    """Broken: a follower truncates its log after the last entry of every AppendEntries.
 
-    A heartbeat that was sent before an entry, and comes after it, takes the entry away again, though it may be
-    committed.  It takes two messages under way.
+    A heartbeat that was sent before an entry but arrives after it deletes the entry, which may be committed.
+    The counterexample needs two messages in flight.
     """
 
     max_in_flight: Annotated[int, Between(1, 64)] = 2
@@ -273,11 +274,11 @@ class RaftHeartbeatTruncates(Raft):
 
 @frozen
 class RaftSketch(Raft):
-    """Broken: the sketch of introductory texts: any vote makes a leader, and all nodes must have the entry.
+    """Broken: the textbook sketch: any vote makes a leader, and all nodes must have the entry.
 
     In its words: the first node with any vote leads, and when all nodes have synchronised the log the
-    decision is accepted.  A candidate has its own vote, so two may lead in one term and overwrite each
-    other's entries, accepted ones too.  And while one node is down, nothing is accepted.
+    decision is accepted. A candidate has its own vote, so two may lead in one term and overwrite each
+    other's entries, accepted ones too. And while one node is down, nothing is accepted.
     """
 
     commands: Size[Command] = 2

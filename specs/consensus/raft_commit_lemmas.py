@@ -1,9 +1,9 @@
 """The proof of Raft, second part: lemmas for leader completeness and state machine safety.
 
-They rest on the first part, `specs.consensus.raft_log_lemmas`, and follow the argument of the
-paper's section 5.4.3.  That argument looks back from a leader without a committed entry to how it
-was elected.  An inductive proof cannot look back: each lemma says what is still to be seen of a
-step of the argument in the state that it has led to.
+These lemmas build on the first part, `specs.consensus.raft_log_lemmas`, and follow the argument of the
+paper's section 5.4.3. That argument reasons backwards from a leader that lacks a committed entry to its
+election. An inductive proof cannot refer to the past, so each lemma states the evidence that one step of the
+argument leaves in the current state.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from specs.consensus.raft_world import Committed, Election, State, Stretch
 
 @frozen
 class Acknowledged:
-    """What a leader knows, or will hear: a follower has its log up to an index."""
+    """An acknowledgement, received or in flight, that a follower has the leader's log up to an index."""
 
     leader: Node
     follower: Node
@@ -35,7 +35,7 @@ class Acknowledged:
 
 @frozen
 class Settled:
-    """A log that every leader of a later term has, as far as it goes."""
+    """A log prefix that every leader of a term after `term` must have."""
 
     term: Term
     log: Log
@@ -43,26 +43,24 @@ class Settled:
 
 @frozen
 class RaftCommitLemmas(RaftLogLemmas):
-    """Auxiliary invariants of the proof that what is committed stays so; no model."""
+    """Auxiliary invariants for the proof that committed entries stay committed; not a model by itself."""
 
     # -- leader completeness --
+    # The paper takes the first leader of a later term that lacks a committed entry, and finds a voter that
+    # both accepted the entry and voted for this leader (its steps 2 and 3). The voter still had the entry
+    # when it voted (4), so the leader's log was as up-to-date as one with the entry (5), and therefore
+    # contains it: because of its length (6), or because it ends with an entry from a later leader that had it
+    # (7).
     #
-    # The paper assumes a leader of a later term, the first one that lacks a committed entry, and
-    # looks for the voter who both accepted the entry and voted for this leader (its steps 2 and 3).
-    # The voter still had the entry when it voted (4), so the leader's log was as up-to-date as one
-    # with the entry (5), and so has it: by its length (6), or since it ends with an entry of a later
-    # leader, who had it (7).
-    #
-    # In a state, a server has accepted an entry if it has acknowledged it to a leader that may yet commit it.
-    # What it acknowledged is settled: it keeps it (4), and gives later votes only to candidates that
-    # have it (5 and 6); a server with an entry of a later term has it, too (7); so all later leaders
-    # do.  The first six lemmas say that messages, and what a leader notes of others, are what they
-    # seem to be.
+    # Here a server has accepted an entry if it has acknowledged it to a leader that may still commit it. The
+    # acknowledged prefix is "settled": the server keeps it (4) and later votes only for candidates that have
+    # it (5 and 6); a server with an entry of a later term has it too (7); so all later leaders do. The first
+    # six lemmas say that messages, and a leader's records of its followers, are accurate.
 
     @lemma
     def candidates_tell_the_truth(self, w: State) -> bool:
-        """Votes are asked for by candidates, with the truth about their logs."""
-        # Votes are given for what a candidate says about its log.
+        """Every RequestVote comes from a candidate and describes its log accurately."""
+        # Votes are granted on the basis of that description.
         return all(
             self.is_request_of(w.nodes[p.sender], p.message)
             for p in self.messages(w)
@@ -72,13 +70,13 @@ class RaftCommitLemmas(RaftLogLemmas):
     @lemma
     def votes_are_for_terms_that_have_begun(self, w: State) -> bool:
         """No candidate has a vote for a term that it has not reached."""
-        # Such a vote would be for a log that nobody knows yet.
+        # Such a vote would be for a log that is not determined yet.
         return all(w.nodes[vote.candidate].current_term >= vote.term for vote in self.votes(w))
 
     @lemma
     def only_the_elected_append(self, w: State) -> bool:
         """Entries are sent by an elected leader, and acknowledged to one."""
-        # Nobody has acknowledged anything to a leader that is elected only now.
+        # So a newly elected leader has no acknowledgements yet.
         return all(
             Election(p.message.term, p.sender) in w.history.elections
             for p in self.messages(w)
@@ -91,8 +89,8 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def leaders_send_from_their_logs(self, w: State) -> bool:
-        """What is under way from a leader in its term is part of its log."""
-        # A follower acknowledges what it was sent, which must be what the leader takes it for.
+        """The entries in flight from a leader in its current term are part of its log."""
+        # A follower acknowledges the entries it was sent, which must be the ones in the leader's log.
         return all(
             self.is_part(self.stretch(p.message), w.nodes[p.sender].log)
             for p in self.messages(w)
@@ -103,8 +101,8 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def leaders_know_nobody_ahead(self, w: State) -> bool:
-        """A leader sends from within its log."""
-        # It could not say which entry comes before those that it sends.
+        """A leader's `next_index` is at most one past the end of its log."""
+        # Otherwise the entry before those that it sends would not exist.
         return all(
             w.nodes[n].next_index[peer] <= len(w.nodes[n].log) + 1
             for n in w.nodes
@@ -115,7 +113,7 @@ class RaftCommitLemmas(RaftLogLemmas):
     @lemma
     def leaders_count_themselves_once(self, w: State) -> bool:
         """No leader acknowledges anything to itself."""
-        # It counts itself among those that hold an entry, in any case.
+        # A leader already counts itself as holding each of its entries.
         return all(a.leader != a.follower for a in self.acknowledged(w)) and all(
             p.sender != p.to for p in self.messages(w)
         )
@@ -123,7 +121,7 @@ class RaftCommitLemmas(RaftLogLemmas):
     @lemma
     def followers_acknowledge_in_the_leaders_term(self, w: State) -> bool:
         """A follower that has acknowledged is in the leader's term or a later one, and the leader has the entry."""
-        # Otherwise it might take orders from an earlier leader.
+        # Otherwise it might accept entries from an earlier leader.
         return all(
             w.nodes[a.follower].current_term >= w.nodes[a.leader].current_term
             and a.index <= len(w.nodes[a.leader].log)
@@ -146,8 +144,8 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def later_leaders_have_what_is_settled(self, w: State) -> bool:
-        """A leader of a later term has everything that is settled."""
-        # This is leader completeness, said early enough: before the entry is committed.
+        """A leader of a later term has every settled prefix."""
+        # This is leader completeness, strengthened to hold before the entry is committed.
         return all(
             self.begins_with(w.nodes[n].log, s.log)
             for s in self.settled(w)
@@ -157,8 +155,8 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def later_logs_have_what_is_settled(self, w: State) -> bool:
-        """A log with an entry of a later term has everything that is settled."""
-        # A candidate with such a log is voted for whatever else it has.
+        """A log with an entry of a later term has every settled prefix."""
+        # A candidate with such a log gets votes regardless of its other entries.
         return all(
             self.begins_with(w.nodes[n].log, s.log)
             for s in self.settled(w)
@@ -168,8 +166,8 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def later_messages_agree_with_what_is_settled(self, w: State) -> bool:
-        """What is sent in the same term or a later one overwrites nothing that is settled."""
-        # It may come from a leader that is gone, so its log says nothing about it.
+        """No AppendEntries of the same or a later term overwrites a settled prefix."""
+        # Its sender may no longer be the leader, so the sender's log says nothing about the message.
         return all(
             self.agrees(self.stretch(p.message), s)
             for s in self.settled(w)
@@ -178,17 +176,17 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     def is_request_of(self, candidate: Server, m: RequestVote) -> bool:
-        """Whether a server is or was the candidate that asks; if it is, the log must be as it says."""
+        """True if the server has reached the request's term and, while a candidate in it, has the stated log."""
         if m.term != candidate.current_term or candidate.role is not Role.CANDIDATE:
             return m.term <= candidate.current_term
         return (m.last_log_index, m.last_log_term) == (len(candidate.log), self.last_term(candidate.log))
 
     def is_part(self, s: Stretch, log: Log) -> bool:
-        """Whether a stretch is part of a log."""
+        """True if a stretch is part of a log."""
         return self.has_entry(log, s.after, s.term) and log[s.after : self.end(s)] == s.entries
 
     def acknowledged(self, w: State) -> frozenset[Acknowledged]:
-        """What leaders have been told in their term, and what is under way to them."""
+        """The acknowledgements that leaders have received in their term, or that are in flight to them."""
         told = frozenset(
             Acknowledged(n, peer, w.nodes[n].match_index[peer])
             for n in w.nodes
@@ -215,7 +213,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     def is_overruled(self, w: State, a: Acknowledged) -> bool:
-        """Whether a later leader may have been elected without the follower's vote."""
+        """True if a later leader may have been elected without the follower's vote."""
         return self.is_most(
             frozenset(
                 v
@@ -225,11 +223,11 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     def promise(self, w: State, a: Acknowledged) -> Settled:
-        """What a follower has acknowledged."""
+        """The log prefix that an acknowledgement covers."""
         return Settled(w.nodes[a.leader].current_term, w.nodes[a.leader].log[: a.index])
 
     def settled(self, w: State) -> frozenset[Settled]:
-        """What is acknowledged, or committed by counting."""
+        """The log prefixes that are firmly acknowledged, or committed by counting replicas."""
         return frozenset(self.promise(w, a) for a in self.firm(w)) | frozenset(
             Settled(c.term, w.nodes[n].log[: c.index])
             for c in w.history.committed
@@ -239,7 +237,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     def votes_for_holders(self, w: State, voter: Node, s: Settled) -> bool:
-        """Whether all candidates of later terms that have a server's vote have what is settled."""
+        """True if every candidate of a later term that has the voter's vote has the settled prefix."""
         return all(
             self.begins_with(w.nodes[vote.candidate].log, s.log)
             for vote in self.votes(w)
@@ -250,9 +248,9 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     def agrees(self, s: Stretch, settled: Settled) -> bool:
-        """Whether appending a stretch to a log that has what is settled leaves it there.
+        """True if appending the stretch to a log with the settled prefix preserves that prefix.
 
-        A stretch that begins later must follow an entry that no log without it has.
+        A stretch that starts after the prefix must follow an entry that only logs with the prefix have.
         """
         last = len(settled.log)
         if s.after >= last:
@@ -264,17 +262,18 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     # -- state machine safety --
+    # The end of section 5.4.3: a server that applies an entry has a leader's log up to that entry, and the
+    # entry is committed; leaders of later terms have the same entry at that index, so no server applies a
+    # different one.
     #
-    # The end of section 5.4.3: who applies an entry has the log of a leader up to it, and the entry
-    # is committed; leaders of later terms have the same entry there, so nobody applies another.  But a
-    # server knows no more than an index.  The lemmas say that behind every index that a server or a
-    # message takes for committed there is an entry that a leader committed (the last two); that this
-    # entry stands in the log before one that the leader committed by counting (9); and that a majority
-    # has that one (2), and votes for nobody without it.
+    # But a server knows only an index. The lemmas say that every commit index in a server or a message refers
+    # to an entry that a leader committed (the last two); that this entry precedes one that the leader
+    # committed by counting replicas (9); and that a majority has the latter (2) and votes only for candidates
+    # that have it.
 
     @lemma
     def a_majority_holds_what_is_committed(self, w: State) -> bool:
-        """A majority holds every entry committed by counting, and votes for nobody without it."""
+        """A majority holds each entry committed by counting, and votes only for candidates that have it."""
         # Every later leader needs the vote of one of them.
         return all(
             self.is_most(frozenset(v for v in w.nodes if self.upholds(w, v, c)))
@@ -284,7 +283,7 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def commitment_is_by_counting(self, w: State) -> bool:
-        """What is committed stands before an entry that its leader committed by counting."""
+        """Every committed entry is at or before an entry that the same leader committed by counting."""
         # Entries of earlier terms are committed along with one of the leader's own.
         return all(
             any(
@@ -299,16 +298,16 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def only_the_elected_commit(self, w: State) -> bool:
-        """What was committed in a term was committed by a leader of that term, at an index from 1."""
-        # Nothing is committed in the term of a leader that is elected only now.
+        """Every committed entry has a positive index and was committed in a term that has a leader."""
+        # So nothing is committed yet in the term of a newly elected leader.
         return all(
             c.index >= 1 and any(e.term == c.term for e in w.history.elections) for c in w.history.committed
         )
 
     @lemma
     def commit_indices_are_covered(self, w: State) -> bool:
-        """Whatever a server takes for committed, it holds, and some leader committed it."""
-        # A server knows an index only, not who committed what there.
+        """A server holds every entry up to its commit index, and some leader committed each of them."""
+        # A server knows only an index, not which leader committed which entry.
         return all(
             any(
                 c.index == index and c.term <= w.nodes[n].current_term and self.holds(w.nodes[n].log, c)
@@ -320,8 +319,8 @@ class RaftCommitLemmas(RaftLogLemmas):
 
     @lemma
     def announced_commit_indices_are_covered(self, w: State) -> bool:
-        """Whatever a leader announces as committed was committed in its term or earlier."""
-        # A follower believes it.
+        """Every index up to a message's `leader_commit` was committed in the message's term or earlier."""
+        # A follower trusts `leader_commit`.
         return all(
             any(c.index == index and c.term <= p.message.term for c in w.history.committed)
             for p in self.messages(w)
@@ -330,7 +329,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     def upholds(self, w: State, v: Node, c: Committed) -> bool:
-        """Whether a server has a committed entry, will keep it, and votes for nobody without it."""
+        """True if the server has the committed entry, will keep it, and votes only for candidates with it."""
         return (
             self.holds(w.nodes[v].log, c)
             and w.nodes[v].current_term >= c.term

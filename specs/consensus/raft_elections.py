@@ -1,4 +1,4 @@
-"""Raft's elections: a leader is eventually elected, and what that takes.
+"""Liveness of Raft's elections: a leader is eventually elected, under timing assumptions.
 
 Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consensus Algorithm
 (Extended Version)", 2014, section 5.2, and section 5.6, "Timing and availability".
@@ -7,33 +7,31 @@ Raft elects a leader as long as
 
     broadcast time  <<  election timeout  <<  time between failures
 
-and election timeouts are random, so that candidates seldom get in each other's way.  There is no clock
-here.  What the two conditions are for is said of the order of events instead: from some time on, answers
-come in time, and timeouts are spread.
+and election timeouts are randomised, so that candidates rarely interfere. This model has no clock, so it
+states the two conditions in terms of the order of events: from some time on, replies arrive before the
+timeout, and timeouts are spread out.
 
-Besides, requests for votes and answers arrive, and as long as none is under way the timer of some server
-fires that waits for a leader.  Nothing of it can be left out.  Without the first condition a candidate
-starts one election after another and never waits for the votes.  Without the second candidates duel: each
-raises the term before the other has its votes.
+In addition, vote requests and replies are delivered, and while none is in flight, the timer of some server
+that waits for a leader fires. Every assumption is necessary. Without the first condition a candidate keeps
+starting elections and never waits for the votes. Without the second, candidates duel: each increments the
+term before the other has its votes.
 
-The servers are those of `specs.consensus.raft_server`, and safety is the business of
-`specs.consensus.raft`.
+The servers are those of `specs.consensus.raft_server`, and safety is checked in `specs.consensus.raft`.
 
 Modelling decisions.
 
-- Nobody crashes and nothing is lost.  The conditions hold from some time on; before that timers fire as
-  they like, and leave terms, votes and messages in any disorder.
-- No client asks for anything, and logs are empty.  Which log is more up-to-date decides who can be
-  elected, not whether somebody is.
-- Terms are counted from the lowest one that a server is in, which is 1; all terms below are 0.  While
-  candidates duel, terms grow for ever, and only so does a duel come back to where it was.  It changes
-  nothing: a server only compares terms and adds 1 to its own, and no server will ever be again in one
-  of the terms that are counted as 0.  See `lowered`.
-- A message that would change nothing where it arrives, now or later, is taken out of the network at
-  once.  See `is_void`.
-- Messages under way are bounded; four are the fewest with which candidates can duel.  How far terms are
-  apart is bounded as well, but with these constants they never come that far: the result does not name
-  `current_term` among the bounds reached.
+- No server crashes and no message is lost. The conditions hold only from some time on; before that timers
+  fire arbitrarily, and may leave terms, votes and messages in any state.
+- There are no client requests, and logs are empty. Logs affect which server can be elected, not whether one
+  is.
+- Terms are normalised: the lowest term of any server is 1, and all terms below it are 0. While candidates
+  duel, terms grow forever, so only normalisation turns a duel into a cycle. It is sound because a server only
+  compares terms and increments its own, and no server will ever return to a term that is mapped to 0. See
+  `lowered`.
+- A message that can never have any effect on its receiver is dropped at once. See `is_void`.
+- Messages in flight are bounded; four are the fewest with which candidates can duel. The distance between
+  terms is bounded too, but these constants never reach that bound: the result does not name `current_term`
+  among the bounds reached.
 """
 
 from __future__ import annotations
@@ -80,26 +78,26 @@ State = World[Node, Server, Message, Timer, Never, None]
 
 @frozen
 class RaftElections(RaftWords, Cluster[Node, Server, Message, Timer, Command]):
-    """Raft servers that have nothing to do but to elect a leader."""
+    """Raft servers that only elect a leader, with no client requests."""
 
     max_term: Annotated[int, Between(1, 99)] = 5
     max_log: Annotated[int, Between(1, 99)] = 1
     requests: Annotated[int, Between(0, 0)] = (
-        0  # see the decisions: with entries, it matters whose timer fires
+        0  # see the modelling decisions: with entries, it matters which timer fires
     )
     max_in_flight: Annotated[int, Between(1, 64)] = 4
 
-    # -- what is assumed --
+    # -- assumptions --
 
     @fairness
     def votes_arrive_and_timers_fire(self) -> Formula[State]:
         return all_of(self.votes_arrive(), self.election_timers_fire())
 
     def votes_arrive(self) -> Formula[State]:
-        """As long as an election is under way, some request for a vote, or some answer, arrives.
+        """While an election is in progress, some vote request or reply is eventually delivered.
 
-        That some message arrives would say less: a leader whom others have left behind could keep the
-        network busy with its heartbeats.  Only the bound on messages under way rules that out here.
+        Fairness for all messages together would be weaker: a stale leader could keep the network busy with
+        its heartbeats. Only the bound on messages in flight rules that out here.
         """
         return weakly_fair(
             taken(
@@ -109,9 +107,9 @@ class RaftElections(RaftWords, Cluster[Node, Server, Message, Timer, Command]):
         )
 
     def election_timers_fire(self) -> Formula[State]:
-        """As long as no election is under way and somebody waits for a leader, somebody's timer fires.
+        """While no election is in progress and some server waits for a leader, an election timer fires.
 
-        It says nothing of timers during an election: when those must not fire is said below.
+        This says nothing about timers during an election; the next two assumptions restrict those.
         """
         return weakly_fair(
             taken(
@@ -122,13 +120,13 @@ class RaftElections(RaftWords, Cluster[Node, Server, Message, Timer, Command]):
         )
 
     def answers_come_in_time(self) -> Formula[State]:
-        """In the end, no server runs out of time while an election of its own is under way."""
+        """Eventually, no server times out while its own election is in progress."""
         return eventually_always(
             ~taken(self.timer_fires, timer=Timer.ELECTION, where=lambda w, node: self.is_asking(w, node))
         )
 
     def timeouts_are_spread(self) -> Formula[State]:
-        """In the end, no server runs out of time while another one's election is under way."""
+        """Eventually, no server times out while another server's election is in progress."""
         return eventually_always(
             ~taken(
                 self.timer_fires,
@@ -138,25 +136,25 @@ class RaftElections(RaftWords, Cluster[Node, Server, Message, Timer, Command]):
         )
 
     def is_asking(self, w: State, n: Node) -> bool:
-        """Whether requests for votes from this server, or answers to them, are under way."""
+        """True if requests for votes from this server, or answers to them, are in flight."""
         return any(
             (isinstance(p.message, RequestVote) and p.sender == n)
             or (isinstance(p.message, VoteReply) and p.to == n)
             for p in w.in_flight
         )
 
-    # -- what is promised --
+    # -- properties --
 
     @temporal
     def a_leader_is_eventually_elected(self) -> Formula[State]:
-        """Again and again, a server leads, and in no term that others have left."""
+        """Infinitely often, some server is the leader of the highest term."""
         return implies(
             all_of(self.answers_come_in_time(), self.timeouts_are_spread()),
             infinitely_often(self.somebody_leads),
         )
 
     def somebody_leads(self, w: State) -> bool:
-        """Whether a server is a leader, and nobody is in a later term."""
+        """True if some server is a leader and no server is in a later term."""
         return any(
             self.leads(w, n) and all(w.nodes[m].current_term <= w.nodes[n].current_term for m in w.nodes)
             for n in w.nodes
@@ -188,21 +186,21 @@ class RaftElections(RaftWords, Cluster[Node, Server, Message, Timer, Command]):
             w.nodes[a].current_term == w.nodes[b].current_term for a in w.nodes for b in w.nodes
         )
 
-    # -- a world that comes back to where it was --
+    # -- state normalisation --
 
     def after(self, w: State, me: Node, step: Next) -> State:
         return self.lowered(self.tidied(super().after(w, me, step)))
 
     def tidied(self, w: State) -> State:
-        """The world without the messages that are void."""
+        """The state with all void messages dropped."""
         return evolve(w, in_flight=Bag(p for p in w.in_flight.elements() if not self.is_void(w, p)))
 
     def is_void(self, w: State, packet: Packet[Node, Message]) -> bool:
-        """Whether a message changes nothing where it arrives, now or later.
+        """True if the message can never have any effect on its receiver.
 
-        It is an answer, for a request is always answered.  It is of a term that its receiver has come
-        to or passed, and terms never fall.  In its term the receiver may still begin to lead; then it
-        would answer a refusal of AppendEntries, even one of entries from an earlier term.
+        A void message is a reply, since a request always gets an answer. Its receiver has reached or passed
+        its term, and terms never decrease. The exception is a candidate, which may still become leader in
+        that term and would then react to a rejected AppendEntries, even one from an earlier term.
         """
         server, m = w.nodes[packet.to], packet.message
         if server.role is Role.CANDIDATE and isinstance(m, AppendReply) and m.term == server.current_term:
@@ -210,9 +208,9 @@ class RaftElections(RaftWords, Cluster[Node, Server, Message, Timer, Command]):
         return self.receive(packet.to, server, packet.sender, m) == (server, ())
 
     def lowered(self, w: State) -> State:
-        """The world with the lowest term that a server is in as 1, and 0 for all terms below.
+        """The state with terms shifted so that the lowest server term is 1 and all terms below are 0.
 
-        A message with a term below everybody's is refused, whatever the term: all such terms are one.
+        A message with a term below every server's is always rejected, so all such terms are equivalent.
         """
         by = min(w.nodes[n].current_term for n in w.nodes) - 1
         if by == 0:
@@ -227,12 +225,12 @@ class RaftElections(RaftWords, Cluster[Node, Server, Message, Timer, Command]):
         return evolve(message, term=max(0, message.term - by))
 
 
-# -- what happens without an assumption -----------------------------------------------------------
+# -- broken variants, each without one assumption -------------------------------------------------
 
 
 @frozen
 class RaftElectionsDuel(RaftElections):
-    """Broken: timeouts are not spread, and candidates duel for ever."""
+    """Broken: timeouts are not spread, and candidates duel forever."""
 
     def timeouts_are_spread(self) -> Formula[State]:
         return all_of()

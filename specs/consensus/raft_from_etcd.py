@@ -1,15 +1,17 @@
-"""The trace that etcd's Raft library writes of itself, explained by the steps of this Raft.
+"""Trace validation for etcd's Raft library: maps each logged event to steps of this Raft.
 
-Source: `state_trace.go` of etcd-io/raft at cdfbeed.  `quorate validate raft --from etcd LOG` reads it.  For a system of your
-own, copy this file and say in `explain` which steps a line speaks of.  Rules that the system has otherwise than the paper
-belong into a protocol like `specs.consensus.raft_etcd_server`, which says how the library differs.
+Source: `state_trace.go` of etcd-io/raft at cdfbeed. `quorate validate raft --from etcd LOG` reads it. For a
+system of your own, copy this file and map each line to steps in `explain`. Rules in which the system differs
+from the paper belong in a protocol like `specs.consensus.raft_etcd_server`, which describes the library's
+differences.
 
 How the trace is read:
 
-- The library sends what it likes when it likes.  What a message says is compared with what follows from the sender's state.
-- What it hands over by `Ready` is written, and then sent.  A restart finds what was written.
-- It ignores some requests for a vote.  The network may lose them as well.
-- Pre-votes are not in the trace.  A pre-candidate is a follower here, whose election timer may fire at any time.
+- The library decides which messages to send and when. Each message's content is compared with what the
+  sender's state implies.
+- The contents of a `Ready` are persisted and then sent. A restart recovers the persisted state.
+- It ignores some requests for a vote. The network may lose them as well.
+- Pre-votes are not in the trace. A pre-candidate is a follower here, whose election timer may fire at any time.
 - Joint consensus is refused: this Raft changes one server at a time.
 """
 
@@ -36,9 +38,9 @@ EVENTS = {
     "MsgAppResp": "AppendEntriesResponse",
     "MsgHeartbeatResp": "AppendEntriesResponse",
 }
-"""What each message is called where it is sent or received."""
+"""The name of the send or receive event for each message type."""
 NOTHING = {"entries": 0, "logTerm": 0, "index": 0, "commit": 0, "vote": "0", "reject": False, "rejectHint": 0}
-"""What a message says that says nothing."""
+"""The default values of a message's fields."""
 
 
 class EtcdNode(LoggedNode[Node, Member]):
@@ -53,19 +55,19 @@ class EtcdNode(LoggedNode[Node, Member]):
         "a server does not look at entries that follow something older than its commit index",
     )
     rules: EtcdServer
-    starting: dict[str, Any] | None = None  # what a start has found so far
-    first: int | None = None  # how many servers the node began with, until its first `Ready`
+    starting: dict[str, Any] | None = None  # the state read so far during a start
+    first: int | None = None  # the number of bootstrap servers, until the first `Ready`
     restarted = False
     proposed: tuple[Any, ...] = ()  # commands that are about to be appended
     heard: Any = None  # the message that was received last
-    entering: Member | None = None  # the server before that
-    applied = 0  # so many entries were compared with those of the others
+    entering: Member | None = None  # the server's state before that message
+    applied = 0  # the number of entries compared with other nodes' so far
 
-    # -- what is in a line --
+    # -- parsing a line --
 
     @staticmethod
     def event_in(line: Event) -> Event | None:
-        """Loggers wrap the event into a line of their own."""
+        """Extract the event from a log line, which a logger may have wrapped around it."""
         found = line.get("event", line)
         return found if isinstance(found, dict) and {"name", "nid", "state", "role"} <= found.keys() else None
 
@@ -80,7 +82,7 @@ class EtcdNode(LoggedNode[Node, Member]):
     def protocol(nodes: int) -> EtcdServer:
         return EtcdServer(nodes=nodes)
 
-    # -- our state and messages in the words of the library --
+    # -- the spec's state and messages in the library's format --
 
     def shown(self, server: Member) -> dict[str, Any]:
         vote = "0" if server.voted_for is None else self.name_of(server.voted_for)
@@ -92,7 +94,7 @@ class EtcdNode(LoggedNode[Node, Member]):
         }
 
     def said(self, to: str, message: Any, kind: str) -> Event:
-        """A message that this node sends.  Two of them have two types in the library."""
+        """Convert an outgoing message to the library's format; `kind` selects a heartbeat or an append."""
         match message:
             case RequestVote(_, index, term):
                 kind, content = "MsgVote", {"index": index, "logTerm": term}
@@ -120,7 +122,7 @@ class EtcdNode(LoggedNode[Node, Member]):
     # -- steps --
 
     def explain(self, event: Event, following: Event | None) -> None:
-        """The steps that a line speaks of.  Most lines say how things are before their step."""
+        """Take the steps that a line describes. Most lines show the state before their step."""
         name = event["name"]
         if name == "InitState" or self.starting is not None:
             return self.start(event)
@@ -173,7 +175,7 @@ class EtcdNode(LoggedNode[Node, Member]):
         return None
 
     def start(self, event: Event) -> None:
-        """A start has three lines: what the log holds; the configuration; and then the term, the vote and the commit index."""
+        """Handle one of the three lines of a start: the log, the configuration, then term, vote and commit."""
         state, known = event["state"], self.starting
         if known is None:
             lengths = [len(each.log) for each in self.found()]
@@ -204,26 +206,26 @@ class EtcdNode(LoggedNode[Node, Member]):
                 raise NotExplained("it starts with something else than it had written", written[0][1], told)
             self.restarts(fitting[0])
             self.restarted = True
-            server = evolve(self.state, commit_index=state["commit"])  # which may be older
+            server = evolve(self.state, commit_index=state["commit"])  # may be older than the persisted one
             self.moves(self.must(self.rules.finds, server, self.nodes_of(known["newconf"]), True))
         return self.compare(self.shown(self.state), event)
 
     def bootstrap(self, event: Event) -> None:
-        """The first entries are the first servers.  Each line has the length of all of them."""
+        """Append a bootstrap configuration. Each of these lines reports the log length after all of them."""
         self.first = self.first or event["log"]
         shown = self.shown(self.state)
         self.compare({**shown, "log": self.first, "state": {**shown["state"], "commit": self.first}}, event)
         self.moves(self.rules.begins_with(self.state, self.nodes_of(event["prop"]["cc"]["newconf"])))
 
     def become_follower(self, event: Event) -> None:
-        """By a message, which the server has not looked at yet; by giving up; or by a term that it knows from elsewhere."""
+        """Become a follower because of a message not yet handled, a step-down, or a term learned elsewhere."""
         state, term = self.state, event["state"]["term"]
         if self.entering is not None and state.role is Role.FOLLOWER:
             entered = self.rules.entered(self.entering, state.current_term)
             return self.compare(self.shown(self.rules.follower(entered)), event)
         if (state.current_term, term, len(state.log)) == (0, 1, 0):
             self.first = 0
-        elif term > state.current_term:  # answers to pre-votes are not in the trace, and tell the term
+        elif term > state.current_term:  # pre-vote replies carry the term, but are not in the trace
             self.hears({"term": term})
         entered = self.rules.entered(state, max(state.current_term, term))
         self.moves(self.rules.follower(entered), self.rules.steps_down(state))
@@ -241,7 +243,7 @@ class EtcdNode(LoggedNode[Node, Member]):
         return new
 
     def ready(self) -> None:
-        """What is written and sent; and what is applied, which must be the same everywhere."""
+        """Handle `Ready`: persist and send, and check that all nodes apply the same entries."""
         if self.first is not None:
             self.agree("first servers", self.state.log, "the list of the first servers")
             self.first = None
@@ -261,7 +263,7 @@ class EtcdNode(LoggedNode[Node, Member]):
         self.take(Receive(self.node_of(said["from"]), message))
 
     def send(self, event: Event, said: Event) -> None:
-        """The message must be what the rules say; which one is sent, and when, is up to the library."""
+        """Check a sent message against the rules; the library decides which one to send and when."""
         kind, to, server = said["type"], self.node_of(said["to"]), self.state
         if kind == "MsgAppResp" and to == self.me:
             if not self.proposed and event["log"] > len(server.log):
@@ -288,5 +290,5 @@ class EtcdNode(LoggedNode[Node, Member]):
         self.compare(self.shown(server), event)
         self.compare(self.said(said["to"], message, kind), said, "the message")
         if kind == "MsgHeartbeatResp":
-            message = evolve(message, match_index=0)  # it says less than ours
+            message = evolve(message, match_index=0)  # the library's reply has no index
         self.sends(said, message, promise=kind.endswith("Resp"))

@@ -1,12 +1,11 @@
 """The proof of Raft, first part: lemmas for election safety and log matching.
 
-A lemma is an auxiliary invariant: no promise of the protocol, but what must be known of a state to
-see that no step leads out of the promises.  All lemmas and properties together are inductive:
-where all hold, they hold after every step.  The second part, `specs.consensus.raft_commit_lemmas`,
-goes on to commitment.
+A lemma is an auxiliary invariant: it is not a guarantee of the protocol, but is needed to make the properties
+inductive. If all lemmas and properties hold in a state, they hold after every step. The second part,
+`specs.consensus.raft_commit_lemmas`, covers commitment.
 
-A proof by induction starts from any state of the type, reachable or not.  So what is clear to who
-knows how a state came about has to be said here, of messages under way as well as of servers.
+An inductive step starts from any well-typed state, reachable or not. So facts that are obvious from a state's
+history must be stated explicitly, for messages in flight as well as for servers.
 """
 
 from __future__ import annotations
@@ -18,27 +17,28 @@ from specs.consensus.raft_world import Election, RaftWords, State, Stretch
 
 @frozen
 class RaftLogLemmas(RaftWords):
-    """Auxiliary invariants of the proof that terms have one leader and logs match; no model."""
+    """Auxiliary invariants for election safety and log matching; not a model by itself."""
 
     # -- election safety --
+    # The argument of section 5.2: a server votes for one candidate in a term, a leader has the votes of a
+    # majority, and two majorities intersect.
     #
-    # The argument of section 5.2: a server votes for one candidate in a term, a leader has the votes
-    # of a majority, and two majorities have a member in common.  The proof says the same of what is
-    # left of votes.  A voter forgets its vote in the next term, and a leader forgets who voted for
-    # it.  But a vote that is under way or counted shows that its voter can give no other in that
-    # term, and behind a leader there stays a majority that has given none to anybody else.
+    # The proof applies this to the evidence that votes leave in the state. A voter forgets its vote in the
+    # next term, and a leader forgets its voters. But a vote that is in flight or counted shows that its voter
+    # can grant no other in that term, and for each leader there remains a majority that has voted for no
+    # other candidate.
 
     @lemma
     def a_vote_binds(self, w: State) -> bool:
         """A server that has voted in a term votes for no other candidate in that term."""
-        # A server forgets for whom it voted when it goes on to a later term; all that is left are the
-        # votes under way and those that candidates have counted, and they must be worth something.
+        # A server forgets its vote when it moves to a later term. Only the votes in flight and those that
+        # candidates have counted remain, so they must be binding.
         return all(self.is_bound(w, vote.voter, vote.candidate, vote.term) for vote in self.votes(w))
 
     @lemma
     def votes_are_given_once(self, w: State) -> bool:
         """No two candidates have votes of one server in one term."""
-        # Two majorities have a member in common: one of them cannot have its vote.
+        # Two majorities intersect, and only one of them can have the common member's vote.
         return all(
             x.candidate == y.candidate
             for x in self.votes(w)
@@ -48,9 +48,9 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def a_majority_elected_each_leader(self, w: State) -> bool:
-        """For each leader there was a majority that has no vote for anybody else in that term."""
-        # A leader forgets who voted for it.  This is what is left to see of its majority, and it keeps
-        # every other candidate of the term from having one.
+        """For each elected leader, a majority has voted for no other candidate in that term."""
+        # A leader forgets its voters. This is the remaining evidence of its majority, and it prevents any
+        # other candidate of the term from getting one.
         return all(
             self.is_most(frozenset(v for v in w.nodes if self.may_have_elected(w, v, e)))
             for e in w.history.elections
@@ -59,31 +59,31 @@ class RaftLogLemmas(RaftWords):
     @lemma
     def leaders_have_been_elected(self, w: State) -> bool:
         """Every leader has been elected in its term."""
-        # Otherwise a leader without election would become one by its next step.
+        # Otherwise the leader's next step would record an election that never took place.
         return all(
             Election(w.nodes[n].current_term, n) in w.history.elections for n in w.nodes if self.leads(w, n)
         )
 
     def may_have_elected(self, w: State, voter: Node, e: Election) -> bool:
-        """Whether a server is bound to a leader and has no vote for anybody else in that term."""
+        """True if the server is bound to the leader and has voted for no other candidate in that term."""
         return self.is_bound(w, voter, e.leader, e.term) and not any(
             vote.voter == voter and vote.term == e.term and vote.candidate != e.leader
             for vote in self.votes(w)
         )
 
     # -- log matching --
+    # The argument of section 5.3 has two halves. First, a leader creates one entry at an index in its term
+    # and never moves it, so with election safety all entries of a term belong to one log. The first seven
+    # lemmas say so: only the server elected in a term acts as its leader, and only once; it has every entry
+    # of the term; and no such entry follows one of a later term.
     #
-    # The argument of section 5.3 has two halves.  A leader creates one entry at an index in its term,
-    # and never moves it: with election safety, all entries of a term are then parts of one log.  The
-    # first seven lemmas say so: only who was elected in a term acts as its leader, once; there is no
-    # entry of the term that it does not have, and none of it after one of a later term.  And a
-    # follower takes entries only after an entry of the same index and term, up to which, by
-    # induction, the logs are already the same.  `stretches_match` is this induction, with
-    # AppendEntries that are under way among the logs.
+    # Second, a follower appends entries only after an entry with the same index and term, up to which, by
+    # induction, the logs already match. `stretches_match` is this induction, with the AppendEntries in flight
+    # treated as logs.
 
     @lemma
     def timers_follow_roles(self, w: State) -> bool:
-        """A running server waits for heartbeats, or sends them if it leads; a server that is down has no timer set."""
+        """A running leader has only its heartbeat timer set, others their election timer, a crashed server none."""
         # A server with a heartbeat timer sends entries as a leader does, without checking its role.
         return all(w.timers[n] == self.due(w, n) for n in w.nodes)
 
@@ -101,13 +101,13 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def nobody_stands_after_winning(self, w: State) -> bool:
-        """A server that was elected in a term is no candidate in that term again: it leads, follows or went on."""
+        """A server that was elected in a term is never a candidate in that term again."""
         # A leader that is elected again in its term, after a crash, could create entries a second time.
         return all(self.has_won(w.nodes[e.leader], e.term) for e in w.history.elections)
 
     @lemma
     def entries_come_from_elected_leaders(self, w: State) -> bool:
-        """The term of every entry is one in which somebody was elected."""
+        """Every entry's term is one in which a leader was elected."""
         # So there are no entries of its term when a leader is elected.
         return all(
             any(e.term == self.term_in(s, index) for e in w.history.elections)
@@ -118,7 +118,7 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def leaders_have_all_entries_of_their_term(self, w: State) -> bool:
-        """Whatever entry there is of a leader's term, the leader has it in its place."""
+        """A leader has every entry of its term that exists anywhere, at the same index."""
         # So the entry that a leader appends is the first one of this term at this index.
         return all(
             self.has_entry(w.nodes[n].log, index, w.nodes[n].current_term)
@@ -132,7 +132,7 @@ class RaftLogLemmas(RaftWords):
     @lemma
     def terms_never_decrease_in_logs(self, w: State) -> bool:
         """The terms of the entries of a log do not decrease."""
-        # Logs are compared by their last terms, and commitment looks at one entry for all before it.
+        # Logs are compared by their last terms, and committing one entry commits all before it.
         return all(
             self.term_in(s, index) <= self.term_in(s, index + 1)
             for s in self.stretches(w)
@@ -141,7 +141,7 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def entries_are_not_of_the_future(self, w: State) -> bool:
-        """No entry is of a later term than the server that has it or the leader that sends it."""
+        """No entry has a later term than the server that stores it or the message that carries it."""
         # A leader appends an entry of its own term, which must not be less than those before it.
         return all(self.last_term(w.nodes[n].log) <= w.nodes[n].current_term for n in w.nodes) and all(
             self.term_in(self.stretch(p.message), self.end(self.stretch(p.message))) <= p.message.term
@@ -151,9 +151,9 @@ class RaftLogLemmas(RaftWords):
 
     @lemma
     def stretches_match(self, w: State) -> bool:
-        """Where an entry of a term stands, every log with a later one of that term has it too."""
-        # Log matching for logs and for what is under way to be appended to them.  Entries of one term
-        # come from one log, that of its leader, so this is also true of different indices.
+        """A stretch with an entry of some term has all earlier entries of that term that fall in its range."""
+        # This is log matching, for logs and for the entries in flight. All entries of one term come from its
+        # leader's log, so it also holds across different indices.
         return all(
             self.match_up_to(x, i, y)
             for x in self.stretches(w)
@@ -169,15 +169,15 @@ class RaftLogLemmas(RaftWords):
         return frozenset({Timer.HEARTBEAT if self.leads(w, n) else Timer.ELECTION})
 
     def has_won(self, leader: Server, term: Term) -> bool:
-        """Whether a server has reached a term, and is no candidate in it."""
+        """True if a server has reached a term, and is no candidate in it."""
         return leader.current_term > term or (
             leader.current_term == term and leader.role is not Role.CANDIDATE
         )
 
     def match_up_to(self, x: Stretch, index: int, y: Stretch) -> bool:
-        """Whether two stretches are the same up to an index of the first.
+        """True if two stretches are the same up to an index of the first.
 
-        A second that begins later can only be seen not to have begun a later term.
+        If the second starts after that index, only the term that precedes it can be compared.
         """
         begin = max(x.after, y.after)
         if begin > index:

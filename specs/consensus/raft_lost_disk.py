@@ -1,15 +1,17 @@
-"""Raft whose servers notice that another one has lost its disk.
+"""Raft whose servers detect that a peer has lost its disk.
 
-A server without its memory votes twice in a term, and no longer has what it said that it had: `raft-loses-disk` is the
-variant in which nobody notices.  Here each server writes down which disk every other one has, before it hears the first message of
-that server, and tells others what it has written.  From then on it refuses another disk under that name.
-`impl.cluster.identity` does the same in a running cluster.
+A server that has lost its state may vote twice in a term, and no longer has entries that it acknowledged:
+`raft-loses-disk` is the variant in which this goes undetected. Here each server persists the identity of a
+peer's disk before it handles that peer's first message, and shares the identities that it knows. From then on
+it rejects any other disk under that name. `impl.cluster.identity` does the same in a running cluster.
 
 Modelling decisions.
 
-- A disk is lost when all servers know each other, and its server starts again at once.  Nobody hears that server, so no
-  second disk is lost.  Of three servers two are left, which are a majority.  `RaftLostDiskEarly` shows why all have to have met.
-- A message comes with what its sender knows at that moment.  What the first disk had sent and was under way is lost with it.
+- A disk is lost only after all servers know each other, and its server restarts at once. All others ignore
+  that server, so no second disk is lost. Two of three servers remain, which is a majority.
+  `RaftLostDiskEarly` shows why all servers must have met.
+- A message carries the identities that its sender knows at delivery. Messages in flight from the first disk
+  are lost with it.
 """
 
 from __future__ import annotations
@@ -36,12 +38,12 @@ from specs.consensus.raft_server import Command, Message, Node, RaftServer, Serv
 from specs.consensus.raft_world import History
 
 Disk = Annotated[int, Between(0, 2)]
-"""The first disk of a server or its second one; 0 where that is not known."""
+"""The identity of a server's disk: 1 for the first, 2 for the second, 0 if unknown."""
 
 
 @frozen
 class Guarded(Server):
-    """What a server holds that knows the disks of others, and its own."""
+    """The state of a server, with the identities of its own and its peers' disks."""
 
     known: Durable[Map[Node, Disk]] = Map()
 
@@ -51,7 +53,7 @@ State = World[Node, Guarded, Message, Timer, Never, History]
 
 @frozen
 class GuardedServer(RaftServer[Guarded, Never, Never]):
-    """The rules for servers.  That a message is not heard is a matter of the world."""
+    """The rules for servers; the cluster model does the filtering of messages."""
 
     def boot(self, me: Node) -> Guarded:
         return extend(super().boot(me), Guarded, known=Map.fill(self.every(Node), 0).set(me, 1))
@@ -59,7 +61,7 @@ class GuardedServer(RaftServer[Guarded, Never, Never]):
 
 @frozen
 class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, Command, Never, History]):
-    """A cluster of Raft servers of which one loses its disk, with all promises of `raft`."""
+    """A cluster of Raft servers of which one loses its disk, with all properties of `raft`."""
 
     crashes: Annotated[int, Between(0, 9)] = 0
 
@@ -74,17 +76,17 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
         return self.after(forgotten, node, step)  # type: ignore[arg-type, return-value]  # `Raft` knows less of a server
 
     def may_lose(self, w: State) -> bool:
-        """Whether all servers know each other."""
+        """True if all servers know each other."""
         return all(w.nodes[a].known[b] > 0 for a in w.nodes for b in w.nodes)
 
     def has_new_disk(self, w: State, node: Node) -> bool:
-        """Whether a server has lost its first disk."""
+        """True if a server has lost its first disk."""
         return w.nodes[node].known[node] == 2
 
     def on_packet(  # type: ignore[override]  # likewise
         self, w: State, packet: Packet[Node, Message]
     ) -> Step[Guarded, Node, Message, Timer, Never]:
-        """A message of a server that has lost its disk is not heard."""
+        """Deliver a message, unless one side knows that the other has lost its disk."""
         me, server, sender = packet.to, w.nodes[packet.to], w.nodes[packet.sender]
         if not self.hear_each_other(w, me, packet.sender):
             return server, ()
@@ -92,19 +94,19 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
         return self.receive(me, evolve(server, known=known), packet.sender, packet.message)
 
     def hear_each_other(self, w: State, a: Node, b: Node) -> bool:
-        """Whether neither knows that the other one had another disk."""
+        """True if neither server has recorded a different disk for the other."""
         of_a, of_b = w.nodes[a].known, w.nodes[b].known
         return of_a[b] in (0, of_b[b]) and of_b[a] in (0, of_a[a])
 
     def could_win(self, w: State, n: Node) -> bool:  # type: ignore[override]  # likewise
-        """Only votes that are heard count."""
+        """True if the server could win an election among the servers that accept its messages."""
         heard = [v for v in w.nodes if self.hear_each_other(w, n, v)]
         behind = [v for v in heard if self.freshness(w, v) <= self.freshness(w, n)]  # type: ignore[arg-type]  # likewise
         return 2 * len(behind) > self.nodes
 
     @always
     def who_is_known_stays_known(self, before: State, after: State) -> bool:
-        """A server never takes another disk for the one that it has written down, unless it has lost its own."""
+        """A server never changes the disk it has recorded for a peer, unless it loses its own."""
         return all(
             before.nodes[a].known[b] in (0, after.nodes[a].known[b])
             for a in before.nodes
@@ -126,7 +128,7 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
 
     @sometimes
     def an_entry_is_committed_without_the_disk(self, w: State) -> bool:
-        """The two others go on."""
+        """An entry is committed, and a server has lost its disk."""
         return any(self.has_new_disk(w, n) for n in w.nodes) and len(w.history.committed) > 0
 
 
@@ -134,12 +136,13 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
 class RaftLostDiskEarly(RaftLostDisk):
     """Broken: a disk is lost before all servers have met.
 
-    The third server has heard nobody, so it believes the one without memory, and both are a majority that has forgotten.
+    The third server has heard from no peer, so it trusts the server that lost its disk. Together they form a
+    majority that has forgotten the past.
     """
 
     requests: Annotated[int, Between(0, 9)] = 1
     max_log: Annotated[int, Between(1, 99)] = 1
 
     def may_lose(self, w: State) -> bool:
-        """One disk is lost in all."""
+        """True if no disk has been lost yet."""
         return not any(self.has_new_disk(w, n) for n in w.nodes)

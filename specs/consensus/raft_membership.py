@@ -1,20 +1,21 @@
-"""Raft whose servers come and go, as a layer on `specs.consensus.raft_server`: one at a time, and learners first.
+"""Raft with single-server membership changes and learners, as a layer on `specs.consensus.raft_server`.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, sections 4.1 and 4.2, with the
-correction that he sent to the list raft-dev in July 2015.  Learners are those of etcd.
+correction that he sent to the list raft-dev in July 2015. Learners are those of etcd.
 
-An entry of the log holds a client's command or a configuration: who votes, and who learns.  The latest
-configuration in a server's log counts for that server, committed or not.  So two configurations may count at once, and any
-majority of one has to meet any majority of the other.  That is what the rules for a change are about.
+A log entry holds a client's command or a configuration, which lists the voters and the learners. A server
+uses the latest configuration in its log, committed or not. So two configurations may be in effect at once,
+and every majority of one must intersect every majority of the other. The rules for a change ensure this.
 
 Modelling decisions.
 
-- A learner gets entries and has no vote.  A server comes in as a learner, and votes once it has all that is committed.
-- A server outside its configuration answers all messages, and may be a candidate and even lead (section 4.2.2): the
-  entry that removes a server may need it.  It counts no vote and no copy of its own.
+- A learner receives entries but has no vote. A server joins as a learner, and is promoted once it has all
+  committed entries.
+- A server outside its configuration answers all messages, and may be a candidate and even lead (section
+  4.2.2): it may be needed to commit its own removal. It counts no vote and no copy of its own.
 - A cluster begins with a leader that all have elected in term 1, and a first configuration that all have in their logs.
   How a first leader is elected is in `raft`.
-- Nobody has to stop when it is removed.  How removed servers are kept from disturbing elections is in `raft_pre_vote`.
+- A removed server need not shut down. `raft_pre_vote` keeps removed servers from disrupting elections.
 """
 
 from __future__ import annotations
@@ -67,7 +68,7 @@ class Configuration:
     learners: frozenset[Node]
 
     def __str__(self) -> str:
-        """Its voters, and its learners in brackets."""
+        """List the voters, and the learners in brackets."""
         voters, learners = (" ".join(sorted(map(str, some))) for some in (self.voters, self.learners))
         return f"{voters} ({learners})" if learners else voters
 
@@ -86,7 +87,7 @@ class MembershipServer(
     """The rules for servers, with sections 4.1 and 4.2 of the thesis."""
 
     def configuration(self, server: S) -> Configuration:
-        """The latest in its log, committed or not; before the first one, all servers vote.  A snapshot has to hold it."""
+        """The latest configuration in the log, committed or not, else all servers. A snapshot must store it."""
         now = Configuration(voters=self.every(Node), learners=frozenset())
         for entry in server.log:
             if isinstance(entry.command, Configuration):
@@ -107,23 +108,23 @@ class MembershipServer(
         return configuration in self.changes(leader)
 
     def changes(self, leader: S) -> frozenset[Configuration]:
-        """The configurations that may follow.
+        """The configurations that the leader may propose next.
 
-        There is none before the last one is committed, and an entry of the leader's own term.  Until then, the configuration
-        of an earlier leader could still be committed (July 2015).
+        There are none until the previous configuration and an entry of the leader's own term are committed.
+        Before that, an earlier leader's configuration could still be committed (the correction of July 2015).
         """
         if not self.is_settled(leader) or not self.knows_committed(leader):
             return frozenset()
         return self.next_configurations(leader, self.configuration(leader))
 
     def is_settled(self, leader: S) -> bool:
-        """Whether no change is under way."""
+        """True if the leader's log has no uncommitted configuration."""
         return not any(
             isinstance(entry.command, Configuration) for entry in leader.log[leader.commit_index :]
         )
 
     def next_configurations(self, leader: S, now: Configuration) -> frozenset[Configuration]:
-        """One server more that learns, one learner that votes, or one server fewer."""
+        """The configurations that add one learner, promote one learner, or remove one server."""
         voters, learners = now.voters, now.learners
         members = voters | learners
         return (
@@ -135,11 +136,11 @@ class MembershipServer(
         )
 
     def newcomers(self, now: Configuration) -> frozenset[Node]:
-        """The servers that may come in."""
+        """The servers that may join."""
         return self.every(Node) - now.voters - now.learners
 
     def has_caught_up(self, leader: S, learner: Node) -> bool:
-        """Whether a learner has all that is committed, so that the cluster need not wait for it."""
+        """True if the learner has all committed entries, so that promoting it will not stall the cluster."""
         return leader.match_index[learner] >= leader.commit_index
 
     # replication
@@ -149,31 +150,31 @@ class MembershipServer(
         return tuple(self.append_to(leader, peer) for peer in now.voters | now.learners if peer != me)
 
     def is_replicated(self, leader: S, index: int) -> bool:
-        """The leader, which has voted for itself, counts itself only if it is a voter (section 4.2.2)."""
+        """True if a majority of voters has the entry; the leader counts only if it is a voter (section 4.2.2)."""
         voters = self.voters(leader)
         holders = [n for n in voters if n == leader.voted_for or leader.match_index[n] >= index]
         return 2 * len(holders) > len(voters)
 
     def timeout(self, me: Node, server: S, timer: Timer | T) -> Next[S, M, T]:
-        """A leader that has been removed says that this is committed, and steps down (section 4.2.2)."""
+        """A removed leader announces that its removal is committed, then steps down (section 4.2.2)."""
         after, effects = super().timeout(me, server, timer)
         if after.role is Role.LEADER and self.is_settled(after) and me not in self.voters(after):
             return self.follower(after), (*effects, *self.steps_down(after))
         return after, effects
 
     def start_election(self, me: Node, server: S) -> Next[S, M, T]:
-        """Learners never lead."""
+        """Start an election, unless the server is a learner."""
         if me in self.configuration(server).learners:
             return server, (SetTimer(Timer.ELECTION),)
         return super().start_election(me, server)
 
 
-# -- the servers in a world -----------------------------------------------------------------------
+# -- the cluster model ----------------------------------------------------------------------------
 
 
 @frozen
 class Changes(History):
-    """The history of a cluster.  A leader commits each index once in its term, so no more is remembered than that."""
+    """The cluster's history, with a tighter capacity: a leader commits each index once in its term."""
 
     committed: Annotated[frozenset[Committed], Capacity("max_log * max_term")]
 
@@ -186,9 +187,9 @@ else:
 
 @frozen
 class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Timer, Change, Never, Changes]):
-    """A cluster of Raft servers that come and go, with all promises of `raft`."""
+    """A Raft cluster with membership changes, and all properties of `raft`."""
 
-    learners: Annotated[int, Between(0, 9)] = 1  # of the first configuration; all others vote
+    learners: Annotated[int, Between(0, 9)] = 1  # in the first configuration; all others vote
     max_log: Annotated[int, Between(1, 99)] = 3
     requests: Annotated[int, Between(0, 9)] = 3
     crashes: Annotated[int, Between(0, 9)] = 0
@@ -197,13 +198,13 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         return Changes(elections=frozenset(), committed=frozenset())
 
     def remember(self, history: History, me: Node, before: Server, after: Server) -> History:
-        """A step beyond the bounds is not taken, and nothing need be remembered of it."""
+        """Update the history, except for a step that exceeds the bounds and will be pruned."""
         if after.current_term > self.max_term or len(after.log) > self.max_log:
             return history
         return super().remember(history, me, before, after)
 
     def beginnings(self) -> frozenset[tuple[Node, Configuration]]:
-        """A first configuration, and somebody who votes in it."""
+        """The possible pairs of a first leader and a first configuration in which it is a voter."""
         return frozenset(
             (leader, Configuration(self.every(Node) - learners, learners))
             for learners in subsets(self.every(Node), self.learners)
@@ -215,18 +216,18 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         lost: frozenset[Given[Node]] = subset_of(Cluster.first_sends),
         begun: tuple[Node, Configuration] = one_of(beginnings),
     ) -> State:
-        """One leads in term 1, and all have the first configuration, which is committed."""
+        """One server leads in term 1, and all have the first configuration, which is committed."""
         leader, configuration = begun
         first = Entry(1, configuration)  # type: ignore[arg-type]  # likewise
         w = self.led(super().boots(lost), leader, (first,))
         nodes = w.nodes.map(lambda n: evolve(n, commit_index=1))
-        match = Map.fill(self.every(Node), 1).set(leader, 0)  # a leader keeps no track of itself
+        match = Map.fill(self.every(Node), 1).set(leader, 0)  # a leader does not track itself
         leads = evolve(nodes[leader], match_index=match)
         history = Changes(frozenset({Election(1, leader)}), frozenset({Committed(1, first, 1)}))
         return evolve(w, nodes=nodes.set(leader, leads), history=history)
 
     def offers(self, w: State, node: Node) -> frozenset[Change]:
-        """What a server may be asked for.  Most of all configurations are never possible, so none is tried in vain."""
+        """The requests that a server may get. Only valid configurations are offered, since most are invalid."""
         return frozenset(self.every(Command)) | self.changes(w.nodes[node])
 
     def client_requests(self, w: State, node: Node, command: Change = one_of(offers)) -> State | None:
@@ -235,7 +236,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
     def label(self, value: object) -> str | None:
         return str(value) if isinstance(value, Configuration) else super().label(value)
 
-    # promises
+    # properties
 
     @always
     def one_change_at_a_time(self, w: State) -> bool:
@@ -246,7 +247,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @always
     def changes_follow_an_entry_of_their_term(self, w: State) -> bool:
-        """A leader commits an entry of its term before it changes members: no earlier change is under way (July 2015)."""
+        """A leader commits an entry of its own term before it changes the membership (July 2015)."""
         return all(
             any(c.term == w.nodes[n].log[i].term and c.index <= i for c in w.history.committed)
             for n in w.nodes
@@ -256,7 +257,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @always
     def new_voters_have_caught_up(self, before: State, after: State) -> bool:
-        """A new voter has all that is committed: otherwise a cluster that has lost one server may stop."""
+        """A new voter has all committed entries; otherwise a cluster with one server down may stall."""
         return all(
             self.holds(after.nodes[voter].log, c) or c.index > after.nodes[n].commit_index
             for n in after.nodes
@@ -279,13 +280,13 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @always
     def no_leader_removes_everybody(self, w: State) -> bool:
-        """A server refuses a configuration that may not follow: here one without any voter."""
+        """A server rejects an invalid configuration, here one with no voters."""
         nobody = Configuration(voters=frozenset(), learners=frozenset())
         return all(self.request(n, w.nodes[n], nobody) is None for n in w.nodes)
 
     @always
     def leaders_stay_until_they_are_removed(self, w: State) -> bool:
-        """At a heartbeat only that leader steps down whose removal is committed."""
+        """A leader steps down at a heartbeat only if its removal is committed."""
         return all(
             self.timeout(n, w.nodes[n], Timer.HEARTBEAT)[0].role is Role.LEADER
             or (n not in self.voters(w.nodes[n]) and self.is_settled(w.nodes[n]))
@@ -295,7 +296,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @always
     def nobody_sends_to_itself(self, w: State) -> bool:
-        """A leader that heard itself would take itself for another one, and follow."""
+        """No server sends to itself: a leader would take its own message for another leader's and step down."""
         return all(p.sender != p.to for p in w.in_flight)
 
     @always
@@ -308,11 +309,11 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @always
     def somebody_can_be_elected(self, w: State) -> bool:
-        """Somebody leads, or wins an election if all run and no message is lost: no cluster is stuck."""
+        """Some server leads, or would win an election without failures: the cluster is never stuck."""
         return any(self.leads(w, n) or self.would_win(w, n) for n in w.nodes)
 
     def would_win(self, w: State, n: Node) -> bool:
-        """What comes of an election in a term that is new to all."""
+        """True if the server would win an election in a term that is new to all servers."""
         term = max(w.nodes[voter].current_term for voter in w.nodes)
         candidate, asked = self.start_election(n, evolve(w.nodes[n], current_term=term))
         vote = Send(n, VoteReply(candidate.current_term, True))
@@ -330,12 +331,12 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @sometimes
     def a_write_is_committed(self, w: State) -> bool:
-        """No server comes or goes meanwhile."""
+        """A write is committed while the membership is unchanged."""
         return len(w.history.committed) > 1 and len(self.changed(w)) == 1
 
     @sometimes
     def a_learner_gets_a_vote(self, w: State) -> bool:
-        """Nobody has to write anything before that."""
+        """A learner is promoted without any write being needed first."""
         return any(
             c.index == 2
             and isinstance(c.entry.command, Configuration)
@@ -345,12 +346,12 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @sometimes
     def a_leader_is_removed(self, w: State) -> bool:
-        """It still leads, and counts the others alone."""
+        """A leader outside its configuration still leads, counting only the other servers."""
         return any(self.leads(w, n) and n not in self.voters(w.nodes[n]) for n in w.nodes)
 
     @sometimes
     def who_was_removed_may_stand(self, w: State) -> bool:
-        """It knows that its removal is committed.  Others may not, and need it to elect anybody."""
+        """A server campaigns although it knows its removal is committed; others may not know, and need it."""
         return any(
             w.nodes[n].role is Role.CANDIDATE
             and n not in self.voters(w.nodes[n])
@@ -360,7 +361,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
     @sometimes
     def a_server_comes_back(self, w: State) -> bool:
-        """It was removed, and learns again."""
+        """A removed server rejoins as a learner."""
         return any(len(new.learners) > self.learners for new in self.changed(w))
 
 
@@ -369,9 +370,9 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
 
 @frozen
 class RaftChangesAtOnce(RaftMembership):
-    """Broken: a new leader changes the configuration before it has committed anything (the thesis, until July 2015).
+    """Broken: a new leader changes the configuration before committing anything (the thesis before July 2015).
 
-    Two leaders each remove a server, one after the other.  Two majorities have nobody in common then.
+    Two successive leaders each remove a server, which leaves two disjoint majorities.
     """
 
     nodes: Size[Node] = 4
@@ -386,7 +387,7 @@ class RaftChangesAtOnce(RaftMembership):
 
 @frozen
 class RaftChangesSeveral(RaftMembership):
-    """Broken: several servers go at once, and a majority of those that stay may know nothing of it."""
+    """Broken: several servers are removed at once, so the old and new majorities may be disjoint."""
 
     learners: Annotated[int, Between(0, 9)] = 0
 
@@ -422,7 +423,8 @@ class RaftLeaverCountsItself(RaftMembership):
 class RaftLearnerVotesAtOnce(RaftMembership):
     """Broken: a server gets a vote before it has caught up.
 
-    With one of three servers down, a fourth makes three of four necessary.  Until it has everything, nothing is written.
+    With one of three servers down, adding a fourth raises the quorum to three. No write commits until the new
+    server has caught up.
     """
 
     def has_caught_up(self, leader: Server, learner: Node) -> bool:
@@ -433,7 +435,7 @@ class RaftLearnerVotesAtOnce(RaftMembership):
 class RaftLeaverStaysSilent(RaftMembership):
     """Broken: a server outside its latest configuration never campaigns (cowsql/raft, issue 150).
 
-    It may be the only one that has this configuration.  The others need its vote, and their logs are too old for that.
+    It may be the only one that has this configuration. The others need its vote, and their logs are too old for that.
     """
 
     nodes: Size[Node] = 2
@@ -447,7 +449,7 @@ class RaftLeaverStaysSilent(RaftMembership):
 
 @frozen
 class RaftLearnerRefusesVotes(RaftMembership):
-    """Broken: a learner grants no vote (tikv/raft-rs, issue 57).  It may have been promoted, and not know yet."""
+    """Broken: a learner grants no vote (tikv/raft-rs, issue 57). It may have been promoted, and not know yet."""
 
     nodes: Size[Node] = 2
     crashes: Annotated[int, Between(0, 9)] = 1

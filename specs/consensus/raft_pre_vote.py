@@ -1,25 +1,28 @@
-"""Raft with pre-vote and check-quorum, as a layer on `specs.consensus.raft_server`: partitions depose no leader that works.
+"""Raft with pre-vote and check-quorum: a rejoining server does not depose a healthy leader.
+
+This is a layer on `specs.consensus.raft_server`.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section 9.6,
 "Preventing disruptions when a server rejoins the cluster", and section 6.2.
 
-A Raft server that is cut off hears no leader, and raises its term again and again.  When it comes back the others see the
-higher term, and their leader, which did nothing wrong, must step down.
+A partitioned Raft server hears from no leader and keeps incrementing its term. When it rejoins, the others
+see the higher term, and their healthy leader must step down.
 
-With pre-vote a server asks first whether it would get the votes, and raises its term only if a majority says so.  A server
-that leads or hears a leader says no.  Nothing is promised by a pre-vote: who has granted one may grant another, and its
-term and its vote stay as they are.  With check-quorum a leader that hears no majority for an election timeout steps down.
+With pre-vote a server first asks whether it would get the votes, and increments its term only if a majority
+says yes. A server that leads, or has recently heard from a leader, says no. A pre-vote is not binding: a
+server may grant several, and its term and vote do not change. With check-quorum a leader steps down if it has
+not heard from a majority for an election timeout.
 
-The guarantee: as long as a majority has always heard its leader, the leader has always heard a majority, and nobody
-crashes, the leader leads on, unless somebody was in a later term already when it was elected.
+The guarantee: a leader stays in office as long as it and a majority have always heard from each other and no
+server crashes, unless some server was already in a later term when it was elected.
 
 Modelling decisions.
 
-- At first some server leads in term 1, and all but one have heard of it.  That one was cut off before, and is in an
-  earlier term.  Everything else follows from that: losses of messages are the partition.
-- A timer carries no time.  `hears_leader` says whether the leader was heard since the election timer last fired.  Whose
-  timer fires has lost its leader, however short the timeout was.
-- The election timer of a leader is that of check-quorum.
+- Initially some server leads in term 1, and all but one server follow it. That one was partitioned away and
+  is in an earlier term. From then on, message loss models partitions.
+- Timers have no duration. `hears_leader` says whether the leader was heard since the election timer last
+  fired. A server whose timer fires has lost its leader, however short the timeout was.
+- A leader uses its election timer for check-quorum.
 """
 
 from __future__ import annotations
@@ -52,7 +55,7 @@ from specs.consensus.raft_world import Committed, Election, Extended, RaftWords
 
 @frozen
 class PreVote:
-    """From a server that hears no leader: would you vote for me in this term, which is not mine yet?"""
+    """Asks whether the receiver would vote for the sender in `term`, which the sender has not entered."""
 
     term: Term
     last_log_index: Index = 0
@@ -61,7 +64,7 @@ class PreVote:
 
 @frozen
 class PreVoteReply:
-    """The answer: yes, in the term that was asked for; or no, with the voter's own term."""
+    """The reply to PreVote: granted, with the requested term, or refused, with the voter's own term."""
 
     term: Term
     granted: bool
@@ -73,11 +76,11 @@ Message = raft_server.Message | PreVoting
 
 @frozen
 class Connected(raft_server.Server):
-    """What a server holds that knows whom it hears."""
+    """The state of a server, with the fields for pre-vote and check-quorum."""
 
     # since its election timer last fired
     hears_leader: Volatile[bool] = False
-    backers: Volatile[frozenset[Node]] = frozenset()  # who would elect it, or has answered it as a leader
+    backers: Volatile[frozenset[Node]] = frozenset()  # pre-votes granted; for a leader, peers that replied
 
 
 S = TypeVar("S", bound=Connected, default=Connected)
@@ -102,7 +105,7 @@ class PreVoteServer(raft_server.RaftServer[S, PreVoting | M, T], Generic[S, M, T
         return self.on_election_timeout(me, server)
 
     def receive(self, me: Node, server: S, sender: Node, message: Message | M) -> Next[S, M, T]:
-        """A higher term makes a follower in that term, except where it is only asked about."""
+        """Handle a message; a higher term makes the server a follower, except in a pre-vote."""
         if self.only_asks(message):
             return self.handle(me, server, sender, message)
         after, effects = super().receive(me, server, sender, message)
@@ -111,7 +114,7 @@ class PreVoteServer(raft_server.RaftServer[S, PreVoting | M, T], Generic[S, M, T
         return after, effects
 
     def only_asks(self, m: Message | M) -> bool:
-        """Whether nobody need be in the term of a message: it belongs to a pre-vote, or to a yes to one."""
+        """True if the message's term is only hypothetical: it is a PreVote, or a reply that grants one."""
         return isinstance(m, PreVote) or (isinstance(m, PreVoteReply) and m.granted)
 
     def handle(self, me: Node, server: S, sender: Node, message: Message | M) -> Next[S, M, T]:
@@ -125,7 +128,7 @@ class PreVoteServer(raft_server.RaftServer[S, PreVoting | M, T], Generic[S, M, T
     # pre-vote
 
     def on_election_timeout(self, me: Node, server: S) -> Next[S, M, T]:
-        """Ask who would vote for this server, before the term is raised."""
+        """Ask for pre-votes before incrementing the term."""
         asking = evolve(self.follower(server), backers=frozenset({me}))
         if self.is_quorum(asking, asking.backers):
             return self.start_election(me, asking)
@@ -133,14 +136,14 @@ class PreVoteServer(raft_server.RaftServer[S, PreVoting | M, T], Generic[S, M, T
         return asking, (*self.to_members(me, asking, ask), SetTimer(Timer.ELECTION))
 
     def on_pre_vote(self, server: S, sender: Node, m: PreVote) -> Next[S, M, T]:
-        """Yes, if it is a later term, no leader is heard, and the log is good enough; or no, in the voter's own term."""
+        """Grant a pre-vote if its term is later, no leader is heard, and the sender's log is up-to-date."""
         vote = RequestVote(m.term, m.last_log_index, m.last_log_term)
         if m.term > server.current_term and self.misses_leader(server) and self.is_up_to_date(server, vote):
             return server, (Send(sender, PreVoteReply(m.term, True)),)
         return server, (Send(sender, PreVoteReply(server.current_term, False)),)
 
     def misses_leader(self, server: S) -> bool:
-        """Whether a server neither leads nor hears a leader."""
+        """True if a server neither leads nor hears a leader."""
         return server.role is not Role.LEADER and not server.hears_leader
 
     def on_pre_vote_reply(self, me: Node, server: S, sender: Node, m: PreVoteReply) -> Next[S, M, T]:
@@ -152,7 +155,7 @@ class PreVoteServer(raft_server.RaftServer[S, PreVoting | M, T], Generic[S, M, T
         return asking, ()
 
     def is_asking(self, me: Node, server: S) -> bool:
-        """Whether a server waits for pre-votes: its own is the first, and a leader does not count itself."""
+        """True if the server is collecting pre-votes; only then is it among its own backers."""
         return me in server.backers
 
     def follower(self, server: S) -> S:
@@ -168,18 +171,18 @@ class PreVoteServer(raft_server.RaftServer[S, PreVoting | M, T], Generic[S, M, T
         return leader, (*effects, SetTimer(Timer.ELECTION))
 
     def check_quorum(self, me: Node, leader: S) -> Next[S, M, T]:
-        """Lead on if a majority has answered since the last time, and otherwise step down."""
+        """Stay leader if a majority has replied since the last check; otherwise step down."""
         if self.is_quorum(leader, leader.backers | {me}):
             return evolve(leader, backers=frozenset()), (SetTimer(Timer.ELECTION),)
         return self.follower(leader), self.steps_down(leader)
 
 
-# -- the servers in a world -----------------------------------------------------------------------
+# -- the cluster model ----------------------------------------------------------------------------
 
 
 @frozen
 class PreVoteWords(PreVoteServer, RaftWords):
-    """How runs with pre-votes are drawn."""
+    """Trace display for Raft with pre-vote."""
 
     def lane_state(self, lane: Node, w: Extended) -> tuple[object, ...]:
         """The role, the term and the log of a server, and whether it asks for pre-votes."""
@@ -198,7 +201,7 @@ class PreVoteWords(PreVoteServer, RaftWords):
 
 @frozen
 class Outset:
-    """How it begins: who leads, and who was cut off."""
+    """The initial scenario: the leader and the partitioned server."""
 
     leader: Node
     outside: Node
@@ -206,7 +209,7 @@ class Outset:
 
 @frozen
 class History(raft_world.History):
-    """What has happened, and which servers of the outset have never lost patience."""
+    """Raft's history, and the initially connected servers that have never timed out."""
 
     elections: frozenset[Election]
     patient: frozenset[Node]
@@ -218,7 +221,7 @@ State = World[Node, Connected, Message, Timer, Never, History]
 
 @frozen
 class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, Command, Never, History]):
-    """A leader that a majority hears, and a server that comes back, with all promises of `raft`."""
+    """A leader with a majority and a server that rejoins, with all properties of `raft`."""
 
     # in the order of released versions
     crashes: Annotated[int, Between(0, 9)] = 0
@@ -254,7 +257,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
     def remember(  # type: ignore[override]
         self, history: History, me: Node, before: Connected, after: Connected
     ) -> History:
-        """A server that stands for election, asks for pre-votes, or steps down by itself has lost patience."""
+        """Record a timeout when a server campaigns, asks for pre-votes, or steps down by itself."""
         known = super().remember(history, me, before, after)
         stands = after.role is Role.CANDIDATE or self.is_asking(me, after)
         steps_down = before.role is Role.LEADER and after.role is Role.FOLLOWER
@@ -264,18 +267,18 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
     @always
     def a_leader_that_is_heard_stays(self, w: State) -> bool:
-        """As long as a majority has always heard its leader, nobody deposes it."""
+        """A leader is not deposed as long as a majority has always heard from it."""
         return not self.is_steady(w) or any(
             self.leads(w, n) and w.nodes[n].current_term == 1 for n in w.nodes
         )
 
     @always
     def nobody_raises_a_term_alone(self, w: State) -> bool:
-        """As long as a majority has always heard its leader, nobody is in a later term."""
+        """No server enters a later term as long as a majority has always heard from the leader."""
         return not self.is_steady(w) or all(w.nodes[n].current_term <= 1 for n in w.nodes)
 
     def is_steady(self, w: State) -> bool:
-        """Whether a majority has always heard its leader, which has always heard a majority, and nobody has crashed."""
+        """True if the leader and a majority have always heard from each other, and no server has crashed."""
         return (
             2 * len(w.history.patient) > self.nodes
             and all(e.leader in w.history.patient for e in w.history.elections if e.term == 1)
@@ -284,7 +287,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
     @always
     def who_hears_a_majority_leads_on(self, before: State, after: State) -> bool:
-        """No leader steps down by itself if a majority has answered since it last looked (section 6.2)."""
+        """No leader steps down by itself if a majority has replied since its last check (section 6.2)."""
         return after.crashes > before.crashes or not any(
             self.leads(before, n)
             and self.is_most(before.nodes[n].backers | {n})
@@ -295,14 +298,14 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
     @always
     def only_who_asks_counts_pre_votes(self, w: State) -> bool:
-        """A pre-candidate that hears a leader meanwhile has asked in vain, and is not elected by answers that come late."""
+        """A pre-candidate that hears from a leader discards its pre-votes, so late replies cannot elect it."""
         return all(
             self.leads(w, n) or self.is_asking(n, w.nodes[n]) or len(w.nodes[n].backers) == 0 for n in w.nodes
         )
 
     @always
     def pre_votes_could_become_votes(self, before: State, after: State) -> bool:
-        """A server that grants a pre-vote has not reached the term, and has no better log than the server that asks."""
+        """A pre-vote is granted only for a later term, to a server whose log is at least as up-to-date."""
         return all(
             p in before.in_flight
             or any(
@@ -317,13 +320,13 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
         )
 
     def could_vote(self, server: Connected, ask: PreVote) -> bool:
-        """Whether a server is in an earlier term than it is asked for, and its log is no better."""
+        """True if the server's term is below the requested one, and its log is not more up-to-date."""
         mine = (self.last_term(server.log), len(server.log))
         return ask.term > server.current_term and (ask.last_log_term, ask.last_log_index) >= mine
 
     @always
     def who_backs_a_leader_knows_its_term(self, w: State) -> bool:
-        """A leader counts no answer to what was sent in an earlier term."""
+        """A leader does not count replies to messages of an earlier term."""
         return all(
             w.nodes[backer].current_term >= w.nodes[n].current_term
             for n in w.nodes
@@ -333,7 +336,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
     @sometimes
     def a_leader_steps_down_by_itself(self, w: State) -> bool:
-        """It hears no majority, and nobody has told it of a later term."""
+        """A leader steps down because it hears from no majority, without having seen a later term."""
         return w.crashes == 0 and any(
             w.nodes[e.leader].current_term == e.term and not self.leads(w, e.leader)
             for e in w.history.elections
@@ -341,7 +344,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
     @sometimes
     def a_refusal_tells_the_term(self, w: State) -> bool:
-        """A server that was outside is in the term of the others, though it has neither voted nor heard a leader there."""
+        """The partitioned server learns the current term from a refused pre-vote."""
         return any(
             w.nodes[n].current_term == 1
             and w.nodes[n].voted_for is None
@@ -352,17 +355,17 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
     @sometimes
     def another_leader_is_elected(self, w: State) -> bool:
-        """Once the others miss the leader as well, they elect another: pre-vote does not prevent that."""
+        """A new leader is elected once a majority has lost the old one: pre-vote does not prevent that."""
         return len(w.history.elections) > 1
 
     @sometimes
     def who_was_outside_hears_the_leader(self, w: State) -> bool:
-        """It comes back, and follows."""
+        """The partitioned server rejoins and follows the leader."""
         return self.is_steady(w) and all(w.nodes[n].hears_leader or self.leads(w, n) for n in w.nodes)
 
     @sometimes
     def a_pre_vote_is_refused(self, w: State) -> bool:
-        """A server that hears its leader says no."""
+        """A server that hears from its leader refuses a pre-vote."""
         return any(
             isinstance(p.message, PreVoteReply) and not p.message.granted and w.nodes[p.sender].hears_leader
             for p in w.in_flight
@@ -374,7 +377,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
 
 @frozen
 class RaftPreVoteLeftOut(RaftPreVote):
-    """Broken: no pre-vote, as in plain Raft: a server that was cut off comes back and deposes the leader.
+    """Broken: without pre-vote, as in plain Raft, a server that rejoins deposes the leader.
 
     Section 9.6 of the thesis names this as one downside of Raft's leader election algorithm.
     """
@@ -396,7 +399,7 @@ class RaftPreVoteFromAnybody(RaftPreVote):
 
 @frozen
 class RaftPreVoteRaisesTerm(RaftPreVote):
-    """Broken: a server that is asked for a pre-vote takes over the term, as with any other message.
+    """Broken: a server adopts the term of a pre-vote request, as it would for any other message.
 
     The authors of etcd guard against it, with a comment in raft.go: a term never changes because of a
     request for a pre-vote.

@@ -1,4 +1,4 @@
-"""Names of released versions, which had servers without logs here.  `specs.consensus.raft_pre_vote` has the servers."""
+"""Compatibility names for released versions; the servers are in `specs.consensus.raft_pre_vote`."""
 
 # ruff: noqa: N802 - these functions were classes
 
@@ -25,17 +25,17 @@ class Role:
 
 
 def RequestVote(term: int) -> raft.RequestVote:
-    """From a candidate with an empty log."""
+    """Build the RequestVote of a candidate with an empty log."""
     return raft.RequestVote(term, 0, 0)
 
 
 def Heartbeat(term: int) -> raft.AppendEntries:
-    """From a leader with an empty log."""
+    """Build the heartbeat of a leader with an empty log."""
     return raft.AppendEntries(term, 0, 0, (), 0)
 
 
 def HeartbeatReply(term: int) -> raft.AppendReply:
-    """From a server with an empty log."""
+    """Build the heartbeat reply of a server with an empty log."""
     return raft.AppendReply(term, True, 0)
 
 
@@ -46,7 +46,7 @@ def Server(
     hears_leader: bool,
     votes: frozenset[Node],
 ) -> Connected:
-    """One of three servers, with an empty log."""
+    """Build the state of a server with an empty log, in a cluster of three."""
     server = evolve(
         PreVoteServer().boot(Node(1)),
         current_term=current_term,

@@ -1,25 +1,27 @@
-"""Reads that see the latest write, without an entry in the log: ReadIndex, as a layer on `specs.consensus.raft_server`.
+"""ReadIndex: linearizable reads without a log entry, as a layer on `specs.consensus.raft_server`.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section 6.4.
 
-A leader may have been replaced without knowing it.  So it answers a read only when
+A leader may have been replaced without knowing it. So it answers a read only when
 
 1. an entry of its own term is committed: then it knows all that earlier leaders have committed;
-2. a majority has confirmed, after the read came, that it knows of no later term;
+2. a majority has confirmed, after the read arrived, that it knows of no later term;
 3. the state machine has applied what was committed when these confirmations were asked for.
 
-One round of confirmations serves all reads that wait.  A read that comes during a round waits for the next one.
+One round of confirmations serves all waiting reads. A read that arrives during a round waits for the next
+one.
 
 Modelling decisions.
 
-- Reads are counted in each term of a leader.  A round has the number of the last read that it serves, so no
+- Reads are counted in each term of a leader. A round has the number of the last read that it serves, so no
   confirmation of an earlier round counts.
-- `Reply(ReadIndex(term, reads, index))` says that the first `reads` reads of the term may be answered once the state
-  machine has applied the entries up to `index`.  The state machine is left out, as in `raft`.
-- Confirmations change no server.  A server in an earlier term confirms too: it has voted for no later leader.  A leader
-  that is replaced hears that by the answers to its heartbeats, and then drops its reads.
-- A new leader that gets no write can answer no read.  So a running server has `first_entries`, an empty one that each
-  leader appends as it is elected.  This is an election, and right after it a request.  So the model has both apart.
+- `Reply(ReadIndex(term, reads, index))` says that the first `reads` reads of the term may be answered once
+  the state machine has applied the entries up to `index`. The state machine is omitted, as in `raft`.
+- Confirming does not change a server's state. A server in an earlier term confirms too: it has voted for no
+  later leader. A deposed leader finds out from the replies to its heartbeats, and then drops its reads.
+- A new leader cannot serve reads until it commits a write. So a running server overrides `first_entries` to
+  append a no-op entry on election. That is equivalent to an election followed by a request, so the model
+  keeps them as separate steps.
 """
 
 from __future__ import annotations
@@ -53,12 +55,12 @@ Count = Annotated[int, Between(0, "max_reads")]
 
 @frozen
 class Read:
-    """A request that changes nothing."""
+    """A read-only request."""
 
 
 @frozen
 class ReadIndex:
-    """The answer to the first reads that came in a term: the state machine has to have applied so many entries."""
+    """Permits the first `reads` reads of a term to be served once the log is applied up to `index`."""
 
     term: Term
     reads: Count
@@ -67,7 +69,7 @@ class ReadIndex:
 
 @frozen
 class Confirm:
-    """From a leader with reads: does anybody know of a later term?"""
+    """From a leader with pending reads: asks the receiver to confirm that it knows of no later term."""
 
     term: Term
     round: Count
@@ -75,7 +77,7 @@ class Confirm:
 
 @frozen
 class Confirmed:
-    """The answer to Confirm, if there is none."""
+    """The reply to Confirm from a server that knows of no later term."""
 
     term: Term
     round: Count
@@ -87,11 +89,11 @@ Message = raft_server.Message | Reading
 
 @frozen
 class Reader(Server):
-    """What a server holds that answers reads; all of it is of a leader, in its term."""
+    """The state of a server, with the fields that a leader uses for reads in its term."""
 
-    reads: Volatile[Count] = 0  # how many have come
-    round: Volatile[Count] = 0  # how many of them the last round is for
-    read_index: Volatile[Index | None] = None  # during a round: what was committed when it began
+    reads: Volatile[Count] = 0  # the number of reads received
+    round: Volatile[Count] = 0  # the number of reads that the latest round covers
+    read_index: Volatile[Index | None] = None  # during a round: the commit index at its start
     confirmed_by: Volatile[frozenset[Node]] = frozenset()  # during a round
 
 
@@ -112,11 +114,11 @@ class ReadServer(raft_server.RaftServer[S, Reading | M, T], Generic[S, M, T]):
         return extend(super().boot(me), Reader)
 
     def follower(self, server: S) -> S:
-        """A server that does not lead answers no reads."""
+        """Become a follower and drop the pending reads."""
         return evolve(super().follower(server), reads=0, round=0, read_index=None, confirmed_by=frozenset())
 
     def request(self, me: Node, server: S, command: Command | Read) -> Next[S, M, T] | None:
-        """A leader takes every read, though it may not be able to answer yet."""
+        """A leader accepts every read, even if it cannot serve it yet."""
         if not isinstance(command, Read):
             taken = super().request(me, server, command)
             return None if taken is None else self.next_round(me, taken)
@@ -125,7 +127,7 @@ class ReadServer(raft_server.RaftServer[S, Reading | M, T], Generic[S, M, T]):
         return self.next_round(me, (evolve(server, reads=server.reads + 1), ()))
 
     def timeout(self, me: Node, server: S, timer: Timer | T) -> Next[S, M, T]:
-        """With a heartbeat, a leader asks again who has not confirmed."""
+        """On a heartbeat, also resend Confirm to the servers that have not confirmed."""
         after, effects = super().timeout(me, server, timer)
         if timer is not Timer.HEARTBEAT or after.read_index is None:
             return after, effects
@@ -147,13 +149,13 @@ class ReadServer(raft_server.RaftServer[S, Reading | M, T], Generic[S, M, T]):
         return self.advance_commit(begun), effects
 
     def first_entries(self, leader: S) -> Log:
-        """What a leader appends as it is elected, so that it can answer reads before there is a write: here nothing."""
+        """The entries that a new leader appends so that it can serve reads before any write: none here."""
         return ()
 
     # rounds
 
     def next_round(self, me: Node, step: Next[S, M, T]) -> Next[S, M, T]:
-        """A step, and at its end the beginning of a round, if reads wait for one."""
+        """Extend a step by starting a round, if reads are waiting for one."""
         server, effects = step
         if server.read_index is not None or server.round == server.reads or not self.knows_committed(server):
             return step
@@ -163,7 +165,7 @@ class ReadServer(raft_server.RaftServer[S, Reading | M, T], Generic[S, M, T]):
         return after, (*effects, *self.ask(asking), *answer)
 
     def ask(self, leader: S) -> tuple[Send[Node, Message | M], ...]:
-        """Ask all that have not confirmed in this round."""
+        """Send Confirm to every server that has not confirmed in this round."""
         message = Confirm(leader.current_term, leader.round)
         return tuple(Send(peer, message) for peer in self.every(Node) if peer not in leader.confirmed_by)
 
@@ -175,40 +177,40 @@ class ReadServer(raft_server.RaftServer[S, Reading | M, T], Generic[S, M, T]):
         return self.next_round(me, self.answered(confirmed, index))
 
     def is_for(self, leader: S, m: Confirmed) -> bool:
-        """Whether it was asked for in this round."""
+        """True if the confirmation belongs to the current round."""
         return m.round == leader.round
 
     def answered(self, leader: S, index: int) -> Next[S, M, T]:
-        """The end of a round whose reads see the log up to an index, if a majority has confirmed."""
+        """Finish the round and release its reads at `index`, if a majority has confirmed."""
         if not self.is_confirmed(leader):
             return leader, ()
         answer = ReadIndex(leader.current_term, self.last_served(leader), index)
         return evolve(leader, read_index=None, confirmed_by=frozenset()), (Reply(answer),)
 
     def last_served(self, leader: S) -> int:
-        """The last read that a round serves: those that come after its beginning wait for the next."""
+        """The last read that a round serves; reads that arrive after its start wait for the next."""
         return leader.round
 
     def is_confirmed(self, leader: S) -> bool:
-        """Whether a majority knows of no later term."""
+        """True if a majority knows of no later term."""
         return self.is_quorum(leader, leader.confirmed_by)
 
 
-# -- the servers in a world -----------------------------------------------------------------------
+# -- the cluster model ----------------------------------------------------------------------------
 
 
 @frozen
 class Arrival:
-    """A read came to the leader of a term, as the one with this number there."""
+    """The arrival of a read at the leader of a term, with its sequence number in that term."""
 
     term: Term
     number: Count
-    committed: Index  # so much was committed anywhere
+    committed: Index  # the highest index committed anywhere at that moment
 
 
 @frozen
 class ReadHistory(History):
-    """What has happened, reads included."""
+    """Raft's history, and the arrivals of reads."""
 
     reads: frozenset[Arrival]
 
@@ -220,7 +222,7 @@ State = World[Node, Reader, Message, Timer, ReadIndex, ReadHistory]
 class RaftReads(
     ReadServer, Raft, Cluster[Node, Reader, Message, Timer, Command | Read, ReadIndex, ReadHistory]
 ):
-    """A cluster of Raft servers that answer reads, with all promises of `raft`."""
+    """A cluster of Raft servers that answer reads, with all properties of `raft`."""
 
     crashes: Annotated[int, Between(0, 9)] = 0
     requests: Annotated[int, Between(0, 9)] = 3
@@ -238,7 +240,7 @@ class RaftReads(
 
     @always
     def reads_are_fresh(self, w: State) -> bool:
-        """A read sees all that was committed anywhere before it came."""
+        """A read sees every entry that was committed anywhere before it arrived."""
         return all(
             answer.index >= read.committed
             for answer in w.replies
@@ -248,7 +250,7 @@ class RaftReads(
 
     @always
     def reads_wait_for_others(self, before: State, after: State) -> bool:
-        """No read is answered as it comes: somebody else has to confirm that there is no later leader."""
+        """No read is served on arrival: another server must first confirm that there is no later leader."""
         return self.nodes == 1 or after.requests == before.requests or after.replies == before.replies
 
     @always
@@ -262,7 +264,7 @@ class RaftReads(
 
     @always
     def nobody_is_asked_in_vain(self, before: State, after: State) -> bool:
-        """A leader asks for confirmations only while a read waits for them, and only those that have not confirmed."""
+        """A leader sends Confirm only during a round, and only to servers that have not confirmed."""
         return all(
             p in before.in_flight
             or (
@@ -275,7 +277,7 @@ class RaftReads(
 
     @always
     def later_reads_delay_nobody(self, before: State, after: State) -> bool:
-        """A read that comes during a round does not begin another: those before it would wait for ever."""
+        """A read that arrives during a round does not restart it, which could starve earlier reads."""
         return after.requests == before.requests or all(
             before.nodes[n].read_index is None or after.nodes[n].round == before.nodes[n].round
             for n in before.nodes
@@ -283,12 +285,12 @@ class RaftReads(
 
     @always
     def only_leaders_take_reads(self, w: State) -> bool:
-        """Others may know less than is committed, though they are in the latest term."""
+        """Only a leader accepts reads: other servers may be behind, even in the latest term."""
         return all(self.leads(w, n) or w.nodes[n].reads == 0 for n in w.nodes)
 
     @always
     def only_reads_are_answered(self, w: State) -> bool:
-        """No round begins where no read waits."""
+        """No round starts unless a read is waiting."""
         return all(answer.reads > 0 for answer in w.replies)
 
     @sometimes
@@ -297,7 +299,7 @@ class RaftReads(
 
     @sometimes
     def a_voter_confirms(self, w: State) -> bool:
-        """A server that voted for the leader answers it, and not only a server that has not heard of its term."""
+        """A server that voted for the leader confirms, not only servers still in an earlier term."""
         return any(
             isinstance(p.message, Confirmed)
             and w.nodes[p.sender].voted_for == p.to
@@ -307,13 +309,13 @@ class RaftReads(
 
     @sometimes
     def one_round_serves_two_reads(self, w: State) -> bool:
-        """Both came while another round was under way, or before the leader could answer any."""
+        """One round serves two reads that arrived before the leader could start it."""
         return any(answer.reads == 2 and not any(x.reads == 1 for x in w.replies) for answer in w.replies)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Node, w: Extended) -> tuple[object, ...]:
-        """The role, the term and the log of a server, and the round that is under way."""
+        """The role, the term and the log of a server, and the round in progress."""
         server = w.nodes[lane]
         asking = "" if server.read_index is None else f"round {server.round}, reads at {server.read_index}"
         return (*self.drawn(server), asking)
@@ -329,13 +331,13 @@ class RaftReads(
 
 @frozen
 class RaftReadsLed(RaftReads):
-    """Reads where all follow a leader from the beginning, and each new leader appends an entry as it is elected."""
+    """Raft with reads, starting with an elected leader; each new leader appends an entry at once."""
 
     requests: Annotated[int, Between(0, 9)] = 2
     max_in_flight: Annotated[int, Between(1, 64)] = 2
 
     def first_entries(self, leader: Reader) -> Log:
-        """The model has no empty command; the last one once more does as well."""
+        """Repeat the last command, since the model has no no-op command."""
         return tuple(Entry(leader.current_term, last.command) for last in leader.log[-1:])
 
     def servers(self) -> frozenset[Node]:
@@ -356,7 +358,7 @@ class RaftReadsLed(RaftReads):
 
     @sometimes
     def a_new_leader_needs_no_write(self, w: State) -> bool:
-        """It answers a read, and nobody has asked it for anything else."""
+        """A new leader serves a read without any client having written."""
         return w.requests == 1 and any(answer.term > 1 for answer in w.replies)
 
 
@@ -367,7 +369,7 @@ class RaftReadsLed(RaftReads):
 class RaftReadsAtOnce(RaftReads):
     """Broken: a new leader answers before an entry of its own term is committed (etcd issue 7331).
 
-    It has all that is committed, and does not know yet how much that is.
+    It has all committed entries, but does not yet know the commit index.
     """
 
     max_log: Annotated[int, Between(1, 99)] = 1
@@ -379,7 +381,7 @@ class RaftReadsAtOnce(RaftReads):
 
 @frozen
 class RaftReadsUnconfirmed(RaftReadsLed):
-    """Broken: a leader asks nobody whether there is a later one (d-engine issue 381)."""
+    """Broken: a leader serves reads without confirming its leadership (d-engine issue 381)."""
 
     max_in_flight: Annotated[int, Between(1, 64)] = 1
 
@@ -397,9 +399,10 @@ class RaftReadsLateConfirmations(RaftReadsLed):
 
 @frozen
 class RaftReadsVerifiedBefore(RaftReadsLed):
-    """Broken: first verify, then read: a confirmation serves also those reads that came after it was given.
+    """Broken: verify first, then read: a confirmation also serves reads that arrived after it was given.
 
-    hashicorp/raft issue 603 asks whether this order is safe.  It is for a read that came before the first question.
+    hashicorp/raft issue 603 asks whether this order is safe. It is safe only for a read that arrived before
+    the confirmations were requested.
     """
 
     def last_served(self, leader: Reader) -> int:

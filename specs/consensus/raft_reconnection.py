@@ -1,18 +1,19 @@
-"""Raft with pre-vote and check-quorum after a partition: a leader is elected whom everybody follows.
+"""Raft with pre-vote and check-quorum after a partition: all servers eventually follow one leader.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, sections 9.6 and 6.2.
 
-Pre-vote and check-quorum hold servers back, and a server that does too little is stuck.  Here a leader is left
-from before a partition, with a follower; a server that was cut off comes back in a later term, and without the last
-entry.  The leader is well, or down, or hears nobody.  In each case the three come to an end.
+Pre-vote and check-quorum restrain servers, which could cost liveness. Here a leader and a follower remain
+from before a partition, and a partitioned server rejoins with a later term and without the last entry. The
+leader is healthy, down, or unable to receive. In each case the cluster converges on a leader.
 
-The servers are those of `specs.consensus.raft_pre_vote`, which has the promises about safety.
+The servers are those of `specs.consensus.raft_pre_vote`, which checks the safety properties.
 
 Modelling decisions.
 
-- A reachable server is heard in time: no timer fires while a message is under way, nor that of a server whose leader
-  goes on.  So no two elections get in each other's way; `specs.consensus.raft_elections` is about those.
-- Nobody crashes, and no client asks for anything.
+- Messages between reachable servers are timely: no timer fires while a message is in flight, and a follower
+  of a live leader does not time out. So elections never overlap; `specs.consensus.raft_elections` covers that
+  case.
+- No server crashes, and there are no client requests.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ from specs.consensus.raft_server import AppendEntries, Command, Entry, Node, Tim
 
 
 class Leader(Enum):
-    """What has become of the leader."""
+    """The condition of the old leader."""
 
     WELL = "well"
     DOWN = "down"
@@ -101,7 +102,7 @@ class RaftReconnection(PreVoteWords, Cluster[Node, Connected, Message, Timer, Co
             history=begin,
         )
 
-    # -- what is assumed --
+    # -- assumptions --
 
     def with_message(self, w: State, packet: Packet[Node, Message]) -> State:
         return w if self.is_deaf(w, packet.to) else super().with_message(w, packet)
@@ -110,7 +111,7 @@ class RaftReconnection(PreVoteWords, Cluster[Node, Connected, Message, Timer, Co
         return w.history is not None and w.history.is_now is Leader.DEAF and w.history.leader == n
 
     def may_fire(self, w: State, node: Node, timer: Timer) -> bool:
-        """Patience is longer than messages take, and than the time between heartbeats."""
+        """True if the timer may fire, given that timeouts exceed message delays and the heartbeat interval."""
         server = w.nodes[node]
         if w.in_flight != Bag():
             return False
@@ -133,11 +134,11 @@ class RaftReconnection(PreVoteWords, Cluster[Node, Connected, Message, Timer, Co
             ),
         )
 
-    # -- what is promised --
+    # -- properties --
 
     @temporal
     def everybody_follows_a_leader(self) -> Formula[State]:
-        """In the end a server leads, and all that can hear it do."""
+        """Eventually some server leads, and every server that can hear it follows it."""
         return eventually(self.is_settled)
 
     def is_settled(self, w: State) -> bool:
@@ -175,7 +176,7 @@ class RaftReconnection(PreVoteWords, Cluster[Node, Connected, Message, Timer, Co
 
 @frozen
 class RaftReconnectionIgnoresEarlierTerms(RaftReconnection):
-    """Broken: a pre-vote for an earlier term gets no answer, and two servers refuse each other for ever.
+    """Broken: a pre-vote for an earlier term gets no answer, and two servers refuse each other forever.
 
     The server in the later term lacks an entry, and the other never learns of that term: etcd's issue 8501.
     """
@@ -188,7 +189,7 @@ class RaftReconnectionIgnoresEarlierTerms(RaftReconnection):
 class RaftReconnectionIgnoresOldLeaders(RaftReconnection):
     """Broken: a leader of an earlier term gets no answer, and a server in a later term never follows it.
 
-    Pull request 5468 of etcd mends this.
+    Pull request 5468 of etcd fixes this.
     """
 
     def on_append_entries(self, me: Node, server: Connected, sender: Node, m: AppendEntries) -> Next:
@@ -199,7 +200,7 @@ class RaftReconnectionIgnoresOldLeaders(RaftReconnection):
 
 @frozen
 class RaftReconnectionWithoutQuorum(RaftReconnection):
-    """Broken: no check-quorum: a leader that hears nobody leads on, and its followers grant no pre-vote.
+    """Broken: without check-quorum, a leader that cannot receive stays, and its followers refuse pre-votes.
 
     Section 6.2 of the thesis has a leader step down if an election timeout passes without a majority.
     """

@@ -1,10 +1,11 @@
-"""Layers of Raft as implementations of Raft: each step of the larger protocol is one of `specs.consensus.raft`, or none.
+"""Refinement of Raft by its layers: each of their steps is a step of `specs.consensus.raft` or stutters.
 
-So what is proved of the steps of `raft` holds of these too.  The mapping is for networks without order (`fifo`).
+So the properties proved for the steps of `raft` hold for these layers too. The mapping supports only
+unordered networks (no `fifo`).
 
-Snapshots are such a layer for logs of one entry, and without crashes.  With two entries a snapshot may bring one where a
-leader of `raft` sends both.  And after a crash, a server with a snapshot knows that what it covers is committed; a server
-of `raft` does not.
+The snapshot layer refines Raft only for logs of one entry and without crashes. With two entries a snapshot
+may deliver one where a leader of `raft` sends both. And after a crash, a server with a snapshot knows that
+its entries are committed; a server of `raft` does not.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ W = TypeVar("W", bound=Extended)
 
 
 def without_layer(w: W) -> State:
-    """A cluster as `raft` has it: the fields, messages and timers that a layer adds are left out."""
+    """Project a cluster onto `raft` by dropping the fields, messages and timers that a layer adds."""
     return World(
         nodes=w.nodes.map(
             lambda server: Server(
@@ -71,12 +72,12 @@ def without_layer(w: W) -> State:
 
 
 def written(log: L) -> Log:
-    """A log whose commands are those of `raft`: a read is a request, and never in a log."""
+    """Convert a log to the type of `raft`; reads are requests, but never appear in a log."""
     return tuple(Entry(e.term, e.command) for e in log if not isinstance(e.command, Read))
 
 
 def sent(m: M) -> tuple[Message, ...]:
-    """What a message is in `raft`: InstallSnapshot is AppendEntries from the beginning of the log on."""
+    """Map a message to `raft`, where InstallSnapshot becomes AppendEntries from the start of the log."""
     match m:
         case InstallSnapshot(term, snapshot):
             return (AppendEntries(term, 0, 0, written(snapshot), len(snapshot)),)
@@ -94,37 +95,37 @@ def sent(m: M) -> tuple[Message, ...]:
 
 @frozen
 class RaftSnapshotsAsRaft(RaftSnapshots):
-    """Raft with snapshots, seen as Raft, as far as that goes."""
+    """Raft with snapshots refines Raft, for logs of one entry and without crashes."""
 
     max_log: Annotated[int, Between(1, 1)] = 1
     crashes: Annotated[int, Between(0, 0)] = 0
 
     @refines(Raft)
     def as_raft(self, w: raft_snapshots.State) -> State:
-        """Without the snapshots."""
+        """Drop the snapshots."""
         return without_layer(w)
 
 
 @frozen
 class RaftTransferAsRaft(RaftTransfer):
-    """Raft with transfer of leadership, seen as Raft: who is told to stand for election has an election timer that fires."""
+    """Raft with leadership transfer refines Raft: TimeoutNow maps to an election timeout."""
 
     max_log: Annotated[int, Between(1, 99)] = 1
 
     @refines(Raft)
     def as_raft(self, w: raft_transfer.State) -> State:
-        """Without the transfer: a leader that begins to hand over sends a heartbeat."""
+        """Drop the transfer state; the start of a transfer maps to a heartbeat."""
         return without_layer(w)
 
 
 @frozen
 class RaftReadsAsRaft(RaftReads):
-    """Raft with reads, seen as Raft.  Reads are no requests there."""
+    """Raft with reads refines Raft, where reads do not count as requests."""
 
     max_log: Annotated[int, Between(1, 99)] = 1
     requests: Annotated[int, Between(0, 9)] = 2
 
     @refines(Raft)
     def as_raft(self, w: raft_reads.State) -> State:
-        """Without the reads, the confirmations, and what a leader keeps for them."""
+        """Drop the reads, the confirmations, and the leader's state for them."""
         return evolve(without_layer(w), requests=w.requests - len(w.history.reads))

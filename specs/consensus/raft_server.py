@@ -1,10 +1,10 @@
-"""Raft, one server: what it does on a message, a timeout or a client's request.
+"""Raft, one server: the handlers for messages, timeouts and client requests.
 
 Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consensus Algorithm
 (Extended Version)", 2014, figure 2, with the rule of section 5.4.2.
 
-The modelling decisions are in `specs.consensus.raft`, where servers meet a network.  Nothing here
-knows of other servers but by their messages.
+See `specs.consensus.raft` for the modelling decisions. A server learns about other servers only through
+messages.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Node(Sort, label="n"):
 
 
 class Command(Sort, label="c"):
-    """What a client asks the replicated state machine to do."""
+    """A client's command for the replicated state machine."""
 
 
 Term = Annotated[int, Between(0, "max_term")]
@@ -55,7 +55,7 @@ Log = Annotated[tuple[Entry, ...], MaxLen("max_log")]
 
 
 class Role(Enum):
-    """What a server takes itself for."""
+    """The role of a server."""
 
     FOLLOWER = "follower"
     CANDIDATE = "candidate"
@@ -63,7 +63,7 @@ class Role(Enum):
 
 
 class Timer(Enum):
-    """What a server can wait for."""
+    """The timers of a server."""
 
     ELECTION = "election"
     HEARTBEAT = "heartbeat"
@@ -74,7 +74,7 @@ class Timer(Enum):
 
 @frozen
 class RequestVote:
-    """From a candidate to gather votes."""
+    """Sent by a candidate to gather votes."""
 
     term: Term
     last_log_index: Index
@@ -83,7 +83,7 @@ class RequestVote:
 
 @frozen
 class VoteReply:
-    """The answer to RequestVote."""
+    """The reply to RequestVote."""
 
     term: Term
     granted: bool
@@ -91,7 +91,7 @@ class VoteReply:
 
 @frozen
 class AppendEntries:
-    """From the leader to replicate log entries; also used as heartbeat."""
+    """Sent by the leader to replicate log entries; also used as a heartbeat."""
 
     term: Term
     prev_log_index: Index
@@ -102,7 +102,7 @@ class AppendEntries:
 
 @frozen
 class AppendReply:
-    """The answer to AppendEntries: on success, how far the logs are known to match."""
+    """The reply to AppendEntries; on success, `match_index` is how far the logs are known to match."""
 
     term: Term
     success: bool
@@ -113,7 +113,7 @@ Message = RequestVote | VoteReply | AppendEntries | AppendReply
 
 
 class InTerm(Protocol):
-    """What every message has: the term in which it was sent."""
+    """Any Raft message: each carries the term in which it was sent."""
 
     @property
     def term(self) -> int: ...
@@ -124,27 +124,27 @@ class InTerm(Protocol):
 
 @frozen
 class Server:
-    """What a server holds (figure 2, "State")."""
+    """The state of a server (figure 2, "State")."""
 
     current_term: Durable[Term]  # the latest term it has seen
     voted_for: Durable[Node | None]  # the candidate that got its vote in this term
     log: Durable[Log]
     role: Volatile[Role]
     commit_index: Volatile[Index]  # the highest entry known to be committed
-    votes: Volatile[frozenset[Node]]  # of a candidate: who has voted for it
-    next_index: Volatile[Map[Node, Annotated[int, Between(1, "max_log + 1")]]]  # of a leader
-    match_index: Volatile[Map[Node, Index]]  # of a leader: what is known to be replicated where
+    votes: Volatile[frozenset[Node]]  # candidate only: the servers that have voted for it
+    next_index: Volatile[Map[Node, Annotated[int, Between(1, "max_log + 1")]]]  # leader only
+    match_index: Volatile[Map[Node, Index]]  # leader only: the highest index replicated on each server
 
 
 # -- the protocol ---------------------------------------------------------------------------------
 
-# What a protocol adds that extends this one: fields of a server, messages, timers.  Raft itself adds none.
+# Type parameters for the server fields, messages and timers that a layer adds. Raft itself adds none.
 S = TypeVar("S", bound=Server, default=Server)
 M = TypeVar("M", bound=InTerm, default=Never)
 T = TypeVar("T", default=Never)
 
 if TYPE_CHECKING:
-    Answers = Any  # so that a layer may answer clients, and those beside it need not know
+    Answers = Any  # so that one layer can reply to clients without the others knowing the type
 else:
     Answers = Never  # Raft itself leaves that to the state machine
 
@@ -186,14 +186,14 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
                 raise NotImplementedError("whoever adds a timer handles it")
 
     def request(self, me: Node, server: S, command: Command) -> Next[S, M, T] | None:
-        """A leader appends a client's command to its log; anybody else cannot take it."""
+        """A leader appends a client's command to its log; any other server refuses it."""
         if server.role is not Role.LEADER:
             return None
         leader = evolve(server, log=server.log + (Entry(server.current_term, command),))  # noqa: RUF005 - a running log is no tuple
         return self.advance_commit(leader), ()
 
     def receive(self, me: Node, server: S, sender: Node, message: Message | M) -> Next[S, M, T]:
-        """All servers: a higher term than one's own makes a follower in that term."""
+        """All servers: on seeing a higher term, become a follower in that term, then handle the message."""
         if message.term <= server.current_term:
             return self.handle(me, server, sender, message)
         follower = self.follower(evolve(server, current_term=message.term, voted_for=None))
@@ -216,7 +216,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
     # elections
 
     def start_election(self, me: Node, server: S) -> Next[S, M, T]:
-        """Candidates: raise the term, vote for oneself, ask the others."""
+        """Candidates: increment the term, vote for self, and request votes from the others."""
         candidate = evolve(
             self.follower(server),
             current_term=server.current_term + 1,
@@ -241,11 +241,11 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return evolve(server, voted_for=sender), (reply, SetTimer(Timer.ELECTION))
 
     def may_vote_for(self, server: S, candidate: Node) -> bool:
-        """Whether the server's vote in this term is still free, or already this candidate's."""
+        """True if the server's vote in this term is still free, or already this candidate's."""
         return server.voted_for in (None, candidate)
 
     def is_up_to_date(self, server: S, m: RequestVote) -> bool:
-        """Whether a candidate's log is at least as up-to-date as the server's (section 5.4.1)."""
+        """True if a candidate's log is at least as up-to-date as the server's (section 5.4.1)."""
         mine, theirs = self.last_term(server.log), m.last_log_term
         return theirs > mine or (theirs == mine and m.last_log_index >= len(server.log))
 
@@ -258,7 +258,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return candidate, ()
 
     def become_leader(self, me: Node, server: S) -> Next[S, M, T]:
-        """Leaders: nothing is known about the others' logs; tell them at once."""
+        """Leaders: reset the replication progress, and send initial heartbeats."""
         leader = evolve(
             self.follower(server),
             role=Role.LEADER,
@@ -271,7 +271,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         )
 
     def is_quorum(self, server: S, nodes: frozenset[Node]) -> bool:
-        """Whether these can elect the server: a majority of all, or of those that vote as far as it knows."""
+        """True if `nodes` is a majority of the voters, as this server knows them."""
         voters = self.voters(server)
         if voters == self.every(Node):
             return self.is_majority(nodes)
@@ -281,7 +281,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return 2 * len(nodes) > self.nodes
 
     def voters(self, server: S) -> frozenset[Node]:
-        """The servers that a majority is counted of.  Where they change, a server's own state says who they are."""
+        """The servers that count towards a majority; a membership layer derives them from `server`."""
         return self.every(Node)
 
     # replication
@@ -290,7 +290,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return tuple(self.append_to(leader, peer) for peer in self.every(Node) if peer != me)
 
     def append_to(self, leader: S, peer: Node) -> Send[Node, Message | M]:
-        """AppendEntries with what follows from `next_index` on."""
+        """Build the AppendEntries for a peer, with the entries from its `next_index` on."""
         previous = leader.next_index[peer] - 1
         entries = self.in_one_message(leader.log[previous:])
         prev_term = self.term_at(leader.log, previous)
@@ -298,7 +298,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return Send(peer, message)
 
     def in_one_message(self, entries: Log) -> Log:
-        """As many of the entries as go into one message: here all of them."""
+        """The entries that fit in one message: here all of them."""
         return entries
 
     def on_append_entries(self, me: Node, server: S, sender: Node, m: AppendEntries) -> Next[S, M, T]:
@@ -317,19 +317,19 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return appended, (Send(sender, AppendReply(m.term, True, last)), SetTimer(Timer.ELECTION))
 
     def has_previous(self, server: S, m: AppendEntries) -> bool:
-        """Whether the server has the entry that the new ones follow."""
+        """True if the server has the entry that the new ones follow."""
         return self.has_entry(server.log, m.prev_log_index, m.prev_log_term)
 
     def refusal_hint(self, server: S) -> int:
-        """What a refusal tells of the server's log: here nothing, and the leader goes back one by one."""
+        """The hint in a rejected AppendEntries: none here, so the leader backs up one entry at a time."""
         return 0
 
     def log_with(self, server: S, m: AppendEntries) -> Log:
-        """The server's log with the entries of a message that fits."""
+        """The server's log after accepting the entries of a message that passed the consistency check."""
         return self.merge(server.log, m.prev_log_index, m.entries)
 
     def merge(self, log: Log, index: int, entries: Log) -> Log:
-        """Append what is new after `index`; an entry that conflicts goes, with all that follow it."""
+        """Append new entries after `index`, deleting a conflicting entry and all that follow it."""
         if log[index : index + len(entries)] == entries:
             return log
         return log[:index] + entries
@@ -349,7 +349,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return max(1, leader.next_index[peer] - 1)
 
     def matched(self, leader: S, peer: Node, index: int) -> S:
-        """What a success tells: the follower has everything up to `index`."""
+        """Record that the peer has replicated the log up to `index`."""
         match = max(leader.match_index[peer], index)
         return evolve(
             leader,
@@ -361,7 +361,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         """Commit the highest entry that a majority holds, if it may be committed by counting."""
         committable = [
             index
-            for index in (len(leader.log), *leader.match_index.values())  # as far as some server has come
+            for index in (len(leader.log), *leader.match_index.values())  # each server's last index
             if index > leader.commit_index
             and self.is_replicated(leader, index)
             and self.may_commit(leader, index)
@@ -369,7 +369,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return evolve(leader, commit_index=max(committable, default=leader.commit_index))
 
     def is_replicated(self, leader: S, index: int) -> bool:
-        """Whether a majority, the leader included, holds the entry at an index."""
+        """True if a majority, the leader included, holds the entry at an index."""
         voters = self.voters(leader)
         holders = [peer for peer in voters if leader.match_index[peer] >= index]
         return 2 * (len(holders) + 1) > len(voters)
@@ -379,13 +379,13 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return self.term_at(leader.log, index) == leader.current_term
 
     def knows_committed(self, leader: S) -> bool:
-        """Whether an entry of its own term is committed: before, earlier leaders may have committed more than it knows."""
+        """True if an entry of the leader's term is committed; until then its commit index may be stale."""
         return self.term_at(leader.log, leader.commit_index) == leader.current_term
 
     # helpers
 
     def follower(self, server: S) -> S:
-        """The server as a follower, who keeps no count of votes and no track of others' logs."""
+        """The server as a follower, with its votes and replication progress reset."""
         return evolve(
             server,
             role=Role.FOLLOWER,
@@ -395,17 +395,17 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         )
 
     def follower_of(self, server: S, leader: Node) -> S:
-        """The server as a follower that hears the leader of its term."""
+        """The server as a follower that has just heard from the leader of its term."""
         return self.follower(server)
 
     def steps_down(self, server: S) -> tuple[TimerChange[T], ...]:
-        """A former leader waits for heartbeats again; the other servers do so already."""
+        """The timer changes for becoming a follower; only a former leader needs any."""
         if server.role is Role.LEADER:
             return CancelTimer(Timer.HEARTBEAT), SetTimer(Timer.ELECTION)
         return ()
 
     def to_members(self, me: Node, server: S, message: Message | M) -> tuple[Send[Node, Message | M], ...]:
-        """To all others.  A running server, whose members change, sends to those that it knows."""
+        """Send a message to all other servers; with changing membership, to the known members."""
         return self.to_all(me, message)
 
     def to_all(self, me: Node, message: Message | M) -> tuple[Send[Node, Message | M], ...]:
@@ -419,5 +419,5 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
         return self.term_at(log, len(log))
 
     def has_entry(self, log: Log, index: int, term: int) -> bool:
-        """Whether a log has an entry of this term at this index."""
+        """True if a log has an entry of this term at this index."""
         return index <= len(log) and self.term_at(log, index) == term

@@ -1,24 +1,24 @@
-"""Raft with log compaction, as a layer on `specs.consensus.raft_server`: a snapshot takes the place of committed entries.
+"""Raft with log compaction by snapshots, as a layer on `specs.consensus.raft_server`.
 
 Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consensus Algorithm
 (Extended Version)", 2014, section 7 and figure 13; Diego Ongaro, "Consensus: Bridging Theory and
 Practice", PhD thesis, Stanford, 2014, chapter 5.
 
-A log cannot grow for ever.  Each server now and then writes down the state of its state machine, the
-snapshot, and drops the entries that made it.  A follower that needs an entry which the leader has
-dropped is sent the leader's snapshot, by InstallSnapshot.
+A log cannot grow forever. Each server periodically writes a snapshot of its state machine and discards the
+entries that it covers. If a follower needs an entry that the leader has discarded, the leader sends its
+snapshot in an InstallSnapshot message.
 
 Modelling decisions.
 
-- `log` is the whole log, and its first `covered` entries are in the snapshot.  Properties may look through a snapshot.
-  Servers cannot: a rule reads no covered entry, but for the term of the last one.  So all that is said and proved of
-  the logs of `raft` holds of these.  A running server has the state of its state machine in place of these entries.
-- A snapshot is written at any moment after something new is committed; that is what the timer COMPACTION
-  says.  It is written in one step with the cut of the log.
+- `log` is the whole log, and its first `covered` entries are in the snapshot. Properties may read the covered
+  entries. Servers may not, except for the term of the last one. So the properties and proofs of `raft` apply
+  to these logs. A running server has the state of its state machine in place of these entries.
+- A snapshot may be written at any moment after a new entry is committed; the timer COMPACTION models that.
+  Writing the snapshot and truncating the log are one atomic step.
 - A snapshot is sent in one message; figure 13 sends it in chunks.
-- The answer to InstallSnapshot is that to AppendEntries, so that the leader knows how far its follower has
-  come.  Figure 13 leaves that open.
-- After a crash a server knows that what its snapshot covers is committed, and no more.
+- InstallSnapshot gets the same reply as AppendEntries, so that the leader learns the follower's progress.
+  Figure 13 leaves that open.
+- After a crash, a server's commit index is the end of its snapshot.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ class Compaction(Enum):
 
 @frozen
 class InstallSnapshot:
-    """From the leader to a follower that lacks entries which the leader's log no longer has."""
+    """Sent by the leader to a follower that needs entries which the leader has discarded."""
 
     term: Term
     snapshot: Log
@@ -63,7 +63,7 @@ class InstallSnapshot:
 
 @frozen
 class Compacted(raft_server.Server):
-    """What a server holds whose log may begin with a snapshot."""
+    """The state of a server whose log may begin with a snapshot."""
 
     covered: Durable[Index] = 0  # how many entries are in the snapshot
 
@@ -84,7 +84,7 @@ class SnapshotServer(raft_server.RaftServer[S, InstallSnapshot | M, Compaction |
         return extend(super().boot(me), Compacted)
 
     def start(self, me: Node, server: S) -> Next[S, M, T]:
-        """What is in the snapshot is committed: the state machine begins with it."""
+        """Start with the snapshot's entries committed, since the state machine is restored from it."""
         return self.may_compact(super().start(me, evolve(server, commit_index=server.covered)))
 
     def timeout(self, me: Node, server: S, timer: Timer | Compaction | T) -> Next[S, M, T]:
@@ -104,30 +104,30 @@ class SnapshotServer(raft_server.RaftServer[S, InstallSnapshot | M, Compaction |
     # compaction
 
     def may_compact(self, step: Next[S, M, T]) -> Next[S, M, T]:
-        """A step, after which a server that has applied anything new may compact its log."""
+        """Extend a step by setting the compaction timer if there are new entries to compact."""
         server, effects = step
         if self.snapshot_end(server) > server.covered:
             return server, (*effects, SetTimer(Compaction.COMPACTION))
         return server, (*effects, CancelTimer(Compaction.COMPACTION))
 
     def snapshot_end(self, server: S) -> int:
-        """The last index that a snapshot may cover: what is committed."""
+        """The last index that a snapshot may cover: the commit index."""
         return server.commit_index
 
     def compacted(self, server: S) -> S:
-        """The server with all that it has applied in its snapshot."""
+        """The server with all applied entries moved into its snapshot."""
         return evolve(server, covered=self.snapshot_end(server))
 
     # replication
 
     def append_to(self, leader: S, peer: Node) -> Send[Node, Message | M]:
-        """The snapshot, where some of the entries are no longer in the log."""
+        """Send the snapshot if the peer needs discarded entries, and AppendEntries otherwise."""
         if leader.next_index[peer] <= leader.covered:
             return Send(peer, InstallSnapshot(leader.current_term, leader.log[: leader.covered]))
         return super().append_to(leader, peer)
 
     def on_install_snapshot(self, server: S, sender: Node, m: InstallSnapshot) -> Next[S, M, T]:
-        """Take the leader's snapshot, unless one's own covers as much (figure 13)."""
+        """Install the leader's snapshot, unless the server's own covers as much (figure 13)."""
         if m.term < server.current_term:
             return server, (Send(sender, AppendReply(server.current_term, False, 0)),)
         follower, last = self.follower_of(server, sender), len(m.snapshot)
@@ -138,20 +138,20 @@ class SnapshotServer(raft_server.RaftServer[S, InstallSnapshot | M, Compaction |
         return evolve(follower, log=log, covered=last, commit_index=max(follower.commit_index, last)), answer
 
     def keeps_tail(self, server: S, snapshot: Log) -> bool:
-        """Whether the log has the snapshot's last entry: then what follows it stays (figure 13, rule 6)."""
+        """True if the log has the snapshot's last entry, so later entries are kept (figure 13, rule 6)."""
         return self.has_entry(server.log, len(snapshot), snapshot[-1].term)
 
     def has_previous(self, server: S, m: AppendEntries) -> bool:
-        """What a snapshot covers is committed, and so it matches."""
+        """The consistency check; entries in the snapshot are committed, so they always match."""
         return m.prev_log_index < server.covered or super().has_previous(server, m)
 
     def log_with(self, server: S, m: AppendEntries) -> Log:
-        """What the snapshot covers is left out."""
+        """The log after accepting a message's entries, skipping those that the snapshot covers."""
         known = max(0, server.covered - m.prev_log_index)
         return self.merge(server.log, m.prev_log_index + known, m.entries[known:])
 
 
-# -- the servers in a world -----------------------------------------------------------------------
+# -- the cluster model ----------------------------------------------------------------------------
 
 State = World[Node, Compacted, Message, Timer | Compaction, Never, History]
 
@@ -160,7 +160,7 @@ State = World[Node, Compacted, Message, Timer | Compaction, Never, History]
 class RaftSnapshots(
     SnapshotServer, Raft, Cluster[Node, Compacted, Message, Timer | Compaction, Command, Never, History]
 ):
-    """A cluster of Raft servers that compact their logs, with all promises of `raft`."""
+    """A cluster of Raft servers that compact their logs, with all properties of `raft`."""
 
     crashes: Annotated[int, Between(0, 9)] = 0
     requests: Annotated[int, Between(0, 9)] = 2
@@ -182,7 +182,7 @@ class RaftSnapshots(
 
     @always
     def a_snapshot_is_installed(self, w: State) -> bool:
-        """A server that receives a snapshot in its own term, or a later term, then has all entries of the snapshot."""
+        """A server that receives a snapshot of its own or a later term then covers all its entries."""
         return all(
             self.receive(p.to, w.nodes[p.to], p.sender, p.message)[0].covered >= len(p.message.snapshot)
             for p in w.in_flight
@@ -191,7 +191,7 @@ class RaftSnapshots(
 
     @always
     def nobody_sends_what_is_dropped(self, before: State, after: State) -> bool:
-        """A leader sends entries only if its log still has them: others are in its snapshot."""
+        """A leader never sends AppendEntries for entries that it has discarded."""
         return all(
             p in before.in_flight or p.message.prev_log_index >= after.nodes[p.sender].covered
             for p in after.in_flight
@@ -200,7 +200,7 @@ class RaftSnapshots(
 
     @always
     def terms_never_fall(self, w: State) -> bool:
-        """From one entry to the next, the term stays or rises: elections compare the last one alone."""
+        """The terms in a log never decrease; elections compare only the last one."""
         return all(
             x.term <= y.term
             for n in w.nodes
@@ -209,7 +209,7 @@ class RaftSnapshots(
 
     @always
     def what_was_applied_stays(self, before: State, after: State) -> bool:
-        """A snapshot never loses what it has, crash or not."""
+        """A snapshot never loses entries, even across a crash."""
         return all(
             after.nodes[n].covered >= before.nodes[n].covered
             and self.begins_with(after.nodes[n].log, before.nodes[n].log[: before.nodes[n].covered])
@@ -222,7 +222,7 @@ class RaftSnapshots(
 
     @sometimes
     def a_laggard_gets_a_snapshot(self, w: State) -> bool:
-        """A snapshot is on its way to somebody who has nothing of it."""
+        """A snapshot is in flight to a server with an empty log."""
         return any(
             isinstance(p.message, InstallSnapshot) and len(w.nodes[p.to].log) == 0 for p in w.in_flight
         )
@@ -231,10 +231,10 @@ class RaftSnapshots(
     def entries_follow_a_snapshot(self, w: State) -> bool:
         return any(0 < w.nodes[n].covered < len(w.nodes[n].log) for n in w.nodes)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Node, w: Extended) -> tuple[object, ...]:
-        """The role, the term and the log of a server: one box for its snapshot, and one for each entry after that."""
+        """The role, the term and the log of a server: one box for the snapshot, and one per later entry."""
         role, log = self.drawn(w.nodes[lane])
         covered = w.nodes[lane].covered
         return role, ((f"snapshot of {covered}", *log[covered:]) if covered else log)
@@ -250,9 +250,9 @@ class RaftSnapshots(
 
 @frozen
 class RaftSnapshotsOfUncommitted(RaftSnapshots):
-    """Broken: a snapshot covers the whole log, also what is not committed and may yet be overwritten.
+    """Broken: a snapshot covers the whole log, including uncommitted entries that may be overwritten.
 
-    Section 7 lets a snapshot cover committed entries alone.
+    Section 7 allows only committed entries in a snapshot.
     """
 
     def snapshot_end(self, server: Compacted) -> int:
@@ -261,9 +261,9 @@ class RaftSnapshotsOfUncommitted(RaftSnapshots):
 
 @frozen
 class RaftSnapshotsDropTail(RaftSnapshots):
-    """Broken: who installs a snapshot drops its whole log, also entries that follow what it covers.
+    """Broken: a server that installs a snapshot discards its whole log, including later entries.
 
-    They may be acknowledged, and committed.  Rule 6 of figure 13 keeps them: a snapshot may be late.
+    They may be acknowledged, and committed. Rule 6 of figure 13 keeps them: a snapshot may be late.
     """
 
     max_term: Annotated[int, Between(1, 99)] = 1
@@ -275,7 +275,7 @@ class RaftSnapshotsDropTail(RaftSnapshots):
 
 @frozen
 class RaftSnapshotsKeepConflicts(RaftSnapshots):
-    """Broken: who installs a snapshot keeps what follows it, though its own entries were others.
+    """Broken: a server that installs a snapshot keeps later entries, although its log conflicts with it.
 
     Rule 7 of figure 13 discards the entire log, unless it has the snapshot's last entry.
     """
@@ -288,7 +288,7 @@ class RaftSnapshotsKeepConflicts(RaftSnapshots):
 
 @frozen
 class RaftSnapshotsCutEarly(RaftSnapshots):
-    """Broken: the log is cut before the snapshot is on disk, and a crash leaves neither.
+    """Broken: the log is truncated before the snapshot is on disk, and a crash leaves neither.
 
     Section 7 lets a server delete entries once it has completed writing the snapshot.
     """

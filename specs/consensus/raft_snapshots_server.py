@@ -1,4 +1,4 @@
-"""Names of released versions, which had a second Raft here.  `specs.consensus.raft_snapshots` has the servers."""
+"""Compatibility names for released versions; the servers are in `specs.consensus.raft_snapshots`."""
 
 # ruff: noqa: N802 - this function was a class
 
@@ -16,7 +16,7 @@ __all__ = [
 
 
 class Timer:
-    """The timers, which are of two kinds."""
+    """Raft's timers and the compaction timer, under one name."""
 
     ELECTION = raft.Timer.ELECTION
     HEARTBEAT = raft.Timer.HEARTBEAT
@@ -25,7 +25,7 @@ class Timer:
 
 @frozen
 class SnapshotServer(raft_snapshots.SnapshotServer):
-    """The servers, with methods that classes of users may call."""
+    """The snapshot server, with the released methods that users' subclasses may call."""
 
     def whole(self, server: Compacted) -> Log:
         """Every entry that is in the snapshot or follows it."""
@@ -46,7 +46,7 @@ def Server(
     next_index: Map[Node, int],
     match_index: Map[Node, int],
 ) -> Compacted:
-    """A server with a snapshot, and a log that follows it."""
+    """Build the state of a server from a snapshot and the log that follows it."""
     return Compacted(
         current_term=current_term,
         voted_for=voted_for,

@@ -1,7 +1,7 @@
-"""The Raft of the store: all layers that it runs, on one server.
+"""The store's Raft: all the layers that it runs, combined in one server.
 
-`impl.store` runs this server.  A model of the whole is too large for an exhaustive search within useful bounds, so each
-layer is searched by itself, and the whole by `quorate sim store`.
+`impl.store` runs this server. A model of the whole is too large for an exhaustive search within useful
+bounds, so each layer is checked separately, and the whole by `quorate sim store`.
 """
 
 from __future__ import annotations
@@ -41,28 +41,28 @@ T = TypeVar("T", default=Never)
 
 @frozen
 class HintingServer(SnapshotServer[S, M, T], Generic[S, M, T]):
-    """A follower that refuses entries says how long its log is.
+    """A server that reports the length of its log when it rejects entries.
 
-    So the leader need not go back one by one (section 5.3 leaves that open).
+    So the leader need not back up one entry at a time (section 5.3 leaves that open).
     """
 
     def refusal_hint(self, server: S) -> int:
         return len(server.log)
 
     def next_after_refusal(self, leader: S, peer: Node, m: AppendReply) -> int:
-        """No further than the log of the follower goes."""
+        """Back up by one entry, or to the end of the follower's log if that is earlier."""
         return max(1, min(leader.next_index[peer] - 1, m.match_index + 1))
 
 
 class Candidacy(Enum):
-    """The timer of a server that asks for pre-votes.  It fires if some server does not know what a pre-vote is."""
+    """A pre-candidate's fallback timer, which fires if some server does not support pre-vote."""
 
     AT_ONCE = "candidacy at once"
 
 
 @frozen
 class StoreState(Transferring, Connected, Reader, Compacted):
-    """What a server of the store holds."""
+    """The state of a server of the store."""
 
 
 StoreMessage = raft_server.Message | TimeoutNow | PreVoting | Reading | InstallSnapshot
@@ -86,23 +86,24 @@ class StoreServer(
     MembershipServer[StoreState, StoreMessage, StoreTimer],
     NodeProtocol[Node, StoreState, StoreMessage, StoreTimer, StoreRequest, ReadIndex],
 ):
-    """What a node of the store runs."""
+    """The protocol that a node of the store runs."""
 
     def boot(self, me: Node) -> StoreState:
         return extend(super().boot(me), StoreState)
 
     def request(self, me: Node, server: StoreState, command: StoreRequest) -> StoreNext | None:
-        """A leader that hands over takes no reads either."""
+        """Handle a request; a leader that is transferring leadership also refuses reads."""
         return super().request(me, server, command)  # type: ignore[arg-type]  # `TransferServer` passes on what it is given
 
     def timeout(self, me: Node, server: StoreState, timer: StoreTimer) -> StoreNext:
         if timer is Candidacy.AT_ONCE:
-            # It stays set when the pre-votes come.  A leader that stood for election would still send its heartbeats.
+            # The timer stays set after the pre-votes arrive. A leader that started an election would keep its
+            # heartbeat timer.
             return self.start_election(me, server) if self.is_asking(me, server) else (server, ())
         return super().timeout(me, server, timer)
 
     def on_election_timeout(self, me: Node, server: StoreState) -> StoreNext:
-        """A learner asks for no votes."""
+        """Ask for pre-votes and set the fallback timer, unless the server is a learner."""
         if me in self.configuration(server).learners:
             return self.follower(server), (SetTimer(Timer.ELECTION),)
         asking, effects = super().on_election_timeout(me, server)
@@ -121,26 +122,26 @@ class RaftStore(
     RaftMembership,
     Cluster[Node, StoreState, StoreMessage, StoreTimer, StoreRequest, ReadIndex, Changes],
 ):
-    """The servers of the store in a world, with all promises of `raft` and `raft-membership`."""
+    """A cluster of the store's servers, with all properties of `raft` and `raft-membership`."""
 
     def boots(
         self,
         lost: frozenset[Given[Node]] = subset_of(Cluster.first_sends),
         begun: tuple[Node, Configuration] = one_of(RaftMembership.beginnings),
     ) -> State:
-        """The first leader may hand over, and looks whether it hears a majority."""
+        """Start as in `raft-membership`, with the leader's transfer and check-quorum timers set."""
         w = super().boots(lost, begun)
         leader, _ = begun
         timers = frozenset({Timer.HEARTBEAT, Timer.ELECTION, Transfer.TRANSFER})
         return evolve(w, timers=w.timers.set(leader, timers))
 
     def offers(self, w: State, node: Node) -> frozenset[StoreRequest]:  # type: ignore[override]  # also reads
-        """A write, a change of the members, or a read."""
+        """The requests that a server may get: a write, a membership change, or a read."""
         return super().offers(w, node) | {Read()}
 
     @always
     def who_asks_may_stand_at_once(self, w: State) -> bool:
-        """Where some server does not answer pre-votes, an election begins without them."""
+        """A pre-candidate can start an election without pre-votes, in case a peer does not support them."""
         return all(
             self.timeout(n, w.nodes[n], Candidacy.AT_ONCE)[0].current_term > w.nodes[n].current_term
             for n in w.nodes
@@ -149,7 +150,7 @@ class RaftStore(
 
     @always
     def nobody_else_stands_at_once(self, w: State) -> bool:
-        """The timer may fire late.  A server that leads or hears a leader by then begins no election."""
+        """A late fallback timer starts no election on a server that is no longer a pre-candidate."""
         return all(
             self.timeout(n, w.nodes[n], Candidacy.AT_ONCE)[0].current_term == w.nodes[n].current_term
             for n in w.nodes
@@ -164,7 +165,7 @@ class RaftStore(
 
     @always
     def only_voters_are_told_to_stand(self, before: State, after: State) -> bool:
-        """A learner would not stand for election, and its leader would take no requests meanwhile."""
+        """TimeoutNow goes only to voters: a learner would not campaign, and requests would be blocked."""
         return all(
             p in before.in_flight or p.to in self.voters(after.nodes[p.sender])
             for p in after.in_flight
@@ -172,12 +173,12 @@ class RaftStore(
         )
 
     def refused(self, me: Node, leader: StoreState, follower: Node, length: int) -> StoreState:
-        """A leader after a refusal, which says how long the log of a follower was."""
+        """The leader's state after a rejection from a follower whose log had `length` entries."""
         return self.receive(me, leader, follower, AppendReply(leader.current_term, False, length))[0]
 
     @always
     def a_refusal_takes_the_leader_back(self, w: State) -> bool:
-        """A leader whose entries a follower refuses goes back by one at least, as far as the first.
+        """After a rejection, a leader backs up by at least one entry, unless it is at the first.
 
         The refusal may be late, and the log of the follower longer by now.
         """
@@ -191,7 +192,7 @@ class RaftStore(
 
     @always
     def no_refusal_goes_before_the_first_entry(self, w: State) -> bool:
-        """A refusal may arrive twice."""
+        """`next_index` never drops below 1, even if a rejection arrives twice."""
         return all(
             self.refused(n, self.refused(n, w.nodes[n], peer, 0), peer, 0).next_index[peer] >= 1
             for n in w.nodes
@@ -201,7 +202,7 @@ class RaftStore(
 
     @always
     def a_refusal_leaves_no_gap(self, w: State) -> bool:
-        """What a leader sends next follows an entry that the follower has had: its log is not too short once more."""
+        """After a rejection, `next_index` is at most one past the end of the follower's log."""
         return all(
             self.refused(n, w.nodes[n], peer, length).next_index[peer] <= length + 1
             for n in w.nodes
@@ -212,7 +213,7 @@ class RaftStore(
 
     @always
     def a_refusal_repeats_little(self, w: State) -> bool:
-        """A leader goes back by one, unless the log of the follower ends before that: long logs are not sent again."""
+        """A leader backs up only one entry, or to the end of the follower's log: long logs are not resent."""
         return all(
             self.refused(n, w.nodes[n], peer, length).next_index[peer]
             >= min(w.nodes[n].next_index[peer] - 1, length + 1)
@@ -228,7 +229,7 @@ class RaftStore(
 
     @always
     def only_leaders_send_entries(self, w: State) -> bool:
-        """A server that stops leading cancels the timers of a leader: they would send entries in another leader's term."""
+        """A deposed leader cancels its leader timers, which would send entries in another leader's term."""
         return all(
             w.nodes[n].role is Role.LEADER
             or not (

@@ -1,18 +1,19 @@
-"""Raft with transfer of leadership, as a layer on `specs.consensus.raft_server`: a leader hands over before it stops.
+"""Raft with leadership transfer, as a layer on `specs.consensus.raft_server`.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section 3.10.
 
-A leader that stops leaves the cluster without a leader until somebody's patience ends.  A leader that hands over takes no
-more requests, brings a follower up to date, and tells it to stand for election at once, by TimeoutNow.
+If a leader just stops, the cluster has no leader until an election timeout expires. A leader that transfers
+leadership stops taking requests, brings a follower up to date, and sends it TimeoutNow to make it start an
+election at once.
 
-Safety is that of Raft.  TimeoutNow does what an election timer does when it fires, and that timer may fire at any moment.
+Safety is that of Raft. TimeoutNow does what an election timer does when it fires, and that timer may fire at any moment.
 
 Modelling decisions.
 
-- TRANSFER is a timer of every leader.  It fires when somebody wants another leader, and has no duration of its own.
-- The successor is the first follower that confirms the leader's whole log.  So it is alive, and its log is good enough
+- Every leader has the timer TRANSFER. It models an operator's request for a transfer, and has no duration.
+- The successor is the first follower that confirms the leader's whole log. So it is alive, and its log is good enough
   for every voter that has its log from this leader.
-- The timer PATIENCE ends a transfer that has not worked.  Then the leader takes requests again.
+- The timer PATIENCE aborts a transfer that has not completed. The leader then takes requests again.
 """
 
 from __future__ import annotations
@@ -42,14 +43,14 @@ from specs.consensus.raft_world import Extended, History
 
 
 class Transfer(Enum):
-    """The timers of a leader that may hand over."""
+    """A leader's timers for leadership transfer."""
 
-    TRANSFER = "transfer"  # begins it
-    PATIENCE = "patience"  # gives it up
+    TRANSFER = "transfer"  # starts a transfer
+    PATIENCE = "patience"  # aborts a transfer
 
 
 class Handover(Enum):
-    """How far a leader has come with handing over."""
+    """The phase of a leader's transfer."""
 
     NONE = "leads on"
     SEEKS = "seeks successor"
@@ -65,7 +66,7 @@ class TimeoutNow:
 
 @frozen
 class Transferring(raft_server.Server):
-    """What a server holds that may hand over."""
+    """The state of a server, with the phase of its leadership transfer."""
 
     handover: Volatile[Handover] = Handover.NONE
 
@@ -95,14 +96,14 @@ class TransferServer(raft_server.RaftServer[S, TimeoutNow | M, Transfer | T], Ge
         return super().timeout(me, server, timer)
 
     def request(self, me: Node, server: S, command: Command) -> Next[S, M, T] | None:
-        """No request makes the log longer than that of the successor."""
+        """Refuse requests during a transfer, so that the log cannot outgrow the successor's."""
         return super().request(me, server, command) if self.takes_requests(server) else None
 
     def takes_requests(self, server: S) -> bool:
         return server.handover is Handover.NONE
 
     def on_append_reply(self, me: Node, server: S, sender: Node, m: AppendReply) -> Next[S, M, T]:
-        """Tell the first follower that has everything, and no other: two candidates might split the votes."""
+        """Send TimeoutNow to the first follower that has caught up, and only to it, to avoid a split vote."""
         leader, effects = super().on_append_reply(me, server, sender, m)
         if leader.handover is not Handover.SEEKS or not self.may_succeed(leader, sender):
             return leader, effects
@@ -110,11 +111,11 @@ class TransferServer(raft_server.RaftServer[S, TimeoutNow | M, Transfer | T], Ge
         return evolve(leader, handover=Handover.TOLD), (*effects, tell)
 
     def may_succeed(self, leader: S, peer: Node) -> bool:
-        """Whether a follower votes, and has the leader's whole log."""
+        """True if the peer is a voter and has the leader's whole log."""
         return peer in self.voters(leader) and leader.match_index[peer] == len(leader.log)
 
     def handle(self, me: Node, server: S, sender: Node, message: Message | M) -> Next[S, M, T]:
-        """An election at once: a pre-vote would fail, since the others hear their leader."""
+        """On TimeoutNow, start an election directly: a pre-vote would fail while the leader is alive."""
         if isinstance(message, TimeoutNow):
             return self.start_election(me, server) if message.term == server.current_term else (server, ())
         return super().handle(me, server, sender, message)
@@ -133,7 +134,7 @@ class TransferServer(raft_server.RaftServer[S, TimeoutNow | M, Transfer | T], Ge
         return effects
 
 
-# -- the servers in a world -----------------------------------------------------------------------
+# -- the cluster model ----------------------------------------------------------------------------
 
 State = World[Node, Transferring, Message, Timer | Transfer, Never, History]
 
@@ -142,7 +143,7 @@ State = World[Node, Transferring, Message, Timer | Transfer, Never, History]
 class RaftTransfer(
     TransferServer, Raft, Cluster[Node, Transferring, Message, Timer | Transfer, Command, Never, History]
 ):
-    """A cluster of Raft servers whose leaders may hand over, with all promises of `raft`."""
+    """A Raft cluster with leadership transfer, and all properties of `raft`."""
 
     crashes: Annotated[int, Between(0, 9)] = 0
 
@@ -159,7 +160,7 @@ class RaftTransfer(
 
     @always
     def nobody_hands_over_unasked(self, before: State, after: State) -> bool:
-        """A leader tells a successor only after it has begun to look for one."""
+        """A leader sends TimeoutNow only after it has started a transfer."""
         return not any(
             before.nodes[n].handover is Handover.NONE and after.nodes[n].handover is Handover.TOLD
             for n in before.nodes
@@ -176,7 +177,7 @@ class RaftTransfer(
 
     @sometimes
     def a_successor_leads(self, w: State) -> bool:
-        """In the next term, and the leader before it still waits."""
+        """A successor leads in the next term while the old leader is still waiting for it."""
         return any(
             w.nodes[old].handover is Handover.TOLD
             and self.leads(w, new)
@@ -185,10 +186,10 @@ class RaftTransfer(
             for new in w.nodes
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Node, w: Extended) -> tuple[object, ...]:
-        """The role, the term and the log of a server, and how far it has come with handing over."""
+        """The role, the term and the log of a server, and the phase of its transfer."""
         role, log = self.drawn(w.nodes[lane])
         handover = w.nodes[lane].handover
         return (role if handover is Handover.NONE else f"{role} {handover.value}"), log
@@ -202,7 +203,7 @@ class RaftTransfer(
 
 @frozen
 class RaftTransferToLaggard(RaftTransfer):
-    """Broken: the first follower that answers is told to stand, also where its log is behind, and all refuse it.
+    """Broken: TimeoutNow goes to the first follower that replies, even if it is too far behind to win.
 
     Redpanda's issue 2606 is about this.
     """
@@ -215,7 +216,7 @@ class RaftTransferToLaggard(RaftTransfer):
 class RaftTransferTakesRequests(RaftTransfer):
     """Broken: a leader takes requests while it hands over, and its successor lacks them.
 
-    Section 3.10 has the leader stop accepting requests first.  Pull request 487 of hashicorp/raft closes such a gap.
+    Section 3.10 has the leader stop accepting requests first. Pull request 487 of hashicorp/raft closes such a gap.
     """
 
     def takes_requests(self, server: Transferring) -> bool:

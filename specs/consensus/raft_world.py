@@ -1,7 +1,7 @@
-"""A cluster of Raft servers seen from outside: its state, its history, and words to speak of them.
+"""The global view of a Raft cluster: its state, its history variables, and helper definitions.
 
-No server can see what is here.  The properties in `specs.consensus.raft` and the lemmas of their
-proof are said in these words.  Nothing here is part of the protocol: no server acts on it.
+The properties in `specs.consensus.raft` and their lemmas are written with these definitions. None of this is
+part of the protocol: no server can read it.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ class Committed:
 
 @frozen
 class History:
-    """What has happened, which no server can know as a whole (figure 3 speaks of it)."""
+    """History variables for the properties of figure 3; servers cannot read them."""
 
     elections: frozenset[Election]
     committed: frozenset[Committed]
@@ -57,7 +57,7 @@ class History:
 State = World[Node, Server, Message, Timer, Never, History]
 
 Extended = World[Node, Any, Any, Any, Any, Any]
-"""The state of a cluster whose servers may have more than those of `raft`."""
+"""The state of a cluster whose servers may have more fields than those of `raft`."""
 W = TypeVar("W", bound=Extended)
 
 
@@ -66,7 +66,7 @@ W = TypeVar("W", bound=Extended)
 
 @frozen
 class Vote:
-    """A vote that counts, or still may: a server gave it to a candidate in a term."""
+    """A vote that a server granted to a candidate in a term, either counted or in flight."""
 
     voter: Node
     candidate: Node
@@ -75,7 +75,7 @@ class Vote:
 
 @frozen
 class Stretch:
-    """A stretch of a log: some entries, the index that they follow, and the term of the entry there."""
+    """A segment of a log: its entries, and the index and term of the entry before them."""
 
     after: Index
     term: Term
@@ -84,15 +84,15 @@ class Stretch:
 
 @frozen
 class RaftWords(RaftServer):
-    """What can be said of a cluster, and no server knows."""
+    """Definitions over the global state of a cluster, for properties, lemmas and trace display."""
 
-    # how a run is drawn
+    # trace display
 
     def lane_state(self, lane: Node, w: Extended) -> tuple[object, ...]:
         return self.drawn(w.nodes[lane])
 
     def drawn(self, server: Server) -> tuple[str, tuple[str, ...]]:
-        """The role, the term and the log of a server; what it knows to be committed has a tick."""
+        """The role, the term and the log of a server, with a tick on entries that it knows to be committed."""
         log = tuple(
             f"{self.label(entry)}{'✓' if place < server.commit_index else ''}"
             for place, entry in enumerate(server.log)
@@ -100,7 +100,7 @@ class RaftWords(RaftServer):
         return f"{server.role.value} t{server.current_term}", log
 
     def label(self, value: object) -> str | None:
-        """Entries, and messages by their names, terms and what they bring."""
+        """Label an entry, or a message with its name, term and content."""
         match value:
             case Entry(term, command):
                 return f"{command} t{term}"
@@ -113,10 +113,10 @@ class RaftWords(RaftServer):
                 return f"RequestVote t{term}"
         return None
 
-    # how a run begins
+    # initial states
 
     def led(self, w: W, leader: Node, log: Log) -> W:
-        """The world in which all have elected a leader in term 1, hear it, and have its log."""
+        """The state in which all servers have elected `leader` in term 1, follow it, and have its log."""
         voted = w.nodes.map(lambda n: evolve(n, current_term=1, voted_for=leader, log=log))
         followers = voted.map(lambda n: self.follower_of(n, leader))
         ahead = Map.fill(self.every(Node), len(log) + 1)
@@ -130,11 +130,11 @@ class RaftWords(RaftServer):
         return w.nodes[n].role is Role.LEADER
 
     def is_most(self, nodes: frozenset[Node]) -> bool:
-        """Whether these are a majority, whatever a server takes for one."""
+        """True if `nodes` is a real majority, even in a variant that overrides `is_majority`."""
         return 2 * len(nodes) > self.nodes
 
     def messages(self, w: State) -> frozenset[Packet[Node, Message]]:
-        """Everything under way, without order or on links."""
+        """All messages in flight, in the unordered network or on FIFO links."""
         return frozenset(w.in_flight) | frozenset(
             Packet(sender, to, message) for (sender, to), link in w.links.items() for message in link
         )
@@ -142,7 +142,7 @@ class RaftWords(RaftServer):
     # votes
 
     def votes(self, w: State) -> frozenset[Vote]:
-        """The votes under way, and those that candidates have counted."""
+        """The votes in flight, and those that candidates have counted."""
         granted = frozenset(
             Vote(p.sender, p.to, p.message.term)
             for p in self.messages(w)
@@ -153,14 +153,14 @@ class RaftWords(RaftServer):
         )
 
     def is_bound(self, w: State, voter: Node, candidate: Node, term: Term) -> bool:
-        """Whether a server can vote for nobody else in a term: it voted, or has left the term."""
+        """True if the voter can vote for no other candidate in the term: it has voted, or left the term."""
         server = w.nodes[voter]
         return server.current_term > term or (server.current_term == term and server.voted_for == candidate)
 
     # logs
 
     def holds(self, log: Log, c: Committed) -> bool:
-        """Whether a log has a committed entry in its place."""
+        """True if the log has the committed entry at its index."""
         return len(log) >= c.index and log[c.index - 1] == c.entry
 
     def begins_with(self, log: Log, beginning: Log) -> bool:
@@ -170,7 +170,7 @@ class RaftWords(RaftServer):
         return Stretch(m.prev_log_index, m.prev_log_term, m.entries)
 
     def stretches(self, w: State) -> frozenset[Stretch]:
-        """Every log, and whatever is under way to be appended to one."""
+        """Every server's log, and the entries of every AppendEntries in flight."""
         logs = frozenset(Stretch(0, 0, w.nodes[n].log) for n in w.nodes)
         return logs | frozenset(
             self.stretch(p.message) for p in self.messages(w) if isinstance(p.message, AppendEntries)
@@ -181,9 +181,9 @@ class RaftWords(RaftServer):
         return s.after + len(s.entries)
 
     def indices(self, s: Stretch) -> range:
-        """The indices at which a stretch tells the term."""
+        """The indices whose term the stretch records."""
         return range(s.after, self.end(s) + 1)
 
     def term_in(self, s: Stretch, index: int) -> int:
-        """The term of the entry at one of these indices."""
+        """The term of the entry at an index, which must be in `indices(s)`."""
         return s.term if index == s.after else s.entries[index - s.after - 1].term

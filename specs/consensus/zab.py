@@ -1,41 +1,41 @@
 """Zab, ZooKeeper's atomic broadcast: a primary and its backups deliver the same transactions in one order.
 
 Source: Flavio Junqueira, Benjamin Reed and Marco Serafini, "Zab: High-performance broadcast for
-primary-backup systems", DSN 2011.  Pseudocode closer to ZooKeeper: André Medeiros, "ZooKeeper's atomic
+primary-backup systems", DSN 2011. Pseudocode closer to ZooKeeper: André Medeiros, "ZooKeeper's atomic
 broadcast protocol: Theory and practice", 2012.
 
-A prospective leader goes through three phases.  In discovery a quorum promises to take part in no
-earlier epoch, and reports what it has accepted; the best of these histories becomes the initial history
-of the new epoch.  In synchronisation the followers take it over.  Once a quorum has, the epoch is
-established, and the leader is its primary.  Then it broadcasts: a transaction that a quorum has stored
-is committed, and all deliver it in the order in which the primary sent it.
+A prospective leader goes through three phases. In discovery a quorum promises to take part in no earlier
+epoch, and reports what it has accepted; the best of these histories becomes the initial history of the new
+epoch. In synchronisation the followers adopt it. Once a quorum has, the epoch is established, and the leader
+is its primary. Then it broadcasts: a transaction that a quorum has stored is committed, and all deliver it in
+the order in which the primary sent it.
 
-Safety needs connections that keep order, lose nothing in the middle and repeat nothing, and three things on
-disk: the promised epoch, the current epoch and the history.  It holds whichever server crashes, and whatever the
-oracles say.
+Safety needs FIFO connections without gaps or duplicates, and three things on disk: the promised epoch, the
+current epoch and the history. It holds whichever server crashes, and whatever the leader oracles say.
 
-    zab_messages.py  the messages, and what they are made of
+    zab_messages.py  the messages and their types
     zab_server.py    the protocol of one server: phases 0 to 3
-    zab_world.py     what properties know of an ensemble, and no server does
-    zab.py           servers in a world, what they guarantee (section III), and broken variants
-    zab_settled.py   progress: what is delivered once the oracles agree
+    zab_world.py     the state of an ensemble, and its history variables
+    zab.py           the cluster model, its properties (section III), and broken variants
+    zab_settled.py   liveness: what is delivered once the oracles agree
 
 Modelling decisions.
 
-- Phase 0 guarantees nothing, so the oracle of any server may name any server at any time.  It is a timer
+- Phase 0 guarantees nothing, so the oracle of any server may name any server at any time. It is a timer
   for each possible leader: whichever fires is named.
-- Connections are as the paper has them: first in, first out, and what is received belongs to one
-  iteration.  A server that begins an iteration closes its connections, and what was under way to it, or
-  from it to the leader it now follows, is gone.  A connection that breaks is such a new iteration.
-  What is under way to a server that crashes is gone as well.
+- Connections are FIFO, as in the paper, and each belongs to one iteration. A server that begins an iteration
+  closes its connections, which drops the messages in flight to it, and those from it to its new leader. A
+  broken connection is modelled as a new iteration. Messages in flight to a server that crashes are dropped
+  too.
 - A leader follows itself without messages: it promises, stores and acknowledges in its own steps.
-- A follower that comes while a leader waits for others is turned away.  Its oracle names the leader again.
-- A latecomer is sent what is proposed after its NEWLEADER at once, and not only when it has acknowledged:
-  otherwise it would miss what is proposed in between.
+- A follower that connects while a leader is waiting for acknowledgements is turned away. Its oracle names the
+  leader again.
+- A late follower is sent the proposals that follow its NEWLEADER at once, without waiting for its
+  acknowledgement: otherwise it would miss the proposals in between.
 - A NEWLEADER for another epoch than the one promised is ignored: a new iteration may begin at any time.
-- Acknowledgements and commits name a length of the history, and stand for all up to it.
-- Oracles name so many leaders in all (`iterations`): that bounds how many epochs and followers there are.
-- Every server has delivered a beginning of its history, and the application is rebuilt from it after a
+- Acknowledgements and commits are cumulative: each carries a length of the history.
+- The oracles name at most `iterations` leaders in total, which bounds the number of epochs and followers.
+- Every server has delivered a prefix of its history, and the application is rebuilt from the history after a
   crash: `delivered` is volatile.
 """
 
@@ -51,13 +51,13 @@ from specs.consensus.zab_world import Broadcast, Past, Primary, State, server_dr
 
 @frozen
 class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past]):
-    """Servers that crash, and oracles that are often wrong: but not for ever, they name so many leaders."""
+    """Zab servers that crash, with unreliable oracles that name a bounded number of leaders."""
 
     iterations: Annotated[int, Between(1, 99)] = 4
 
     fifo: bool = True
     crashes: Annotated[int, Between(0, 9)] = 1
-    requests: Annotated[int, Between(0, 9)] = 2  # most of what is promised is about two transactions
+    requests: Annotated[int, Between(0, 9)] = 2  # most properties relate two transactions
     max_in_flight: Annotated[int, Between(1, 64)] = 2
 
     # -- connections --
@@ -68,7 +68,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         return super().timer_fires(self.reconnected(begun, node, timer.leader), node, timer)
 
     def reconnected(self, w: State, node: Node, leader: Node) -> State:
-        """Nothing of an earlier iteration is under way to a node, or from it to its leader."""
+        """Drop an earlier iteration's messages to the node, and from the node to its leader."""
         return evolve(
             w,
             links=w.links.update(
@@ -77,11 +77,11 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         )
 
     def crashed(self, w: State, me: Node, node: Server) -> State:
-        """A node that stops receives nothing of what is under way to it."""
+        """Crash a node, and drop the messages in flight to it."""
         stopped = super().crashed(w, me, node)
         return evolve(stopped, links=stopped.links.update({(a, b): () for (a, b) in w.links if b == me}))
 
-    # -- what properties remember --
+    # -- history variables --
 
     def begin_history(self) -> Past:
         return Past(primaries=frozenset(), broadcasts=(), delivered=frozenset(), iterations=0)
@@ -103,23 +103,23 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         )
 
     def with_sequence(self, delivered: frozenset[History], sequence: History) -> frozenset[History]:
-        """These sequences and one more, without those that only begin another."""
+        """Add a sequence to the set, keeping only sequences that are not a prefix of another."""
         if any(s[: len(sequence)] == sequence for s in delivered) or len(sequence) == 0:
             return delivered
         return frozenset(s for s in delivered if sequence[: len(s)] != s) | {sequence}
 
-    # -- what an atomic broadcast promises (section III.C) --
+    # -- the properties of atomic broadcast (section III.C) --
 
     @always
     def integrity(self, w: State) -> bool:
-        """Whatever is delivered was broadcast by a primary."""
+        """Every delivered transaction was broadcast by a primary."""
         return all(
             any(b.transaction == t for b in w.history.broadcasts) for s in w.history.delivered for t in s
         )
 
     @always
     def total_order(self, w: State) -> bool:
-        """What one delivers before a transaction, all who deliver that transaction deliver before it."""
+        """If a server delivers x before y, every server that delivers y delivers x before it."""
         return all(
             x in t[:k]
             for s in w.history.delivered
@@ -132,16 +132,16 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @always
     def agreement(self, w: State) -> bool:
-        """Of two transactions that are delivered, at different places, one is delivered at both."""
+        """If one server delivers x and another delivers y, one of them delivers both."""
         return all(
             y in s or x in t for s in w.history.delivered for t in w.history.delivered for x in s for y in t
         )
 
-    # -- what makes it a primary-backup broadcast --
+    # -- the primary order properties --
 
     @always
     def local_primary_order(self, w: State) -> bool:
-        """What a primary broadcast before a transaction is delivered before it."""
+        """If a primary broadcasts x before y, every server that delivers y delivers x before it."""
         return all(
             earlier.transaction in s[:j]
             for s in w.history.delivered
@@ -153,12 +153,12 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @always
     def global_primary_order(self, w: State) -> bool:
-        """What an earlier primary broadcast is delivered before what a later one did."""
+        """Transactions of an earlier primary are delivered before those of a later one."""
         return all(x.epoch <= y.epoch for s in w.history.delivered for j, y in enumerate(s) for x in s[:j])
 
     @always
     def primary_integrity(self, w: State) -> bool:
-        """A primary broadcasts after it has delivered whatever of earlier primaries is ever delivered."""
+        """Before it broadcasts, a primary has delivered every earlier epoch's transaction that is ever delivered."""
         return all(
             t in b.after
             for b in w.history.broadcasts
@@ -167,7 +167,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
             if t.epoch < b.transaction.epoch
         )
 
-    # -- why --
+    # -- supporting invariants --
 
     @always
     def one_primary_in_an_epoch(self, w: State) -> bool:
@@ -181,7 +181,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @always
     def delivered_transactions_survive(self, w: State) -> bool:
-        """Whichever quorum answers the next leader, the history it chooses has all that was delivered."""
+        """Any history that a new leader could choose contains all delivered transactions."""
         return all(
             w.nodes[n].history[: len(s)] == s
             for n in w.nodes
@@ -200,12 +200,12 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @always
     def promises_are_kept(self, before: State, after: State) -> bool:
-        """Nobody goes back to an epoch before the last one that it has promised, crash or not."""
+        """A server's promised epoch never decreases, even across a crash."""
         return all(after.nodes[n].accepted_epoch >= before.nodes[n].accepted_epoch for n in before.nodes)
 
     @always
     def nobody_takes_part_in_an_earlier_epoch(self, w: State) -> bool:
-        """A server that has taken over the history of an epoch has promised no later one."""
+        """A server in synchronisation or broadcast has promised no epoch later than its current one."""
         return all(
             w.nodes[n].accepted_epoch == w.nodes[n].current_epoch
             for n in w.nodes
@@ -214,7 +214,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @always
     def followers_are_in_the_epoch_of_their_leader(self, w: State) -> bool:
-        """Nobody takes part in an epoch that its leader has not proposed."""
+        """No follower takes part in an epoch that its leader has not proposed."""
         return all(
             w.nodes[leader].accepted_epoch >= w.nodes[n].current_epoch
             for leader in w.nodes
@@ -224,7 +224,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @always
     def only_followers_are_counted(self, w: State) -> bool:
-        """What a leader counts was said by those who take part in its iteration."""
+        """A leader counts acknowledgements only from the followers of its iteration."""
         return all(
             other in w.nodes[n].followers or (other not in w.nodes[n].acks and w.nodes[n].stored[other] == 0)
             for n in w.nodes
@@ -232,7 +232,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         )
 
     def could_be_chosen(self, w: State, n: Node) -> bool:
-        """Whether no history in some quorum is better than this one."""
+        """True if, in some quorum, no history is better than this server's."""
         mine = w.nodes[n]
         return self.is_quorum(
             frozenset(
@@ -246,12 +246,12 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @sometimes
     def all_deliver(self, w: State) -> bool:
-        """A transaction is delivered by everybody."""
+        """Every server has delivered a transaction."""
         return all(w.nodes[n].delivered > 0 for n in w.nodes)
 
     @sometimes
     def everybody_takes_part(self, w: State) -> bool:
-        """A server that comes when an epoch is established is taken in, and delivers what the others do."""
+        """A server that joins an established epoch is admitted, and delivers too."""
         return all(
             w.nodes[a].phase is Phase.BROADCAST
             and w.nodes[a].delivered > 0
@@ -269,14 +269,14 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @sometimes
     def transactions_of_two_epochs_are_delivered(self, w: State) -> bool:
-        """Two primaries broadcast, one after the other, and somebody delivers what either has sent."""
+        """A server delivers transactions from two successive primaries."""
         return self.requests < 2 or any(
             x.epoch < y.epoch for s in w.history.delivered for j, y in enumerate(s) for x in s[:j]
         )
 
     @sometimes
     def a_later_primary_delivers(self, w: State) -> bool:
-        """What an earlier primary has left is delivered when the epoch after it is established."""
+        """An earlier primary's transaction is delivered once a later epoch is established."""
         return any(
             t.epoch < w.nodes[n].current_epoch
             for n in w.nodes
@@ -285,7 +285,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
 
     @sometimes
     def a_transaction_is_dropped(self, w: State) -> bool:
-        """Nobody has a transaction any more that was broadcast: it had not reached a quorum."""
+        """A broadcast transaction that never reached a quorum has vanished from all histories."""
         return self.iterations < 5 or any(
             all(b.transaction not in w.nodes[n].history for n in w.nodes) for b in w.history.broadcasts
         )
@@ -317,13 +317,13 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
             for b in w.nodes
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Node, w: State) -> tuple[object, ...]:
         return server_drawn(w.nodes[lane])
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """A timer that fires is an oracle that names a leader."""
+        """Show a timeout as the oracle naming a leader."""
         if action == "timer_fires":
             return arguments["node"], ("its oracle names ", arguments["timer"].leader)
         return super().lane_event(action, arguments, after)
@@ -347,7 +347,7 @@ class ZabForgetsPromise(Zab):
 
 @frozen
 class ZabHalfIsEnough(Zab):
-    """Broken: half of the servers count as a quorum, as where it is computed as n / 2.
+    """Broken: half of the servers count as a quorum, as when the quorum size is computed as n / 2.
 
     Any two quorums of the paper have a server in common, which knows of both epochs.
     """
@@ -363,7 +363,7 @@ class ZabHalfIsEnough(Zab):
 class ZabBroadcastsEarly(Zab):
     """Broken: a leader broadcasts before synchronisation ends.
 
-    The paper lets it begin only when a quorum has taken over the initial history (step l.2.3).
+    The paper lets it begin only when a quorum has adopted the initial history (step l.2.3).
     """
 
     crashes: Annotated[int, Between(0, 9)] = 0
@@ -374,11 +374,11 @@ class ZabBroadcastsEarly(Zab):
 
 @frozen
 class ZabEpochBeforeHistory(Zab):
-    """Broken: a follower stores the current epoch first and the initial history later, not both in one.
+    """Broken: a follower stores the current epoch before the initial history, instead of atomically.
 
     ZooKeeper did so: ZOOKEEPER-4643, "Committed txns may be improperly truncated if follower crashes right
-    after updating currentEpoch but before persisting txns to disk".  A message to itself stands here for
-    the queue in which the history waits to be written.
+    after updating currentEpoch but before persisting txns to disk". A message to itself represents the queue
+    in which the history waits to be written.
     """
 
     def receive(self, me: Node, server: Server, sender: Node, message: Message) -> Next:
@@ -392,7 +392,7 @@ class ZabEpochBeforeHistory(Zab):
 
 @frozen
 class ZabLongestHistory(Zab):
-    """Broken: a leader takes over the history with the highest zxid, whatever epoch it is confirmed in.
+    """Broken: a leader adopts the history with the highest zxid, ignoring the followers' current epochs.
 
     Step l.1.4 compares the current epochs first, and zxids only where these are equal.
     """

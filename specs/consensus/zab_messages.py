@@ -1,4 +1,4 @@
-"""Zab's messages, and what they are made of.
+"""Zab's messages and their types.
 
 Source: Flavio Junqueira, Benjamin Reed and Marco Serafini, "Zab: High-performance broadcast for
 primary-backup systems", DSN 2011, section IV.
@@ -16,7 +16,7 @@ class Node(Sort, label="n"):
 
 
 class Value(Sort, label="v"):
-    """What a client asks to be broadcast."""
+    """A value that a client asks to have broadcast."""
 
 
 Epoch = Annotated[int, Between(0, "max_epoch")]
@@ -49,14 +49,14 @@ class CEpoch:
 
 @frozen
 class NewEpoch:
-    """NEWEPOCH, from a prospective leader: promise this epoch."""
+    """NEWEPOCH, from a prospective leader: asks for a promise for this epoch."""
 
     epoch: Epoch
 
 
 @frozen
 class AckEpoch:
-    """ACK-E, the promise: with the epoch of the leader last followed, and the history."""
+    """ACK-E, a follower's promise, with its current epoch and its history."""
 
     current_epoch: Epoch
     history: History
@@ -72,7 +72,7 @@ class NewLeader:
 
 @frozen
 class AckNewLeader:
-    """ACK-LD: the history of the leader is now the follower's; so many transactions are in it."""
+    """ACK-LD: the follower has adopted the leader's history, which has `length` transactions."""
 
     epoch: Epoch
     length: Count
@@ -88,7 +88,7 @@ class Propose:
 
 @frozen
 class Ack:
-    """ACK: the follower has stored the transactions up to this one."""
+    """ACK: the follower has stored the first `length` transactions."""
 
     epoch: Epoch
     length: Count
@@ -96,9 +96,9 @@ class Ack:
 
 @frozen
 class Commit:
-    """COMMIT, and the COMMIT-LD that ends synchronisation: deliver the history up to here.
+    """COMMIT, or the COMMIT-LD that ends synchronisation: deliver the first `length` transactions.
 
-    The two are one message here, for a follower does the same on both.
+    The two are one message here, since a follower handles them alike.
     """
 
     epoch: Epoch

@@ -1,11 +1,11 @@
-"""Zab, one server: what it does when its oracle names a leader, on a message, or on a client's request.
+"""Zab, one server: the handlers for its leader oracle, messages and client requests.
 
 Source: Flavio Junqueira, Benjamin Reed and Marco Serafini, "Zab: High-performance broadcast for
 primary-backup systems", DSN 2011, section IV; the steps are named as there, `f` for a follower and
-`l` for the leader.  Names of fields as in André Medeiros, "ZooKeeper's atomic broadcast protocol: Theory
+`l` for the leader. Names of fields as in André Medeiros, "ZooKeeper's atomic broadcast protocol: Theory
 and practice", 2012.
 
-The modelling decisions are in `specs.consensus.zab`, where servers meet a network.
+See `specs.consensus.zab` for the modelling decisions.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ from specs.consensus.zab_messages import (
 
 
 class Phase(Enum):
-    """How far a server has come in this iteration of the protocol."""
+    """A server's phase in the current iteration of the protocol."""
 
     ELECTION = "election"
     DISCOVERY = "discovery"
@@ -66,21 +66,21 @@ class Oracle:
 
 @frozen
 class Server:
-    """What a server holds."""
+    """The state of a server."""
 
     accepted_epoch: Durable[Epoch]  # f.p: the last epoch that it has promised
-    current_epoch: Durable[Epoch]  # f.a: the last epoch whose initial history it has taken over
-    history: Durable[History]  # what it has accepted
+    current_epoch: Durable[Epoch]  # f.a: the last epoch whose initial history it has adopted
+    history: Durable[History]  # the transactions that it has accepted
     phase: Volatile[Phase]
-    leader: Volatile[Node | None]  # whom its oracle has named
-    delivered: Volatile[Count]  # so much of the history has been delivered
-    # of a leader:
-    followers: Volatile[frozenset[Node]]  # Q: who takes part in this iteration, itself included
-    highest: Volatile[Epoch]  # the highest promise that they have reported, until a quorum has
-    acks: Volatile[frozenset[Node]]  # who of them has acknowledged the epoch, or the initial history
+    leader: Volatile[Node | None]  # the leader that its oracle has named
+    delivered: Volatile[Count]  # the length of the delivered prefix of the history
+    # leader only:
+    followers: Volatile[frozenset[Node]]  # Q: the servers in this iteration, itself included
+    highest: Volatile[Epoch]  # the highest epoch that they have promised, until a quorum has reported
+    acks: Volatile[frozenset[Node]]  # the followers that have acknowledged the epoch, or the initial history
     best_epoch: Volatile[Epoch]  # of the acknowledgements so far, the best current epoch ...
     best_history: Volatile[History]  # ... and the history that came with it
-    stored: Volatile[Map[Node, Count]]  # so much of the leader's history each follower is known to have
+    stored: Volatile[Map[Node, Count]]  # the length of the leader's history that each follower has stored
 
 
 Next = Step[Server, Node, Message, Oracle]
@@ -88,7 +88,7 @@ Next = Step[Server, Node, Message, Oracle]
 
 @frozen
 class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
-    """Phases 0 to 3, of a follower and of a leader.  A leader follows itself, without messages."""
+    """Phases 0 to 3, of a follower and of a leader. A leader follows itself, without messages."""
 
     nodes: Size[Node] = 3
     values: Size[Value] = 1
@@ -114,7 +114,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         return server, tuple(SetTimer(Oracle(n)) for n in self.every(Node))
 
     def timeout(self, me: Node, server: Server, timer: Oracle) -> Next:
-        """A new iteration, with the leader that the oracle names (step f.1.1)."""
+        """Start a new iteration with the leader that the oracle names (step f.1.1)."""
         looking = evolve(self.looking(me, server), phase=Phase.DISCOVERY, leader=timer.leader)
         if timer.leader != me:
             return looking, (Send(timer.leader, CEpoch(server.accepted_epoch)), SetTimer(timer))
@@ -122,7 +122,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         return leader, (SetTimer(timer),)
 
     def receive(self, me: Node, server: Server, sender: Node, message: Message) -> Next:
-        """A leader listens to followers, and a follower to its leader alone."""
+        """Handle a message: a leader accepts those of followers, a follower only those of its leader."""
         if server.leader == me:
             return self.as_leader(me, server, sender, message)
         if server.leader == sender:
@@ -158,7 +158,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
     # phase 1, discovery
 
     def on_cepoch(self, me: Node, leader: Server, sender: Node, m: CEpoch) -> Next:
-        """With a quorum, propose an epoch later than all (l.1.2); a latecomer is brought up to date (l.3.5)."""
+        """On a quorum, propose a later epoch than any reported (l.1.2); bring a late follower up to date (l.3.5)."""
         if leader.phase is Phase.BROADCAST:
             joined = evolve(
                 leader, followers=leader.followers | {sender}, stored=leader.stored.set(sender, 0)
@@ -185,14 +185,14 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         return proposing, self.to_followers(me, proposing, NewEpoch(proposing.accepted_epoch))
 
     def on_new_epoch(self, follower: Server, sender: Node, m: NewEpoch) -> Next:
-        """Promise a later epoch, and say what was accepted in earlier ones (f.1.3)."""
+        """Promise a later epoch, and report the current epoch and the history (f.1.3)."""
         if follower.phase is not Phase.DISCOVERY or m.epoch <= follower.accepted_epoch:
             return follower, ()
         promised = evolve(follower, accepted_epoch=m.epoch)
         return promised, (Send(sender, AckEpoch(promised.current_epoch, promised.history)),)
 
     def on_ack_epoch(self, me: Node, leader: Server, sender: Node, m: AckEpoch) -> Next:
-        """With all promises, the best history is the initial one of the epoch (l.1.4, l.2.1)."""
+        """Once all followers have promised, choose the best history as the initial one (l.1.4, l.2.1)."""
         if leader.phase is not Phase.DISCOVERY or sender not in leader.followers:
             return leader, ()
         heard = evolve(leader, acks=leader.acks | {sender})
@@ -213,24 +213,24 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         return synchronizing, self.to_followers(me, synchronizing, message)
 
     def is_better(self, epoch: int, history: History, than: int, other: History) -> bool:
-        """Whether a history comes from a later epoch, or from the same one and goes further (l.1.4)."""
+        """True if a history comes from a later epoch, or from the same one and goes further (l.1.4)."""
         return epoch > than or (epoch == than and self.zxid(history) > self.zxid(other))
 
     # phase 2, synchronisation
 
     def on_new_leader(self, follower: Server, sender: Node, m: NewLeader) -> Next:
-        """Take over epoch and history in one, if this epoch is the one that was promised (f.2.2)."""
+        """Adopt the epoch and the history atomically, if this is the promised epoch (f.2.2)."""
         if not self.is_promised(follower, m):
             return follower, ()
         synchronized = evolve(follower, current_epoch=m.epoch, history=m.history, phase=Phase.SYNCHRONIZATION)
         return synchronized, (Send(sender, AckNewLeader(m.epoch, len(m.history))),)
 
     def is_promised(self, follower: Server, m: NewLeader) -> bool:
-        """Whether this is the epoch that a follower has promised, in this iteration."""
+        """True if the follower has promised the message's epoch in this iteration."""
         return follower.phase is Phase.DISCOVERY and follower.accepted_epoch == m.epoch
 
     def on_ack_new_leader(self, me: Node, leader: Server, sender: Node, m: AckNewLeader) -> Next:
-        """With a quorum the epoch is established (l.2.3); later ones are told what is committed (l.3.6)."""
+        """Establish the epoch on a quorum (l.2.3); tell late followers what is committed (l.3.6)."""
         if m.epoch != leader.current_epoch or sender not in leader.followers:
             return leader, ()
         stored = evolve(leader, stored=leader.stored.set(sender, m.length))
@@ -248,7 +248,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
     # phase 3, broadcast
 
     def request(self, me: Node, server: Server, command: Value) -> Next | None:
-        """The primary broadcasts: its own history first, then to the followers (l.3.1)."""
+        """The primary appends a transaction to its history and proposes it to the followers (l.3.1)."""
         if server.leader != me or not self.may_broadcast(server):
             return None
         epoch = server.current_epoch
@@ -258,11 +258,11 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         return leader, self.to_followers(me, leader, Propose(epoch, transaction))
 
     def may_broadcast(self, leader: Server) -> bool:
-        """A primary begins when its epoch is established (l.2.3)."""
+        """True if the leader's epoch is established (l.2.3)."""
         return leader.phase is Phase.BROADCAST
 
     def on_propose(self, follower: Server, sender: Node, m: Propose) -> Next:
-        """Store, and acknowledge (f.3.2)."""
+        """Store the transaction and acknowledge it (f.3.2)."""
         if not self.takes_part(follower, m.epoch):
             return follower, ()
         appended = evolve(follower, history=(*follower.history, m.transaction))
@@ -285,11 +285,11 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         return committed, self.to_followers(me, committed, Commit(leader.current_epoch, length))
 
     def is_stored(self, leader: Server, length: int) -> bool:
-        """Whether a quorum, the leader included, has stored so much."""
+        """True if a quorum, the leader included, has stored the first `length` transactions."""
         return 2 * (len([n for n in leader.stored if leader.stored[n] >= length > 0]) + 1) > self.nodes
 
     def on_commit(self, follower: Server, m: Commit) -> Next:
-        """Deliver, in the order of the history (f.2.4, f.3.4)."""
+        """Deliver the committed transactions in history order (f.2.4, f.3.4)."""
         if not self.takes_part(follower, m.epoch):
             return follower, ()
         return evolve(follower, phase=Phase.BROADCAST, delivered=max(follower.delivered, m.length)), ()
@@ -297,11 +297,11 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
     # helpers
 
     def takes_part(self, follower: Server, epoch: int) -> bool:
-        """Whether a follower has taken over the history of this epoch, in this iteration."""
+        """True if the follower has adopted the history of this epoch in this iteration."""
         return follower.phase in {Phase.SYNCHRONIZATION, Phase.BROADCAST} and follower.current_epoch == epoch
 
     def looking(self, me: Node, server: Server) -> Server:
-        """The server before an iteration: what is durable, and how much it has delivered."""
+        """The server reset for a new iteration, keeping its durable state and its delivered count."""
         return evolve(
             self.boot(me),
             accepted_epoch=server.accepted_epoch,
@@ -311,7 +311,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         )
 
     def zxid(self, history: History) -> tuple[int, int]:
-        """The identifier of the last transaction; zeros where there is none."""
+        """The identifier of the last transaction, or (0, 0) for an empty history."""
         return (0, 0) if len(history) == 0 else (history[-1].epoch, history[-1].counter)
 
     def is_quorum(self, nodes: frozenset[Node]) -> bool:

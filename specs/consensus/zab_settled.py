@@ -1,18 +1,18 @@
-"""Zab's progress: once all oracles name one server, it becomes the primary, and what it broadcasts is delivered by all.
+"""Liveness of Zab: once the oracles agree on a leader, it becomes primary and all servers deliver.
 
 Source: Flavio Junqueira, Benjamin Reed and Marco Serafini, "Zab: High-performance broadcast for
 primary-backup systems", DSN 2011, section IV.
 
-Safety holds whatever the oracles say (`specs.consensus.zab`).  Progress takes oracles that settle on a server that
-is up.  It is also what the rules for latecomers are for: without them the ensemble goes on with a quorum, and the
-others never hear of anything.
+Safety holds whatever the oracles say (`specs.consensus.zab`). Liveness needs oracles that settle on a server
+that is up. It also needs the rules for late followers: without them the ensemble continues with a quorum, and
+the other servers never deliver anything.
 
 Modelling decisions.
 
-- The oracles agree from the beginning, when no server holds anything.  No server crashes.
-- The first server to be named leads, and begins first.  The others are named it in any order, at any time.
-- A server that comes while the leader waits for others is turned away, and named the leader again when no message is under
-  way.  So no connection is ever closed with something in it.
+- The oracles agree from the start, when all histories are empty. No server crashes.
+- The leader's own oracle fires first. The other oracles then name it in any order, at any time.
+- A server that connects while the leader is waiting for acknowledgements is turned away, and retries when no
+  message is in flight. So closing a connection never drops a message.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ State = World[Node, Server, Message, Oracle, Never, None]
 
 @frozen
 class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
-    """Servers whose oracles agree."""
+    """Zab servers whose oracles agree on the leader."""
 
     max_epoch: Annotated[int, Between(1, 9)] = 1
 
@@ -52,10 +52,10 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
     requests: Annotated[int, Between(0, 9)] = 2
     max_in_flight: Annotated[int, Between(1, 64)] = 6
 
-    # -- what is assumed --
+    # -- assumptions --
 
     def may_fire(self, w: State, node: Node, timer: Oracle) -> bool:
-        """Only the leader is named, once to itself, and to others until it has taken them in."""
+        """Oracles name only the leader: its own does so once, the others until their server is admitted."""
         leader = w.nodes[timer.leader]
         if node == timer.leader:
             return all(w.nodes[n].leader is None for n in w.nodes)
@@ -64,7 +64,7 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
         return w.nodes[node].leader is None or self.is_quiet(w)
 
     def is_quiet(self, w: State) -> bool:
-        """Whether no message is under way."""
+        """True if no message is in flight."""
         return all(len(w.links[link]) == 0 for link in w.links)
 
     @fairness
@@ -76,10 +76,10 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
         return weakly_fair(self.network_delivers)
 
     def oracles_speak(self) -> Formula[State]:
-        """As long as somebody does not take part, some oracle names the leader."""
+        """While some server has not joined, some oracle names the leader."""
         return weakly_fair(self.timer_fires)
 
-    # -- what is promised --
+    # -- properties --
 
     @temporal
     def an_epoch_is_established(self) -> Formula[State]:
@@ -88,7 +88,7 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
 
     @temporal
     def what_is_broadcast_is_delivered(self) -> Formula[State]:
-        """Everybody delivers whatever the primary broadcasts, also who comes late."""
+        """Every server, even one that joins late, delivers all that the primary broadcasts."""
         return leads_to(lambda w: w.requests > 0, self.all_is_delivered)
 
     def somebody_leads(self, w: State) -> bool:
@@ -106,7 +106,7 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
 
     @sometimes
     def somebody_is_turned_away(self, w: State) -> bool:
-        """A server has asked to take part, and waits in vain: its oracle must name the leader again."""
+        """A server's request to join was ignored, so its oracle must name the leader again."""
         return self.is_quiet(w) and any(
             w.nodes[a].phase is Phase.DISCOVERY and a not in w.nodes[b].followers
             for a in w.nodes
@@ -118,13 +118,13 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
     def nothing_is_left_to_do(self, w: State) -> bool:
         return self.somebody_leads(w) and self.all_is_delivered(w)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Node, w: State) -> tuple[object, ...]:
         return server_drawn(w.nodes[lane])
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """A timer that fires is an oracle that names a leader."""
+        """Show a timeout as the oracle naming a leader."""
         if action == "timer_fires":
             return arguments["node"], ("its oracle names ", arguments["timer"].leader)
         return super().lane_event(action, arguments, after)
@@ -135,7 +135,7 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
 
 @frozen
 class ZabSettledIgnoresLatecomers(ZabSettled):
-    """Broken: a primary listens to nobody who comes when the epoch is established.
+    """Broken: a primary ignores servers that connect after the epoch is established.
 
     Step l.3.5 has it send them its epoch and its history.
     """
@@ -148,9 +148,9 @@ class ZabSettledIgnoresLatecomers(ZabSettled):
 
 @frozen
 class ZabSettledTellsNoCommits(ZabSettled):
-    """Broken: a latecomer gets the history, and is not told how much of it is committed.
+    """Broken: a late follower gets the history, but is not told how much of it is committed.
 
-    Step l.3.6 sends it a COMMIT.  Without one it waits for the next transaction, which may never come.
+    Step l.3.6 sends it a COMMIT. Without one it waits for the next transaction, which may never come.
     """
 
     def on_ack_new_leader(self, me: Node, leader: Server, sender: Node, m: AckNewLeader) -> Next:

@@ -1,6 +1,6 @@
-"""Servers that run Zab, seen from outside: the state of an ensemble, and its past.
+"""The global view of a Zab ensemble: its state and its history variables.
 
-No server can see what is here.  The properties in `specs.consensus.zab` are said in these words.
+The properties in `specs.consensus.zab` are written with these definitions. No server can read them.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ class Primary:
 
 @frozen
 class Broadcast:
-    """A primary broadcast a transaction, when it had delivered this much."""
+    """A broadcast transaction, and the sequence that its primary had delivered by then."""
 
     transaction: Transaction
     after: History
@@ -30,19 +30,19 @@ class Broadcast:
 
 @frozen
 class Past:
-    """What has happened, which no server can know as a whole."""
+    """History variables for the properties; servers cannot read them."""
 
     primaries: frozenset[Primary]
-    broadcasts: Annotated[tuple[Broadcast, ...], MaxLen("requests")]  # in their order
+    broadcasts: Annotated[tuple[Broadcast, ...], MaxLen("requests")]  # in order
     delivered: Annotated[frozenset[History], Capacity(2)]  # the longest sequences that were delivered
-    iterations: Annotated[int, Between(0, "iterations")]  # so many were begun
+    iterations: Annotated[int, Between(0, "iterations")]  # the number of iterations started
 
 
 State = World[Node, Server, Message, Oracle, Never, Past]
 
 
 def server_drawn(server: Server) -> tuple[object, ...]:
-    """How far a server is, the epoch that it has promised, and its history; what it has delivered has a tick."""
+    """The phase, the promised epoch and the history of a server, with a tick on delivered transactions."""
     history = tuple(
         f"{transaction.value}@{transaction.epoch}.{transaction.counter}{'✓' if place < server.delivered else ''}"
         for place, transaction in enumerate(server.history)
