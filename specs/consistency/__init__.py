@@ -1,1 +1,1 @@
-"""Models of consistency, and stores that provide them."""
+"""Consistency models, and stores that provide them."""

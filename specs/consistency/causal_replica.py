@@ -1,13 +1,14 @@
-"""A causally consistent store, one replica: what it does for clients, and how it tells the others.
+"""A causally consistent store, one replica: client requests, update propagation and anti-entropy.
 
-Sources: Mustaque Ahamad, Gil Neiger, James Burns, Prince Kohli and Phillip Hutto, "Causal Memory: Definitions,
-Implementation, and Programming", Distributed Computing 9, 1995 (writes wait for their causes); Gene Wuu and Arthur
-Bernstein, "Efficient Solutions to the Replicated Log and Dictionary Problems", PODC 1984 (who is known to have what, and
-when it can be forgotten); Robert Thomas, "A Majority Consensus Approach to Concurrency Control for Multiple Copy
-Databases", TODS 4(2), 1979 (the last writer wins).
+Sources: Mustaque Ahamad, Gil Neiger, James Burns, Prince Kohli and Phillip Hutto, "Causal Memory:
+Definitions, Implementation, and Programming", Distributed Computing 9, 1995 (writes wait for their causes);
+Gene Wuu and Arthur Bernstein, "Efficient Solutions to the Replicated Log and Dictionary Problems", PODC 1984
+(tracking which replica has which writes, and when they can be discarded); Robert Thomas, "A Majority
+Consensus Approach to Concurrency Control for Multiple Copy Databases", TODS 4(2), 1979 (the last writer
+wins).
 
-The idea, what it guarantees and the modelling decisions are in `specs.consistency.causal_replicas`, where replicas
-meet a network.  Nothing here knows of other replicas but by their messages.
+See `specs.consistency.causal_replicas` for the idea, the guarantees and the modelling decisions. A replica
+learns about other replicas only through messages.
 """
 
 from __future__ import annotations
@@ -33,11 +34,11 @@ from specs.consistency.histories import Key, Replica
 
 
 class Value(Sort, label="v"):
-    """What clients keep under a key."""
+    """A value that clients store under a key."""
 
 
 class Timer(Enum):
-    """What a replica can wait for."""
+    """The timers of a replica."""
 
     GOSSIP = "gossip"
 
@@ -48,12 +49,12 @@ Vector = Map[Replica, Count]
 Rank = Annotated[int, Between(0, "replicas - 1")]
 
 
-# -- what clients ask -----------------------------------------------------------------------------
+# -- client requests ------------------------------------------------------------------------------
 
 
 @frozen
 class Read:
-    """What is under this key?"""
+    """A request to read a key."""
 
     shown_as: ClassVar[str] = "reads {key}"
     key: Key
@@ -61,7 +62,7 @@ class Read:
 
 @frozen
 class Write:
-    """Keep this under a key; None deletes it."""
+    """A request to write a key; None deletes it."""
 
     shown_as: ClassVar[str] = "writes {key} = {value}"
     key: Key
@@ -70,7 +71,7 @@ class Write:
 
 @frozen
 class Answer:
-    """What is now under the key that a client has read or written."""
+    """The reply to a read or a write: the key's current value."""
 
     shown_as: ClassVar[str] = "answers {value}"
     value: Value | None
@@ -84,19 +85,19 @@ Command = Read | Write
 
 @frozen
 class Update:
-    """A write, on its way to the other replicas."""
+    """A write, as sent to the other replicas."""
 
     shown_as: ClassVar[str] = "{key} = {value}"
     key: Key
     value: Value | None
     by: Replica
-    rank: Rank  # of that replica
+    rank: Rank  # the rank of that replica
     vector: Vector  # how many writes of each replica it had applied, this one included
 
 
 @frozen
 class Progress:
-    """So many writes of each replica I have applied; send me what I lack."""
+    """The sender's version vector, which asks for the writes that it lacks."""
 
     shown_as: ClassVar[str] = "has {vector}"
     vector: Vector
@@ -110,12 +111,12 @@ Message = Update | Progress
 
 @frozen
 class Local:
-    """What a replica holds, all of it on disk."""
+    """The state of a replica, all of it durable."""
 
-    rank: Durable[Rank]  # no two have the same
+    rank: Durable[Rank]  # unique among the replicas
     copies: Durable[Map[Key, Update | None]]  # the last write to each key
-    log: Durable[Map[tuple[Replica, Number], Update | None]]  # writes that others may lack, or that wait
-    known: Durable[Map[Replica, Vector]]  # who has what: how many writes of each replica, at least
+    log: Durable[Map[tuple[Replica, Number], Update | None]]  # writes that peers lack, or not yet applied
+    known: Durable[Map[Replica, Vector]]  # a lower bound on each replica's version vector
 
 
 Next = Step[Local, Replica, Message, Timer, Answer]
@@ -123,7 +124,7 @@ Next = Step[Local, Replica, Message, Timer, Answer]
 
 @frozen
 class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer]):
-    """What one replica does."""
+    """The protocol of one replica."""
 
     replicas: Size[Replica] = 2
     keys: Size[Key] = 1
@@ -154,7 +155,7 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
                 return self.write(me, local, key, value)
 
     def value(self, local: Local, key: Key) -> Value | None:
-        """What a replica has under a key."""
+        """The replica's value for a key."""
         copy = local.copies[key]
         return None if copy is None else copy.value
 
@@ -177,7 +178,7 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
                 return self.on_progress(me, local, sender, message)
 
     def on_update(self, me: Replica, local: Local, update: Update) -> Local:
-        """Keep a write that is new, and apply all that wait for nothing more."""
+        """Log a new write, and apply all writes whose dependencies are satisfied."""
         if update.vector[update.by] <= local.known[me][update.by]:
             return local
         local = self.logged(local, update)
@@ -190,36 +191,36 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
         return local
 
     def ready(self, me: Replica, local: Local) -> frozenset[Update]:
-        """Of each replica the next write, if it is here and its causes are applied."""
+        """The next write from each replica, if it has arrived and its dependencies are applied."""
         mine = local.known[me]
         following = [local.log[r, mine[r] + 1] for r in mine if mine[r] < self.writes]
         return frozenset(u for u in following if u is not None and self.may_apply(mine, u))
 
     def may_apply(self, mine: Vector, update: Update) -> bool:
-        """Whether everything is applied that the writer had applied before."""
+        """True if the replica has applied every write that the writer had applied."""
         return all(update.vector[r] <= mine[r] for r in mine if r != update.by)
 
     def apply(self, me: Replica, local: Local, update: Update) -> Local:
-        """Take over a write, unless there is a later one to the same key."""
+        """Apply a write, unless the key already has a later one."""
         there = local.copies[update.key]
         if there is None or self.is_later(update, there):
             local = evolve(local, copies=local.copies.set(update.key, update))
         return self.knowing(local, me, local.known[me].set(update.by, update.vector[update.by]))
 
     def is_later(self, update: Update, than: Update) -> bool:
-        """The order of all writes.  The sum of a vector is a Lamport clock, and ranks break ties."""
+        """True if `update` is later in the total order: by Lamport clock (the vector's sum), then by rank."""
         clock, other = sum(update.vector.values()), sum(than.vector.values())
         return clock > other or (clock == other and update.rank > than.rank)
 
     # anti-entropy
 
     def timeout(self, me: Replica, local: Local, timer: Timer) -> Next:
-        """Tell the others how far this replica is, again and again."""
+        """Send this replica's version vector to all others, and set the timer again."""
         tell = tuple(Send(peer, Progress(local.known[me])) for peer in self.others(me))
         return local, (*tell, SetTimer(Timer.GOSSIP))
 
     def on_progress(self, me: Replica, local: Local, sender: Replica, m: Progress) -> Next:
-        """Send what the sender lacks, so many writes of each replica at a time, and forget what all have."""
+        """Send the writes that the sender lacks, at most `batch` per writer, and discard those that all have."""
         mine = local.known[me]
         missing = [
             local.log[r, number]
@@ -230,14 +231,14 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
         return (self.knowing(local, sender, m.vector) if self.may_learn(mine, sender, m) else local), tell
 
     def may_learn(self, mine: Vector, sender: Replica, m: Progress) -> bool:
-        """Whether all is here that the sender had written by then.
+        """True if this replica has all writes that the sender had made when it sent the message.
 
-        So when a deletion is forgotten, nothing can arrive any more that is older, and would come back to life.
+        So once a deletion is discarded, no older write can arrive and resurrect the key.
         """
         return m.vector[sender] <= mine[sender]
 
     def knowing(self, local: Local, r: Replica, vector: Vector) -> Local:
-        """Remember how far a replica is, and forget what everybody has."""
+        """Record a replica's version vector, and discard the writes that all replicas have."""
         before = local.known
         known = before.set(r, Map({q: max(vector[q], before[r][q]) for q in vector}))
         local = evolve(local, known=known)
@@ -247,11 +248,11 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
         return local
 
     def common(self, known: Map[Replica, Vector], r: Replica) -> int:
-        """How many writes of a replica everybody has."""
+        """The number of writes from replica r that all replicas have."""
         return min(known[q][r] for q in known)
 
     def forget(self, local: Local, r: Replica, number: int) -> Local:
-        """Drop a write from the log; if it was a deletion, and the last write to its key, nothing is left of it."""
+        """Drop a write from the log, and also its tombstone if it is a deletion that is still current."""
         update = local.log[r, number]
         if update is not None and update.value is None and local.copies[update.key] == update:
             local = evolve(local, copies=local.copies.set(update.key, None))

@@ -1,39 +1,42 @@
-"""Replicas of a causally consistent store, on a network that loses messages: nobody waits, and all agree in the end.
+"""A causally consistent store on a lossy network: always available, and eventually convergent.
 
 Sources: those of `specs.consistency.causal_replica`; Marc Shapiro, Nuno Preguiça, Carlos Baquero and Marek Zawirski,
 "Conflict-Free Replicated Data Types", SSS 2011 (strong eventual consistency: replicas with the same writes agree).
 
-A client reads and writes the replica near it, and has its answer at once.  The replica sends each write to the others,
-with a vector: how many writes of each replica it had applied by then.  They keep it until they have applied as many, and
-so everything that the writer can have known of.  Of two writes to a key the later one stays, by one order of all writes
-in which causes come before effects.
+A client reads and writes its local replica, which replies at once. The replica sends each write to the others
+with a version vector: the number of writes from each replica that it had applied. A receiver buffers the
+write until it has applied at least those, and so everything that the writer could have seen. Of two writes to
+a key the later one wins, in a total order that respects causality.
 
-What is lost is made up for.  Now and then each replica tells the others how far it is, and they send what it lacks,
-whichever replica wrote it.  So all replicas learn what all others have, and forget that: the log holds only writes that
-somebody may lack, and of a deleted key nothing is left.
+Anti-entropy repairs message loss. Each replica periodically sends its version vector, and the others reply
+with the writes that it lacks, whichever replica made them. So replicas learn which writes all have, and
+discard them: the log holds only writes that some replica may lack, and a deleted key leaves no tombstone.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- No effect without its cause.  This rests on the vectors.
-- Every request is answered at once, by the replica alone.  This rests on nothing.
-- Replicas that have applied the same writes say the same.  This rests on ranks that differ, and on disks.
-- In the end all have applied all writes.  This rests on messages that arrive if they are sent again and again, and on
-  replicas that come back, or have told somebody.
+- No effect without its cause. This depends on the vectors.
+- Every request is answered at once, by the replica alone. This needs no assumption.
+- Replicas that have applied the same writes return the same values. This depends on unique ranks and durable
+  state.
+- Eventually all replicas have applied all writes. This assumes that a message sent repeatedly is delivered,
+  and that a crashed replica restarts or had already passed its writes on.
 
     causal_replica.py   the protocol of one replica
-    causal_replicas.py  the replicas in a world, what they guarantee, and broken variants
+    causal_replicas.py  the cluster model, its properties, and broken variants
 
 Modelling decisions.
 
-- Ranks break ties between concurrent writes.  The ranks are drawn when the replicas are installed, and then stay.
-- A partition is a loss of messages.  While it lasts the log grows, and if a replica never comes back, for ever: who
-  belongs to the store does not change.
-- A replica that lost its disk, or got an old one back, would use its numbers a second time.  That must not happen.
-- One that was away for long gets what it lacks in pieces, `batch` writes of each replica at a time.
-- No step costs more the more was ever written, and no key has to be known beforehand.  The protocol looks things up in
-  `copies` and `log` and sets them one by one, and never goes through them.  So a running system overrides `boot`, and puts
-  tables that grow in their place, where None is what is not there.  A model needs keys and numbers that end.
-- A write that is under way already is not sent twice, and what is sent to a replica that is down is lost.
+- Ranks break ties between concurrent writes. They are assigned arbitrarily at the start, and never change.
+- A partition is modelled as message loss. The log grows while it lasts, and forever if a replica never
+  returns, since membership is fixed.
+- A replica that lost its disk, or restored an old one, would reuse its sequence numbers. That must not
+  happen.
+- A replica that is far behind catches up in batches of `batch` writes per writer.
+- The cost of a step does not grow with the number of writes, and keys need not be known in advance. The
+  protocol only gets and sets single items of `copies` and `log`, and never iterates over them. So a running
+  system overrides `boot` to use growing tables in which missing items are None. A model needs finitely many
+  keys and numbers.
+- A write that is already in flight is not sent again, and a message to a crashed replica is lost.
 """
 
 from __future__ import annotations
@@ -88,14 +91,14 @@ State = World[Replica, Local, Message, Timer, Answer, Writes]
 
 @frozen
 class Ranking:
-    """Which replica has which rank."""
+    """The assignment of ranks to replicas."""
 
     ranks: Map[Replica, Rank]
 
 
 @frozen
 class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Command, Answer, Writes]):
-    """Replicas that crash and come back, on a network that loses messages."""
+    """Causal replicas that crash and restart on a lossy network."""
 
     lossy: bool = True
     crashes: Annotated[int, Between(0, 9)] = 1
@@ -103,7 +106,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
     max_in_flight: Annotated[int, Between(1, 64)] = 2
 
     def rankings(self) -> frozenset[Ranking]:
-        """No two replicas have the same rank."""
+        """The rankings in which no two replicas have the same rank."""
         return frozenset(r for r in self.every(Ranking) if len(frozenset(r.ranks.values())) == self.replicas)
 
     def boots(
@@ -116,7 +119,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         return evolve(w, nodes=Map({n: evolve(w.nodes[n], rank=ranking.ranks[n]) for n in w.nodes}))
 
     def with_message(self, w: State, packet: Packet[Replica, Message]) -> State:
-        """What is under way already is not sent twice, and nothing reaches a replica that is down."""
+        """Add a message to the network, unless it is already in flight or its receiver is down."""
         return w if packet in w.in_flight or packet.to in w.down else super().with_message(w, packet)
 
     def begin_history(self) -> Writes:
@@ -126,14 +129,14 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         return history | frozenset(u for u in after.copies.values() if u is not None)
 
     def applied(self, w: State, n: Replica) -> Vector:
-        """How many writes of each replica a replica has applied."""
+        """A replica's version vector: the number of writes that it has applied from each replica."""
         return w.nodes[n].known[n]
 
     def has(self, w: State, n: Replica, u: Update) -> bool:
-        """Whether a replica has applied a write."""
+        """True if a replica has applied a write."""
         return self.applied(w, n)[u.by] >= u.vector[u.by]
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def causes_come_first(self, w: State) -> bool:
@@ -157,12 +160,12 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         )
 
     def is_overwritten(self, w: State, n: Replica, u: Update) -> bool:
-        """Whether a replica has applied a later write to the same key."""
+        """True if a replica has applied a later write to the same key."""
         return any(v.key == u.key and self.has(w, n, v) and self.is_later(v, u) for v in w.history)
 
     @always
     def converges(self, w: State) -> bool:
-        """Replicas that have applied the same writes say the same."""
+        """Replicas that have applied the same writes return the same values."""
         return all(
             self.value(w.nodes[a], key) == self.value(w.nodes[b], key)
             for a in w.nodes
@@ -197,7 +200,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @always
     def clients_are_told_what_is_there(self, before: State, after: State) -> bool:
-        """Every answer is what some replica has under a key."""
+        """Every reply is a value that some replica holds for some key."""
         return all(
             any(
                 self.value(after.nodes[n], key) == answer.value
@@ -210,7 +213,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @always
     def nobody_keeps_what_all_have(self, w: State) -> bool:
-        """A write leaves the log of a replica that knows that everybody has it."""
+        """A replica drops a write from its log once it knows that all replicas have it."""
         return all(
             update is None or update.vector[update.by] > self.common(w.nodes[n].known, update.by)
             for n in w.nodes
@@ -219,7 +222,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @always
     def what_is_known_stays_known(self, before: State, after: State) -> bool:
-        """Nobody takes another replica for less far than before, crash or not."""
+        """A replica's record of a peer's version vector never decreases, even across a crash."""
         return all(
             after.nodes[n].known[r][q] >= before.nodes[n].known[r][q]
             for n in before.nodes
@@ -229,7 +232,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @temporal
     def every_write_arrives(self) -> Formula[State]:
-        """In the end all replicas that are up have applied the same writes."""
+        """Eventually all live replicas have applied the same writes."""
         return eventually_always(
             lambda w: all(
                 self.applied(w, a) == self.applied(w, b)
@@ -241,20 +244,20 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @temporal
     def logs_are_emptied(self) -> Formula[State]:
-        """In the end nobody keeps a write for others, unless somebody stays down."""
+        """Eventually all logs are empty, unless a replica stays down."""
         return eventually_always(lambda w: len(w.down) > 0 or all(self.is_log_empty(w, n) for n in w.nodes))
 
     def is_log_empty(self, w: State, n: Replica) -> bool:
         return all(update is None for update in w.nodes[n].log.values())
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def whoever_can_act_acts(self) -> Formula[State]:
         return all_of(self.messages_arrive(), self.timers_fire(), self.replicas_come_back())
 
     def messages_arrive(self) -> Formula[State]:
-        """Whatever is sent again and again arrives, and what it makes its receiver send is not lost."""
+        """A message that is sent repeatedly is delivered, and the messages that it triggers are not lost."""
         links = [(a, b) for a in self.every(Replica) for b in self.every(Replica) if a != b]
         return all_of(*(self.arrives(a, b, kind) for a, b in links for kind in (Update, Progress)))
 
@@ -269,14 +272,14 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         )
 
     def timers_fire(self) -> Formula[State]:
-        """Replicas go on telling how far they are, and that is not lost each time."""
+        """Replicas keep sending their version vectors, and these are not always lost."""
         return all_of(*(strongly_fair(self.timer_fires, replica) for replica in self.every(Replica)))
 
     def replicas_come_back(self) -> Formula[State]:
-        """As long as somebody is down, some replica will restart."""
+        """While a replica is down, some replica eventually restarts."""
         return weakly_fair(self.node_restarts)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_write_waits_for_another(self, w: State) -> bool:
@@ -285,7 +288,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @sometimes
     def concurrent_writes_meet(self, w: State) -> bool:
-        """Two have written one key and did not know of each other, and everybody has both writes."""
+        """Two replicas have written a key concurrently, and all replicas have both writes."""
         return any(
             u.key == v.key and u.by != v.by and u.vector[v.by] == v.vector[u.by] == 0
             for u in w.history
@@ -295,14 +298,14 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
 
     @sometimes
     def a_deletion_leaves_nothing(self, w: State) -> bool:
-        """A key was written and deleted, and no replica holds anything of it any more."""
+        """A key was written and deleted, and no replica keeps any record of it."""
         return len(w.history) > 1 and all(
             self.is_log_empty(w, n) and all(copy is None for copy in w.nodes[n].copies.values())
             for n in w.nodes
         )
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
@@ -319,10 +322,10 @@ class CausalReplicasApplyAtOnce(CausalReplicas):
 
 @frozen
 class CausalReplicasInOrderOfEach(CausalReplicas):
-    """Broken: writes of one replica come in their order, and nothing is asked of others that their writer knew.
+    """Broken: each replica's writes are applied in order, but their dependencies on others are ignored.
 
-    That is PRAM consistency (Richard Lipton and Jonathan Sandberg, "PRAM: A Scalable Shared Memory", 1988).  Two replicas cannot
-    tell it from causality.
+    That is PRAM consistency (Richard Lipton and Jonathan Sandberg, "PRAM: A Scalable Shared Memory", 1988).
+    With only two replicas it is the same as causal consistency.
     """
 
     replicas: Size[Replica] = 3
@@ -336,9 +339,9 @@ class CausalReplicasInOrderOfEach(CausalReplicas):
 
 @frozen
 class CausalReplicasInMemory(CausalReplicas):
-    """Broken: nothing is on disk, and after a crash a replica uses its numbers a second time.
+    """Broken: nothing is persisted, so a replica reuses its sequence numbers after a crash.
 
-    The others take its new writes for old ones.
+    The others mistake its new writes for duplicates.
     """
 
     def recover(self, me: Replica, node: Local) -> Local:
@@ -347,10 +350,10 @@ class CausalReplicasInMemory(CausalReplicas):
 
 @frozen
 class CausalReplicasForgetDeletions(CausalReplicas):
-    """Broken: a deletion is forgotten once all have it, although an older write may still be under way.
+    """Broken: a deletion is forgotten once all have it, although an older write may still be in flight.
 
-    Then what was deleted comes back.  Apache Cassandra keeps deletions for ten days by default (`gc_grace_seconds`), and
-    a replica that was away for longer than that brings back what was deleted.
+    The deleted value then reappears. Apache Cassandra keeps deletions for ten days by default
+    (`gc_grace_seconds`), and a replica that was away for longer than that brings back what was deleted.
     """
 
     def may_learn(self, mine: Vector, sender: Replica, m: Progress) -> bool:
@@ -359,7 +362,7 @@ class CausalReplicasForgetDeletions(CausalReplicas):
 
 @frozen
 class CausalReplicasDoNotPassOn(CausalReplicas):
-    """Broken: a replica sends its own writes only, and what it has told one of the others is lost with it.
+    """Broken: a replica sends only its own writes, so if it crashes, some never reach all peers.
 
     Bayou's replicas therefore pass on all that they have (Petersen et al., "Flexible Update Propagation for Weakly
     Consistent Replication", SOSP 1997).

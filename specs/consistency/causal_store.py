@@ -6,30 +6,30 @@ Guerraoui and Jad Hamza, "On Verifying Causal Consistency", POPL 2017 (the model
 Fidge, 1988, and Friedemann Mattern, 1989 (vector clocks); Wyatt Lloyd, Michael Freedman, Michael Kaminsky and David Andersen,
 "Don't Settle for Eventual: Scalable Causal Consistency for Wide-Area Storage with COPS", SOSP 2011.
 
-A client reads and writes the replica near it, and waits for nothing.  The replica sends every write to the others,
-together with a vector: how many writes of each client it had applied by then.  A replica applies an update only
-once it has applied as many, and so everything that the write may depend on.
+A client reads and writes its local replica, and never waits. The replica sends every write to the others with
+a version vector: the number of writes from each client that it had applied. A replica applies an update only
+once it has applied at least those, and so everything that the write may depend on.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- No client reads what was overwritten before, as far as it can know: by itself, by what it has read, or by what
-  the writers of that had read.  This rests on the vectors.
-- Every operation is over at once, partition or not.
-- Two replicas may take over the same two writes in different orders, when neither is the cause of the other, and
-  then hold different values for ever: the store need not converge.  `timestamp-store` does.
+- No client reads a value that was overwritten in its causal past: its own operations, the writes it has read,
+  and transitively their writers' pasts. This depends on the vectors.
+- Every operation completes at once, even during a partition.
+- Two replicas may apply two concurrent writes in different orders, and then hold different values forever:
+  the store need not converge. `timestamp-store` does.
 - Causal memory, as Ahamad et al. define it, is a little more: what a client has seen replaced by a concurrent write does
-  not come back.  That is not a property here.
+  not come back. That is not a property here.
 
 Modelling decisions.
 
-- The network reorders messages and delivers them repeatedly; an update that was sent stays there, and the vector
-  tells whether it is new.
-- A replica passes on what it has applied, also for others.  One that is cut off is so for ever, and hears and
-  tells nothing any more.
-- Replicas do not crash.  One that came back without its disk would use its numbers a second time, which
+- The network reorders and duplicates messages: a sent update stays in the network, and its vector shows
+  whether it is new.
+- A replica forwards every update that it has applied, including those of others. A partitioned replica stays
+  partitioned, and neither sends nor receives.
+- Replicas do not crash. One that came back without its disk would reuse its sequence numbers, which
   `versioned-counter` shows.
-- What was asked and answered is recorded in a history, of which the guarantees are properties
-  (`specs.consistency.histories`).  Protocols do not look at it.
+- Requests and responses are recorded in a history, and the guarantees are properties of it
+  (`specs.consistency.histories`). The protocol does not read it.
 """
 
 from __future__ import annotations
@@ -51,14 +51,14 @@ from specs.consistency.replicated_store import (
 
 @frozen
 class CausalStore(Causal[State], ReplicatedStore):
-    """Updates in causal order; of two that are concurrent, the one that arrives later stays."""
+    """A store that applies updates in causal order; of two concurrent ones, the later arrival wins."""
 
     def may_rank(self, ranks: Map[Replica, Rank]) -> bool:
-        """Nobody needs a rank."""
+        """True if all ranks are 0: this store does not use them."""
         return all(rank == 0 for rank in ranks.values())
 
     def next_clock(self, clock: Clock) -> Clock:
-        """Nobody needs a clock."""
+        """Always 0: this store does not use clocks."""
         return 0
 
     def clock_after(self, clock: Clock, update: Update) -> Clock:
@@ -67,11 +67,11 @@ class CausalStore(Causal[State], ReplicatedStore):
     def applied(self, copies: Map[Key, Copy | None], update: Update) -> Map[Key, Copy | None]:
         return self.overwritten(copies, update)
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def no_copy_is_superseded(self, s: State) -> bool:
-        """No copy is a cause of another write of its key that the replica has applied."""
+        """A replica's copy of a key causally precedes no other write to that key that it has applied."""
         # A read returns the copy, and must not return what its client knows to be overwritten.
         return not any(
             u.key == key
@@ -83,7 +83,7 @@ class CausalStore(Causal[State], ReplicatedStore):
             if copy is not None
         )
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def replicas_stay_different(self, s: State) -> bool:
@@ -91,14 +91,14 @@ class CausalStore(Causal[State], ReplicatedStore):
         return not self.same_if_same_writes(s)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class CausalStoreAgainstAll(Linearizable[State], CausalStore):
-    """Broken: held against every model; two who read two concurrent writes may each think the other's is older.
+    """Broken: checked against every model; two readers may order two concurrent writes differently.
 
-    Bouajjani et al. 2017 tell causal memory and causal convergence apart.
+    Bouajjani et al. 2017 distinguish causal memory from causal convergence.
     """
 
 
@@ -129,7 +129,7 @@ class CausalStoreOwnWritesOnly(CausalStore):
 
 @frozen
 class CausalStoreDoesNotPassOn(CausalStore):
-    """Broken: only the writer's replica sends an update, and if it is cut off, what depends on it waits for ever.
+    """Broken: only the writer's replica sends an update; if it is cut off, dependent updates wait forever.
 
     Bayou's replicas therefore pass on all that they have (Petersen et al., "Flexible Update Propagation for Weakly
     Consistent Replication", SOSP 1997).

@@ -1,27 +1,26 @@
-"""What clients of a store have asked for and were told, and which consistency model explains it.
+"""Histories of client operations, and the consistency models that they may satisfy.
 
 Sources: Maurice Herlihy and Jeannette Wing, "Linearizability: A Correctness Condition for Concurrent Objects",
 TOPLAS 12(3), 1990; Leslie Lamport, "How to Make a Multiprocessor Computer That Correctly Executes Multiprocess
 Programs", IEEE Transactions on Computers C-28(9), 1979 (sequential consistency); Ahmed Bouajjani, Constantin Enea, Rachid Guerraoui and Jad Hamza, "On Verifying
 Causal Consistency", POPL 2017 (causal consistency and causal convergence, as forbidden patterns).
 
-A client asks the replica near it for one thing after the other: to read a key, or to write it.  The history is,
-for each client, its operations in their order.  Each write writes a value of its own, so that a read shows which
-write it has seen.
+A client sends its local replica one read or write at a time. The history lists each client's operations in
+order. Every write writes a unique value, so a read shows which write it has seen.
 
 A history is
 
     linearizable         if all operations fit into one order in which every read returns the last write to its
-                         key, and in which an operation that was over when another began comes before it
+                         key, and in which an operation that completed before another began comes first
     sequential           if they fit into one order like that, where only each client's own order counts
     timestamp ordered    if one order of the writes explains every read: it returns the last, in that order, of
                          those writes that come before the read in causal order (causal convergence)
     causal               if no read returns what was overwritten before it, in causal order
 
-One operation comes before another in causal order if the same client asked for it earlier, if the other reads
-what the one has written, or if there is a third between them.  Each model allows all that the one above it does.
+One operation precedes another in causal order if the same client issued it earlier, if the other reads what
+it wrote, or by transitivity. Each model allows every history that the one above it does.
 
-A write that is not over may have been seen or not.  A read that is not over asks for no explanation.
+A pending write may or may not have taken effect. A pending read needs no explanation.
 """
 
 from __future__ import annotations
@@ -47,11 +46,11 @@ from checker.lang import (
 
 
 class Replica(Sort, label="r"):
-    """Keeps a copy of the store, and has a client near it."""
+    """A server with a copy of the store and one local client."""
 
 
 class Key(Sort, label="k"):
-    """A name of something in the store."""
+    """A key of the store."""
 
 
 Count = Annotated[int, Between(0, "operations")]
@@ -59,7 +58,7 @@ Count = Annotated[int, Between(0, "operations")]
 
 @frozen
 class Value:
-    """What a write has written: who has asked for it, and as which of its operations, from 1 on."""
+    """A unique written value: the writing client, and the number of its operation, counted from 1."""
 
     by: Replica
     number: Annotated[int, Between(1, "operations")]
@@ -67,21 +66,21 @@ class Value:
 
 @frozen
 class Operation:
-    """A read or a write, what it has read or written, and what went before."""
+    """A read or a write, with its value and what preceded it."""
 
     key: Key
     writes: bool
     value: Value | None  # None: nothing was read, or nothing yet
     over: bool
-    after: Map[Replica, Count]  # how many operations of each client were over when it began, if time is kept
-    past: frozenset[Value]  # what was written before it, in causal order
+    after: Map[Replica, Count]  # each client's completed operations when it began, if time is recorded
+    past: frozenset[Value]  # the writes that precede it in causal order
 
 
 History = Map[Replica, Annotated[tuple[Operation, ...], MaxLen("operations")]]
 
 
 class Recorded(Protocol):
-    """A state that records what clients have asked for and were told."""
+    """A state that records the history of client operations."""
 
     @property
     def history(self) -> History:
@@ -93,7 +92,7 @@ S = TypeVar("S", bound=Recorded)
 
 @frozen
 class Point:
-    """A place in an order of operations: how many of each client lie behind, and what the store then holds."""
+    """A position in a total order: the number of operations taken from each client, and the store's contents."""
 
     taken: Map[Replica, Count]
     memory: Map[Key, Value | None]
@@ -101,29 +100,29 @@ class Point:
 
 @frozen
 class Store(Model[S], Generic[S]):
-    """Clients that read and write, the history of that, and what explains it."""
+    """The base of all stores: clients that read and write, their history, and the consistency checks."""
 
     replicas: Size[Replica] = 2
     keys: Size[Key] = 2
     operations: Annotated[int, Between(1, 4)] = 2
     partitions: Annotated[bool, Relaxed(True, "a replica is cut off for ever")] = False
 
-    # -- what is recorded --
+    # -- recording the history --
 
     def nothing_asked(self) -> History:
-        """No client has asked for anything."""
+        """The empty history."""
         return Map.fill(self.every(Replica), ())
 
     def may_ask(self, h: History, r: Replica) -> bool:
-        """Whether a client waits for nothing, and has not asked for everything yet."""
+        """True if the client has no pending operation and has operations left."""
         return len(h[r]) < self.operations and all(operation.over for operation in h[r])
 
     def next_value(self, h: History, r: Replica) -> Value:
-        """What the next operation of a client writes, if it writes."""
+        """The value that the client's next operation writes, if it is a write."""
         return Value(r, len(h[r]) + 1)
 
     def begun(self, h: History, r: Replica, key: Key, writes: bool) -> History:
-        """A client asks for an operation."""
+        """The history after a client invokes an operation."""
         operation = Operation(
             key=key,
             writes=writes,
@@ -135,11 +134,11 @@ class Store(Model[S], Generic[S]):
         return h.set(r, (*h[r], operation))
 
     def keeps_time(self) -> bool:
-        """Whether it is recorded what was over when.  Only linearizability depends on it."""
+        """True if the history records real-time order, which only linearizability needs."""
         return False
 
     def ended(self, h: History, r: Replica, value: Value | None) -> History:
-        """A client has its answer: what was read, or what was written."""
+        """The history after a client's operation completes with the value read or written."""
         last = h[r][-1]
         seen = (
             last.past if last.writes or value is None else last.past | self.written(h, value).past | {value}
@@ -147,11 +146,11 @@ class Store(Model[S], Generic[S]):
         return h.set(r, (*h[r][:-1], evolve(last, value=value, over=True, past=seen)))
 
     def number_over(self, h: History, r: Replica) -> Count:
-        """How many operations of a client are over."""
+        """The number of a client's completed operations."""
         return len([operation for operation in h[r] if operation.over])
 
     def past(self, h: History, r: Replica) -> frozenset[Value]:
-        """What was written before the next operation of a client, in causal order."""
+        """The writes that precede the client's next operation in causal order."""
         if h[r] == ():
             return frozenset()
         last = h[r][-1]
@@ -162,16 +161,16 @@ class Store(Model[S], Generic[S]):
         return h[value.by][value.number - 1]
 
     def all_asked(self, h: History) -> bool:
-        """Every client has asked for everything, and has its answers."""
+        """True if every client has completed all its operations."""
         return all(self.number_over(h, r) == self.operations for r in h)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: S) -> tuple[Replica, ...]:
         return tuple(s.history)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: S) -> LaneEvent | None:
-        """What a client writes, and what it is told; r1:2 is what the client at r1 has written second."""
+        """Describe a client's read or write; r1:2 is the value of the second operation at r1."""
         if action not in {"client_writes", "client_reads"}:
             return super().lane_event(action, arguments, after)
         r, last = arguments["r"], after.history[arguments["r"]][-1]
@@ -180,17 +179,17 @@ class Store(Model[S], Generic[S]):
         return r, ("writes " if last.writes else "reads ", last.key, " = ", *self.named(last.value))
 
     def named(self, value: Value | None) -> tuple[Any, ...]:
-        """A value by who has written it, and when."""
+        """Format a value as its writer and operation number."""
         return ("nothing",) if value is None else (value.by, ":", value.number)
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @temporal
     def every_operation_ends(self) -> Formula[S]:
-        """All clients have all their answers in the end."""
+        """Every client eventually completes all its operations."""
         return eventually(lambda s: self.all_asked(s.history))
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def clients_read_what_others_write(self, s: S) -> bool:
@@ -199,18 +198,18 @@ class Store(Model[S], Generic[S]):
             not o.writes and o.value is not None and o.value.by != r for r in s.history for o in s.history[r]
         )
 
-    # -- what explains it: linearizable, sequential --
+    # -- consistency checks: linearizable, sequential --
 
     def is_linearizable(self, h: History) -> bool:
-        """One order explains what all clients were told, and keeps to what was over when."""
+        """True if one total order explains all results and respects real-time order."""
         return self.is_explained(h, in_time=True)
 
     def is_sequential(self, h: History) -> bool:
-        """One order explains what all clients were told."""
+        """True if one total order explains all results and respects each client's order."""
         return self.is_explained(h, in_time=False)
 
     def is_explained(self, h: History, in_time: bool) -> bool:
-        """Whether some order has in it all that is over, and explains every read."""
+        """True if some total order contains all completed operations and explains every read."""
         start: Map[Key, Value | None] = Map.fill(self.every(Key), None)
         reached = frozenset({Point(Map.fill(self.every(Replica), 0), start)})
         for _ in range(self.replicas * self.operations):
@@ -220,7 +219,7 @@ class Store(Model[S], Generic[S]):
         return any(all(p.taken[r] >= self.number_over(h, r) for r in h) for p in reached)
 
     def takes(self, h: History, p: Point, r: Replica, in_time: bool) -> bool:
-        """Whether the next operation of a client can be the next in an order."""
+        """True if the next operation of a client can be the next in an order."""
         if p.taken[r] == len(h[r]):
             return False
         operation = h[r][p.taken[r]]
@@ -229,19 +228,19 @@ class Store(Model[S], Generic[S]):
         return operation.writes or (operation.over and p.memory[operation.key] == operation.value)
 
     def taking(self, h: History, p: Point, r: Replica) -> Point:
-        """One operation further in an order."""
+        """The position after taking a client's next operation."""
         operation = h[r][p.taken[r]]
         taken = p.taken.set(r, p.taken[r] + 1)
         return Point(taken, p.memory.set(operation.key, operation.value) if operation.writes else p.memory)
 
-    # -- what explains it: timestamp ordered, causal --
+    # -- consistency checks: timestamp ordered, causal --
 
     def is_causal(self, h: History) -> bool:
-        """No read returns what was overwritten before it, in causal order."""
+        """True if no read returns a value that was overwritten in its causal past."""
         return all(self.reads_no_older(h, operation) for r in h for operation in h[r])
 
     def reads_no_older(self, h: History, read: Operation) -> bool:
-        """Nothing that a client knows of comes after what it was told, for this key."""
+        """True unless the operation is a read whose result was overwritten in its causal past."""
         return (
             read.writes
             or not read.over
@@ -253,14 +252,14 @@ class Store(Model[S], Generic[S]):
         )
 
     def is_timestamp_ordered(self, h: History) -> bool:
-        """One order of all writes explains every read."""
+        """True if one total order of all writes explains every read."""
         left = frozenset(o.value for r in h for o in h[r] if o.writes and o.value is not None)
         for _ in range(self.replicas * self.operations):
             left = frozenset(v for v in left if any(self.must_precede(h, w, v) for w in left))
         return len(left) == 0 and self.is_causal(h)
 
     def must_precede(self, h: History, w: Value, v: Value) -> bool:
-        """Whether a write comes before another in any such order: by cause, or because a read has said so."""
+        """True if write w must precede write v, by causality or because a read returned v despite w."""
         return w in self.written(h, v).past or any(
             o.value == v
             and not o.writes

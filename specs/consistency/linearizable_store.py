@@ -1,16 +1,17 @@
-"""A store that is linearizable: reads, too, wait for their place in the order.
+"""A linearizable store: reads, like writes, wait for their position in the total order.
 
 Sources: Maurice Herlihy and Jeannette Wing, "Linearizability: A Correctness Condition for Concurrent Objects",
 TOPLAS 12(3), 1990 (the model); Fred Schneider, "Implementing Fault-Tolerant Services Using the State Machine
 Approach: A Tutorial", ACM Computing Surveys 22(4), 1990 (the store).
 
-Every operation, a read as much as a write, is sent to be ordered among all others, and is over when the replica
-near its client has carried it out, in its place in the order.
+Every operation, read or write, is submitted to a total order, and completes when the client's local replica
+executes it at its position.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- Every operation seems to take effect at one moment between its beginning and its end.  This rests on the order:
-  an operation gets its place while its client waits, and so after everything that was over before.
+- Every operation appears to take effect at one moment between its invocation and its response. This depends
+  on the order: an operation gets its position while its client waits, and so after every operation that
+  completed earlier.
 - Nothing is available to a client that is cut off from the order, not even a read.
 
 Modelling decisions are those of `sequential-store`, of which this is the version with slow reads.
@@ -25,16 +26,16 @@ from specs.consistency.ordered_store import History, Item, Key, OrderedStore, Re
 
 @frozen
 class LinearizableStore(Linearizable[State], OrderedStore):
-    """Ordered writes, and ordered reads."""
+    """A store that orders both writes and reads."""
 
     def read_asked(self, s: State, r: Replica, key: Key) -> State | None:
         return self.read_sent(s, r, key)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_read_sees_a_write_that_is_not_over(self, s: State) -> bool:
-        """A client has read what another one is still waiting for."""
+        """A client has read the value of a write that is still pending."""
         return any(
             not o.writes and o.over and o.value is not None and not self.written(s.history, o.value).over
             for r in s.history
@@ -42,12 +43,12 @@ class LinearizableStore(Linearizable[State], OrderedStore):
         )
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class LinearizableStoreReadsLocally(LinearizableStore):
-    """Broken: reads are answered by the replica nearby, which may be behind.
+    """Broken: reads are served by the local replica, which may be stale.
 
     ZooKeeper's reads are like this, and its documentation says so (Hunt et al. 2010, section 4.4, whose answer is
     `sync`).
@@ -59,7 +60,7 @@ class LinearizableStoreReadsLocally(LinearizableStore):
 
 @frozen
 class LinearizableStoreDoesNotWait(LinearizableStore):
-    """Broken: a write is over as soon as it was sent, and a read that begins later is ordered before it."""
+    """Broken: a write completes as soon as it is sent, so a later read may be ordered before it."""
 
     def write_sent(self, s: State, r: Replica, item: Item) -> State | None:
         sent = super().write_sent(s, r, item)
@@ -71,7 +72,7 @@ class LinearizableStoreDoesNotWait(LinearizableStore):
 
 @frozen
 class LinearizableStoreAgainstAll(LinearizableStore):
-    """Broken: held against every model, and cut off: operations may never end.
+    """Broken: checked against every model under a partition: operations may never complete.
 
     Seth Gilbert and Nancy Lynch, "Brewer's Conjecture and the Feasibility of Consistent, Available,
     Partition-Tolerant Web Services", SIGACT News 33(2), 2002.

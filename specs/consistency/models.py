@@ -1,6 +1,6 @@
-"""The consistency models, each a promise about the history of a store, and each stronger than the one before.
+"""The consistency models, each a property of a store's history, and each stronger than the last.
 
-A store derives from the model that it provides.  What the models mean is in `specs.consistency.histories`.
+A store derives from the model that it provides. What the models mean is in `specs.consistency.histories`.
 """
 
 from __future__ import annotations
@@ -13,41 +13,41 @@ from specs.consistency.histories import S, Store
 
 @frozen(slots=False)
 class Causal(Store[S], Generic[S]):
-    """A client that sees an effect has seen its cause."""
+    """Causal consistency: a client that sees an effect has seen its cause."""
 
     @always
     def causal(self, s: S) -> bool:
-        """No read returns what was overwritten before it, in causal order."""
+        """No read returns a value that was overwritten in its causal past."""
         return self.is_causal(s.history)
 
 
 @frozen(slots=False)
 class TimestampOrdered(Causal[S], Generic[S]):
-    """Besides, all agree on which write is the last."""
+    """Causal convergence: causal consistency, and all clients agree on the order of writes."""
 
     @always
     def timestamp_ordered(self, s: S) -> bool:
-        """One order of all writes explains every read by those that come before it."""
+        """One total order of writes explains every read: it returns the last write in its causal past."""
         return self.is_timestamp_ordered(s.history)
 
 
 @frozen(slots=False)
 class Sequential(TimestampOrdered[S], Generic[S]):
-    """Besides, it is as if there were one copy, which is asked for one thing at a time."""
+    """Sequential consistency: the store behaves like a single copy that runs one operation at a time."""
 
     @always
     def sequential(self, s: S) -> bool:
-        """One order of all operations explains every read, and has each client's in the client's order."""
+        """One total order of all operations explains every read and respects each client's order."""
         return self.is_sequential(s.history)
 
 
 @frozen(slots=False)
 class Linearizable(Sequential[S], Generic[S]):
-    """Besides, whatever is over is seen by whatever begins later."""
+    """Linearizability: sequential consistency, and an operation sees all that completed before it began."""
 
     @always
     def linearizable(self, s: S) -> bool:
-        """Each operation takes effect at one moment between its beginning and its end."""
+        """Each operation takes effect at one moment between its invocation and its response."""
         return self.is_linearizable(s.history)
 
     def keeps_time(self) -> bool:

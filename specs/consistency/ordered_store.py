@@ -1,4 +1,4 @@
-"""What sequential-store and linearizable-store have in common: all replicas do the same things in the same order.
+"""The base of sequential-store and linearizable-store: all replicas execute one total order.
 
 Sources: Hagit Attiya and Jennifer Welch, "Sequential Consistency versus Linearizability", TOCS 12(2), 1994; Fred
 Schneider, "Implementing Fault-Tolerant Services Using the State Machine Approach: A Tutorial", ACM Computing Surveys
@@ -35,7 +35,7 @@ __all__ = ["History", "Item", "Key", "OrderedStore", "Replica", "State", "Value"
 
 @frozen
 class Item:
-    """A client asks for a key to be read or written."""
+    """A client's request to read or write a key."""
 
     by: Replica
     key: Key
@@ -44,7 +44,7 @@ class Item:
 
 @frozen
 class State:
-    """The clients' history, what is under way to be ordered, the order, and how far each replica is in it."""
+    """The clients' history, the requests waiting to be ordered, the order, and each replica's progress."""
 
     history: History
     sent: Map[Replica, Item | None]
@@ -56,11 +56,11 @@ class State:
 
 @frozen
 class OrderedStore(Store[State], ABC):
-    """Replicas that carry out the same operations in the same order, and clients that ask the one near them."""
+    """Replicas that execute the same operations in the same order, each with a local client."""
 
     @initial
     def begins(self) -> State:
-        """Nothing was asked, and nothing is in the store."""
+        """The history and the store are empty."""
         nothing: Map[Replica, Item | None] = Map.fill(self.every(Replica), None)
         empty: Map[Key, Value | None] = Map.fill(self.every(Key), None)
         return State(
@@ -76,14 +76,14 @@ class OrderedStore(Store[State], ABC):
 
     @action
     def client_writes(self, s: State, r: Replica, key: Key) -> State | None:
-        """Ask for a write, which is sent to be ordered."""
+        """A client invokes a write, which is sent to be ordered."""
         if not self.may_ask(s.history, r):
             return None
         item = Item(r, key, self.next_value(s.history, r))
         return self.write_sent(s, r, item)
 
     def write_sent(self, s: State, r: Replica, item: Item) -> State | None:
-        """The client waits until its own replica has carried it out."""
+        """Send a write to be ordered; the client waits until its own replica has executed it."""
         if s.sent[r] is not None:  # only if it did not wait for the one before
             return None
         return evolve(
@@ -94,12 +94,12 @@ class OrderedStore(Store[State], ABC):
 
     @action
     def client_reads(self, s: State, r: Replica, key: Key) -> State | None:
-        """Ask for a read."""
+        """A client invokes a read."""
         return self.read_asked(s, r, key) if self.may_ask(s.history, r) else None
 
     @abstractmethod
     def read_asked(self, s: State, r: Replica, key: Key) -> State | None:
-        """What a read does when it is asked for."""
+        """The state after a client invokes a read."""
 
     def read_at_once(self, s: State, r: Replica, key: Key) -> State:
         """Answer from the replica's own copy."""
@@ -120,7 +120,7 @@ class OrderedStore(Store[State], ABC):
 
     @action
     def network_orders(self, s: State, r: Replica) -> State | None:
-        """What was sent gets its place in the order."""
+        """A sent request is appended to the total order."""
         item = s.sent[r]
         if item is None or r in s.cut:
             return None
@@ -128,7 +128,7 @@ class OrderedStore(Store[State], ABC):
 
     @action
     def replica_applies(self, s: State, r: Replica) -> State | None:
-        """Carry out what is next in the order; if the replica's own client has asked for it, answer."""
+        """A replica executes the next item in the order, and replies if it came from its own client."""
         if r in s.cut or s.applied[r] == len(s.order):
             return None
         item = s.order[s.applied[r]]
@@ -141,16 +141,16 @@ class OrderedStore(Store[State], ABC):
         )
 
     def told(self, h: History, item: Item, value: Value | None) -> History:
-        """A client that waits for its replica has its answer."""
+        """The history after a replica replies to its waiting client."""
         return self.ended(h, item.by, value)
 
     @action(when="partitions", fault=True)
     def network_cuts(self, s: State, r: Replica) -> State | None:
-        """A replica is cut off from the place where the order is made, for ever."""
+        """A replica is permanently partitioned from the ordering service."""
         return None if len(s.cut) > 0 else evolve(s, cut=s.cut | {r})
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Besides, what each replica carries out, and whose it is."""
+        """Also describe each item that a replica executes, and which client sent it."""
         if action != "replica_applies":
             return super().lane_event(action, arguments, after)
         r = arguments["r"]
@@ -159,30 +159,30 @@ class OrderedStore(Store[State], ABC):
             return r, ("reads ", item.key, " = ", *self.named(after.copies[r][item.key])), item.by
         return r, (item.key, " = ", *self.named(item.value)), item.by
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def replicas_agree(self, s: State) -> bool:
-        """Replicas that are as far as each other hold the same."""
+        """Replicas that have applied the same number of items have the same contents."""
         return all(
             s.copies[a] == s.copies[b] for a in s.copies for b in s.copies if s.applied[a] == s.applied[b]
         )
 
     @always
     def nothing_crosses_the_cut(self, before: State, after: State) -> bool:
-        """Nothing that is sent by who is cut off gets a place in the order, and nothing of the order arrives there."""
+        """A partitioned replica gets none of its requests ordered, and applies no more items."""
         return all(
             after.applied[r] == before.applied[r]
             and (before.sent[r] is None or after.sent[r] == before.sent[r])
             for r in before.cut
         )
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def copies_follow_the_order(self, s: State) -> bool:
-        """The copy of a replica is what the items that it has applied make of an empty store."""
-        # So a read returns the last write before some place in the order.
+        """A replica's copy is the result of applying its prefix of the order to an empty store."""
+        # So a read returns the last write before some position in the order.
         return all(
             s.applied[r] <= len(s.order) and s.copies[r][key] == self.last_write(s, key, s.applied[r])
             for r in s.copies
@@ -190,7 +190,7 @@ class OrderedStore(Store[State], ABC):
         )
 
     def last_write(self, s: State, key: Key, place: int) -> Value | None:
-        """The value of a key before a place in the order."""
+        """The value of a key just before a position in the order."""
         value: Value | None = None
         for at, item in enumerate(s.order):
             if at < place and item.key == key and item.value is not None:
@@ -199,8 +199,8 @@ class OrderedStore(Store[State], ABC):
 
     @lemma
     def clients_ask_one_thing_at_a_time(self, s: State) -> bool:
-        """Only the last operation of a client is not over, none comes after that, and each write has its own value."""
-        # So an answer ends the operation that it is for, and a value names its write.
+        """Only a client's last operation can be pending, none is recorded as after it, and values are unique."""
+        # So a reply completes the right operation, and a value identifies its write.
         return all(
             (o.over or number == len(s.history[r]) - 1)
             and (not o.writes or o.value == Value(r, number + 1))
@@ -211,12 +211,12 @@ class OrderedStore(Store[State], ABC):
 
     @lemma
     def the_order_has_what_clients_have_asked(self, s: State) -> bool:
-        """The items of a replica are its operations that need the order, and each is over once it is applied there."""
-        # This ties the history, which the promises are about, to what the replicas do.
+        """A replica's items match its client's ordered operations, each complete once applied there."""
+        # This ties the history, which the properties are about, to what the replicas do.
         return all(self.has_its_items(s, r) for r in s.history)
 
     def has_its_items(self, s: State, r: Replica) -> bool:
-        """Whether the items of a replica, in the order and on their way there, are those of its operations."""
+        """True if the replica's items, ordered or waiting to be, match its client's operations."""
         asked = [o for o in s.history[r] if self.needs_the_order(o)]
         places = [at for at, item in enumerate(s.order) if item.by == r]
         if len(asked) != len(places) + int(s.sent[r] is not None):
@@ -229,21 +229,21 @@ class OrderedStore(Store[State], ABC):
         )
 
     def needs_the_order(self, operation: Operation) -> bool:
-        """Whether an operation waits for its place in the order."""
+        """True if the operation must wait for a position in the order."""
         return True
 
     def item_of(self, r: Replica, operation: Operation) -> Item:
-        """What a replica sends for an operation."""
+        """The item that a replica sends for an operation."""
         return Item(r, operation.key, operation.value if operation.writes else None)
 
     @lemma
     def the_order_explains_each_operation(self, s: State) -> bool:
-        """The operations of a client have rising places in the order, and each knows only what lies before its place."""
-        # The order, with the reads at these places, is the sequence that the consistency models ask for.
+        """A client's operations have increasing positions in the order, and depend only on earlier items."""
+        # The order, with the reads at these positions, is the sequence that the consistency models ask for.
         return all(self.is_in_order(s, r) for r in s.history)
 
     def is_in_order(self, s: State, r: Replica) -> bool:
-        """Whether the order explains the operations of one client."""
+        """True if the order explains the operations of one client."""
         passed = 0
         for o in s.history[r]:
             own = min(
@@ -258,14 +258,14 @@ class OrderedStore(Store[State], ABC):
         return True
 
     def end_of(self, s: State, value: Value | None) -> int:
-        """The place behind a write in the order; 0 if it is not there."""
+        """The position just after a write in the order; 0 if it is not there."""
         return max(
             [at + 1 for at, item in enumerate(s.order) if value is not None and item.value == value],
             default=0,
         )
 
     def fits(self, s: State, o: Operation, place: int) -> bool:
-        """Whether its result, its causes, and all that was over when it began lie before a place in the order."""
+        """True if the operation's result, causes and real-time predecessors all lie before the position."""
         return (
             (o.writes or not o.over or o.value == self.last_write(s, o.key, place))
             and all(0 < self.end_of(s, cause) <= place for cause in o.past)
@@ -275,33 +275,33 @@ class OrderedStore(Store[State], ABC):
             )
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def everybody_goes_on(self) -> Formula[State]:
         return all_of(self.clients_ask(), self.the_order_grows())
 
     def clients_ask(self) -> Formula[State]:
-        """A client that waits for nothing asks for more."""
+        """A client with no pending operation invokes another."""
         return all_of(weakly_fair(self.client_writes), weakly_fair(self.client_reads))
 
     def the_order_grows(self) -> Formula[State]:
-        """What was sent is ordered, and what is ordered is carried out."""
+        """Sent requests are ordered, and ordered items are executed."""
         return all_of(weakly_fair(self.network_orders), weakly_fair(self.replica_applies))
 
     @final
     def all_is_done(self, s: State) -> bool:
-        """Where the order arrives, clients have all their answers, and everything is carried out."""
+        """Every connected replica has executed the whole order, and its client has finished."""
         return all(
             r in s.cut or (self.number_over(s.history, r) == self.operations and s.applied[r] == len(s.order))
             for r in s.applied
         )
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_replica_is_behind(self, s: State) -> bool:
-        """A write is over, and some replica has not carried it out yet."""
+        """A write has completed, but some replica has not executed it yet."""
         return any(
             item.value is not None and self.written(s.history, item.value).over
             for r in s.applied

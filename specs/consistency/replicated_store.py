@@ -1,4 +1,4 @@
-"""What causal-store and timestamp-store have in common: replicas that answer at once, and tell each other later.
+"""The base of causal-store and timestamp-store: replicas reply at once and replicate asynchronously.
 
 Sources: Mustaque Ahamad, Gil Neiger, James Burns, Prince Kohli and Phillip Hutto, "Causal Memory: Definitions,
 Implementation, and Programming", Distributed Computing 9, 1995, section 3; Leslie Lamport, "Time, Clocks, and the
@@ -55,7 +55,7 @@ Rank = Annotated[int, Between(0, "replicas - 1")]
 
 @frozen
 class Timestamp:
-    """When something was written, by the clock of the writer's replica, whose rank breaks ties."""
+    """The time of a write: the clock of the writer's replica, with its rank to break ties."""
 
     clock: Clock
     rank: Rank
@@ -63,7 +63,7 @@ class Timestamp:
 
 @frozen
 class Copy:
-    """What a replica holds under a key, and when it was written."""
+    """A replica's value for a key, with its timestamp."""
 
     value: Value
     time: Timestamp
@@ -71,7 +71,7 @@ class Copy:
 
 @frozen
 class Update:
-    """A write, on its way to the other replicas."""
+    """A write, as sent to the other replicas."""
 
     key: Key
     value: Value
@@ -94,13 +94,13 @@ class State:
 
 @frozen
 class ReplicatedStore(Store[State], ABC):
-    """Clients that ask the replica near them, and replicas that send each other what was written."""
+    """Clients that use their local replica, and replicas that exchange updates."""
 
     partitions: bool = True
 
     @initial
     def begins(self, ranks: Map[Replica, Rank]) -> State | None:
-        """Nothing was asked, and nothing is in the store."""
+        """The history and the store are empty."""
         if not self.may_rank(ranks):
             return None
         empty: Map[Key, Copy | None] = Map.fill(self.every(Key), None)
@@ -118,7 +118,7 @@ class ReplicatedStore(Store[State], ABC):
 
     @action
     def client_writes(self, s: State, r: Replica, key: Key) -> State | None:
-        """Write to the replica's own copy, send the update, and be done."""
+        """Write to the replica's own copy, send the update, and complete at once."""
         if not self.may_ask(s.history, r):
             return None
         value = self.next_value(s.history, r)
@@ -144,14 +144,14 @@ class ReplicatedStore(Store[State], ABC):
         return evolve(s, history=self.ended(asked, r, None if copy is None else copy.value))
 
     def dependencies(self, r: Replica, vector: Map[Replica, Count]) -> Map[Replica, Count]:
-        """What an update says of the writes that come before it."""
+        """The version vector that an update carries as its dependencies."""
         return vector
 
     # -- the replicas --
 
     @action
     def replica_applies(self, s: State, r: Replica, update: Update) -> State | None:
-        """Take over an update for which everything is there that comes before it, in causal order."""
+        """A replica applies an update once it has applied all the update's causal dependencies."""
         if update not in s.updates or r in s.cut or not self.is_at_hand(s, update):
             return None
         if not self.may_apply(s.vectors[r], update):
@@ -165,11 +165,11 @@ class ReplicatedStore(Store[State], ABC):
         )
 
     def is_at_hand(self, s: State, update: Update) -> bool:
-        """Whether a replica that is not cut off has the update, and can pass it on."""
+        """True if a replica that is not cut off has the update, and can pass it on."""
         return self.reached(s, update.value.by) >= update.vector[update.value.by]
 
     def may_apply(self, vector: Map[Replica, Count], update: Update) -> bool:
-        """Whether an update is the next one of its client, and nothing is missing that it may depend on."""
+        """True if the update is its client's next one, and all its dependencies are applied."""
         by = update.value.by
         return update.vector[by] == vector[by] + 1 and all(
             update.vector[q] <= vector[q] for q in vector if q != by
@@ -177,21 +177,21 @@ class ReplicatedStore(Store[State], ABC):
 
     @action(when="partitions", fault=True)
     def network_cuts(self, s: State, r: Replica) -> State | None:
-        """A replica is cut off from the others, for ever."""
+        """A replica is permanently partitioned from the others."""
         return None if len(s.cut) > 0 else evolve(s, cut=s.cut | {r})
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Besides, an update arrives from who has written it."""
+        """Also draw an update as a message from its writer."""
         update = arguments.get("update")
         if update is None:
             return super().lane_event(action, arguments, after)
         return arguments["r"], (update.key, " = ", *self.named(update.value)), update.value.by
 
-    # -- what the stores differ in --
+    # -- what each store defines --
 
     @abstractmethod
     def may_rank(self, ranks: Map[Replica, Rank]) -> bool:
-        """Whether the replicas may have these ranks."""
+        """True if the replicas may have these ranks."""
 
     @abstractmethod
     def next_clock(self, clock: Clock) -> Clock:
@@ -199,21 +199,21 @@ class ReplicatedStore(Store[State], ABC):
 
     @abstractmethod
     def clock_after(self, clock: Clock, update: Update) -> Clock:
-        """A replica's clock after it has heard of an update."""
+        """A replica's clock after it receives an update."""
 
     @abstractmethod
     def applied(self, copies: Map[Key, Copy | None], update: Update) -> Map[Key, Copy | None]:
-        """What a replica holds after an update."""
+        """A replica's contents after it applies an update."""
 
     def overwritten(self, copies: Map[Key, Copy | None], update: Update) -> Map[Key, Copy | None]:
-        """What an update says takes the place of what was there."""
+        """The contents with the key's copy replaced by the update."""
         return copies.set(update.key, Copy(update.value, update.time))
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def nobody_waits(self, s: State) -> bool:
-        """The store is available: a client that may ask can write and read, and is answered at once, partition or not."""
+        """The store is available: every read and write completes at once, even during a partition."""
         return all(o.over for r in s.history for o in s.history[r]) and all(
             self.client_writes(s, r, key) is not None and self.client_reads(s, r, key) is not None
             for r in s.history
@@ -223,7 +223,7 @@ class ReplicatedStore(Store[State], ABC):
 
     @always
     def nothing_crosses_the_cut(self, before: State, after: State) -> bool:
-        """A replica hears of a write only from a replica on its own side."""
+        """A replica learns of a write only from a replica on its side of the partition."""
         return all(
             r == q
             or after.vectors[r][q] == before.vectors[r][q]
@@ -233,21 +233,21 @@ class ReplicatedStore(Store[State], ABC):
         )
 
     def reached(self, s: State, q: Replica) -> Count:
-        """How many writes of a client are known where the network is whole."""
+        """The number of a client's writes that some connected replica has applied."""
         return max([s.vectors[p][q] for p in s.vectors if p not in s.cut], default=0)
 
     def same_if_same_writes(self, s: State) -> bool:
-        """Replicas that have applied the same writes hold the same."""
+        """True if replicas that have applied the same writes have the same contents."""
         return all(
             s.copies[a] == s.copies[b] for a in s.copies for b in s.copies if s.vectors[a] == s.vectors[b]
         )
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def each_write_has_one_update(self, s: State) -> bool:
-        """The updates are those of the writes in the history, with their keys, and numbered by the entry of their replica."""
-        # This ties the history, which the promises are about, to what the replicas do.
+        """Each write in the history has exactly one update, with its key and its sequence number."""
+        # This ties the history, which the properties are about, to what the replicas do.
         return (
             all(
                 not o.writes or (o.value == Value(r, at + 1) and any(u.value == o.value for u in s.updates))
@@ -264,7 +264,7 @@ class ReplicatedStore(Store[State], ABC):
         )
 
     def is_write(self, s: State, value: Value) -> bool:
-        """Whether a value is that of a write in the history."""
+        """True if the value was written by an operation in the history."""
         return value.number <= len(s.history[value.by]) and self.written(s.history, value).writes
 
     def writes_among(self, s: State, r: Replica, first: int) -> int:
@@ -272,12 +272,12 @@ class ReplicatedStore(Store[State], ABC):
         return len([o for o in s.history[r][:first] if o.writes])
 
     def covers(self, s: State, vector: Map[Replica, Count], value: Value) -> bool:
-        """Whether a vector counts a write."""
+        """True if the version vector includes the write."""
         return self.is_write(s, value) and self.writes_among(s, value.by, value.number) <= vector[value.by]
 
     @lemma
     def vectors_count_writes_and_their_causes(self, s: State) -> bool:
-        """A replica counts all its own writes, no write that was not made, and with each update all that it depends on."""
+        """A replica's vector includes its own writes, only real writes, and every update's dependencies."""
         # So an update never arrives after one that depends on it.
         return all(
             s.vectors[r][q] <= s.vectors[q][q] == self.writes_among(s, q, self.operations)
@@ -290,8 +290,8 @@ class ReplicatedStore(Store[State], ABC):
 
     @lemma
     def vectors_cover_the_past(self, s: State) -> bool:
-        """A replica has applied the causes of its client's operations, and an update depends on the causes of its write."""
-        # The replicas know only vectors, and the promises speak of causes.
+        """A replica has applied its client's causal past, and an update's vector includes its write's past."""
+        # The replicas know only vectors, while the properties are about causal order.
         return all(
             self.covers(s, s.vectors[r], cause) for r in s.history for o in s.history[r] for cause in o.past
         ) and all(
@@ -302,7 +302,7 @@ class ReplicatedStore(Store[State], ABC):
 
     @lemma
     def copies_are_of_applied_updates(self, s: State) -> bool:
-        """A replica has a copy of each key for which it has applied an update, and the copy is of such an update."""
+        """A replica's copy of a key comes from an applied update, and exists if it has applied one."""
         # So a read returns a write whose causes the replica has applied.
         return all(
             not any(u.key == key and self.covers(s, s.vectors[r], u.value) for u in s.updates)
@@ -313,14 +313,14 @@ class ReplicatedStore(Store[State], ABC):
             for key, copy in s.copies[r].items()
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def everybody_goes_on(self) -> Formula[State]:
         return all_of(self.clients_ask(), self.updates_arrive())
 
     def clients_ask(self) -> Formula[State]:
-        """Clients go on asking."""
+        """Clients keep invoking operations."""
         return all_of(weakly_fair(self.client_writes), weakly_fair(self.client_reads))
 
     def updates_arrive(self) -> Formula[State]:
@@ -329,21 +329,21 @@ class ReplicatedStore(Store[State], ABC):
 
     @temporal
     def every_write_arrives(self) -> Formula[State]:
-        """In the end all replicas have applied the same writes, but for one that is cut off."""
+        """Eventually all connected replicas have applied the same writes."""
         return eventually(lambda s: self.all_asked(s.history) and self.all_applied(s))
 
     @final
     def all_is_done(self, s: State) -> bool:
-        """All clients have asked for everything, and all updates are where they can go."""
+        """All clients have finished, and all connected replicas have applied the same updates."""
         return self.all_asked(s.history) and self.all_applied(s)
 
     def all_applied(self, s: State) -> bool:
-        """Replicas that can reach each other have applied the same writes."""
+        """True if replicas that can reach each other have applied the same writes."""
         return all(
             a in s.cut or b in s.cut or s.vectors[a] == s.vectors[b] for a in s.vectors for b in s.vectors
         )
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def an_update_waits_for_another(self, s: State) -> bool:
@@ -356,5 +356,5 @@ class ReplicatedStore(Store[State], ABC):
 
     @sometimes
     def a_write_is_cut_off(self, s: State) -> bool:
-        """A client has written what the other replicas will never hear of."""
+        """A client has made a write that the other replicas will never receive."""
         return not self.partitions or any(self.reached(s, r) < s.vectors[r][r] for r in s.cut)

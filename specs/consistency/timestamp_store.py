@@ -5,20 +5,20 @@ clocks and the order); Robert Thomas, "A Majority Consensus Approach to Concurre
 Databases", TODS 4(2), 1979 (the last writer wins); Ahmed Bouajjani, Constantin Enea, Rachid Guerraoui and Jad
 Hamza, "On Verifying Causal Consistency", POPL 2017 (causal convergence).
 
-As in `causal-store`, a client reads and writes the replica near it, and updates are applied causes first.  Besides,
-each replica has a Lamport clock: a counter that goes up with each write, and is set to the time of an update that
-is ahead of it.  A write has the time of the clock, and the rank of its replica breaks ties.  A replica keeps, for each key, the
-value with the highest time.
+As in `causal-store`, a client reads and writes its local replica, and updates are applied in causal order. In
+addition, each replica has a Lamport clock: a counter that is incremented on each write and advanced to the
+time of any later update. A write's timestamp is the clock, with the replica's rank to break ties. For each
+key a replica keeps the value with the highest timestamp.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- There is one order of all writes, that of the timestamps, in which causes come before effects; and every read
-  returns the last write, in this order, of those that its replica has heard of.  This rests on clocks that are set
-  forward by what arrives, and on timestamps that never tie.
-- Replicas that have applied the same writes hold the same, in whatever order these came.
-- Every operation is over at once, partition or not.
-- Of two concurrent writes to a key, one is lost: nobody reads it once the other has arrived.
-- Two clients may each write, and then each read that the other has not.  So the store is not sequential.
+- There is one order of all writes, that of the timestamps, in which causes come before effects; and every
+  read returns the last write, in this order, of those that its replica has applied. This depends on clocks
+  that advance on receiving updates, and on timestamps that never tie.
+- Replicas that have applied the same writes have the same contents, regardless of the order of arrival.
+- Every operation completes at once, even during a partition.
+- Of two concurrent writes to a key, one is lost: no client reads it once the other has arrived.
+- Two clients may each write, and then each read that the other has not. So the store is not sequential.
 
 Modelling decisions are those of `causal-store`.
 """
@@ -43,10 +43,10 @@ from specs.consistency.replicated_store import (
 
 @frozen
 class TimestampStore(TimestampOrdered[State], ReplicatedStore):
-    """Updates in causal order; of two that are concurrent, the one with the higher timestamp stays."""
+    """A store that applies updates in causal order; of two concurrent ones, the higher timestamp wins."""
 
     def may_rank(self, ranks: Map[Replica, Rank]) -> bool:
-        """No two have the same."""
+        """True if all ranks are distinct."""
         return all(ranks[a] != ranks[b] for a in ranks for b in ranks if a != b)
 
     def next_clock(self, clock: Clock) -> Clock:
@@ -54,7 +54,7 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
         return clock + 1
 
     def clock_after(self, clock: Clock, update: Update) -> Clock:
-        """Never behind what was heard of (Lamport 1978, IR2)."""
+        """Advance the clock to the update's time, if that is later (Lamport 1978, IR2)."""
         return max(clock, update.time.clock)
 
     def applied(self, copies: Map[Key, Copy | None], update: Update) -> Map[Key, Copy | None]:
@@ -64,14 +64,14 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
         return self.overwritten(copies, update)
 
     def is_later(self, time: Timestamp, than: Timestamp) -> bool:
-        """Whether a timestamp comes after another in the order of all."""
+        """True if `time` is later than `than`, by clock and then by rank."""
         return time.clock > than.clock or (time.clock == than.clock and time.rank > than.rank)
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def converges(self, s: State) -> bool:
-        """Replicas that have applied the same writes hold the same."""
+        """Replicas that have applied the same writes have the same contents."""
         return self.same_if_same_writes(s)
 
     @always
@@ -84,12 +84,12 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
             if cause.value in self.written(s.history, effect.value).past
         )
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def timestamps_differ(self, s: State) -> bool:
-        """An update has the rank of its replica, which no other has, and no two updates have one timestamp."""
-        # So all replicas take the same one for the latest.
+        """Ranks are unique, an update carries its replica's rank, and no two updates share a timestamp."""
+        # So all replicas agree on which update is the latest.
         return (
             self.may_rank(s.ranks)
             and all(u.time.rank == s.ranks[u.value.by] for u in s.updates)
@@ -108,7 +108,7 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
         )
 
     def is_newer(self, update: Update, copy: Copy | None) -> bool:
-        """Whether an update is later than a copy that exists."""
+        """True if an update is later than a copy that exists."""
         return copy is not None and self.is_later(update.time, copy.time)
 
     @lemma
@@ -129,11 +129,11 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
             if not o.writes and o.value is not None
         )
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_write_loses(self, s: State) -> bool:
-        """A write comes before another, in the order of timestamps, whose writer has never heard of it."""
+        """A write is superseded, in timestamp order, by a write whose client never saw it."""
         return any(
             u.key == v.key
             and self.is_later(v.time, u.time)
@@ -143,14 +143,14 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
         )
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class TimestampStoreAgainstAll(Linearizable[State], TimestampStore):
-    """Broken: held against every model; two clients may each miss what the other has written before it reads.
+    """Broken: checked against every model; two clients may each write and then miss the other's write.
 
-    This is how Lamport 1979 tells that a multiprocessor is not sequentially consistent.
+    This is how Lamport 1979 shows that a multiprocessor is not sequentially consistent.
     """
 
 
@@ -181,9 +181,9 @@ class TimestampStoreTies(TimestampStore):
 
 @frozen
 class TimestampStoreUnadjustedClocks(TimestampStore):
-    """Broken: clocks are not set forward by what arrives, and a write loses against what its writer had read.
+    """Broken: clocks do not advance on receiving updates, so a write can lose to one that its client had read.
 
-    Kyle Kingsbury, "The trouble with timestamps", 2013, on wall clocks that decide.
+    Kyle Kingsbury, "The trouble with timestamps", 2013, on ordering writes by wall clocks.
     """
 
     keys: Size[Key] = 1
