@@ -1,1 +1,1 @@
-"""Locks: what keeps those apart who change the same thing."""
+"""Counters: in shared memory, replicated by consensus, and replicated without coordination."""

@@ -3,26 +3,26 @@
 Sources: IBM System/370 Principles of Operation, GA22-7000, appendix A ("Updating Counters", the loop itself);
 Maurice Herlihy, "Wait-Free Synchronization", ACM TOPLAS 13(1), 1991 (what reads and writes alone cannot do).
 
-To increment, a client reads the counter, adds one, and asks the memory to put the sum in place of what it has
-read, if that is still there.  If not, somebody else was faster: it begins again.
+To increment, a client reads the counter and then tries to compare-and-swap that value with the value plus
+one. If the swap fails, another client was faster, and the client retries.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
 - Each increment that returns has taken effect once, at one moment between its call and its return, and
-  returns what the counter held then: the counter is linearizable.  This rests on the memory, which compares
+  returns what the counter held then: the counter is linearizable. This depends on the memory, which compares
   and swaps in one step.
-- It is lock-free: as long as one client takes steps, increments return, even if others have stopped in the
-  middle.  A swap fails only because another swap has succeeded.
-- It is not wait-free: one client may fail for ever, if others are always faster.
+- It is lock-free: as long as one client takes steps, increments return, even if others stop halfway. A swap
+  fails only because another swap has succeeded.
+- It is not wait-free: one client may fail forever, if others are always faster.
 
 Modelling decisions.
 
 - Reading is a step, comparing and swapping is a step, and anything can happen between the two.
-- Clients increment without end.  So the counter is a machine word, which begins again after `wrap` values,
-  and there are finitely many states.  That does no harm: whether an increment is right depends on the value
-  that it replaces, and on nothing else.  (Where it depends on more, see `tagged_counter.py`.)
-- Any client may stop anywhere, for ever.  Only what happens in the end asks that one does not.
-- How many increments have taken effect, and how calls and returns can be explained, only properties see.
+- Clients increment forever. The counter is a machine word that wraps around after `wrap` values, so there are
+  finitely many states. That is harmless: whether an increment is correct depends only on the value that it
+  replaces. (For a case where it depends on more, see `tagged_counter.py`.)
+- Any client may stop forever at any point. Only the liveness property assumes that one does not.
+- The number of increments and the possible linearizations are history variables.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ from specs.counters.linearizable import Client, Linearizable, Way
 
 
 class Phase(Enum):
-    """What a client is about to do."""
+    """A client's next step."""
 
     IDLE = "idle"
     READING = "reading"
@@ -68,7 +68,7 @@ Value = Annotated[int, Between(0, "wrap - 1")]
 
 @frozen
 class Local:
-    """A client: what it has read, or what it will return."""
+    """A client's phase, and the value that it has read or will return."""
 
     phase: Phase
     value: Value
@@ -76,12 +76,12 @@ class Local:
 
 @frozen
 class State:
-    """The memory, the clients, and what properties see."""
+    """The memory, the clients, and the history variables."""
 
     value: Value
     local: Map[Client, Local]
-    effects: Value  # how many increments have taken effect, in the arithmetic of the memory
-    ways: frozenset[Way[Value]]  # all ways in which the calls and returns so far can be explained
+    effects: Value  # the number of increments that have taken effect, modulo `wrap`
+    ways: frozenset[Way[Value]]  # all linearizations of the calls and returns so far
 
 
 @frozen
@@ -93,7 +93,7 @@ class CasCounter(Linearizable[Value], Model[State]):
 
     @initial
     def begins(self) -> State:
-        """The counter holds zero, and nobody has called."""
+        """The counter is zero, and no client has called."""
         return State(
             value=0,
             local=Map.fill(self.every(Client), Local(Phase.IDLE, 0)),
@@ -102,7 +102,7 @@ class CasCounter(Linearizable[Value], Model[State]):
         )
 
     def plus_one(self, value: Value) -> Value:
-        """One more, in the arithmetic of the memory."""
+        """The value plus one, modulo `wrap`."""
         return (value + 1) % self.wrap
 
     # -- the clients --
@@ -123,7 +123,7 @@ class CasCounter(Linearizable[Value], Model[State]):
 
     @action
     def client_swaps(self, s: State, c: Client) -> State | None:
-        """Put one more in the place of what was read, if that is still there; otherwise read again."""
+        """Swap in the value read plus one if the counter is unchanged; otherwise retry."""
         if s.local[c].phase is not Phase.SWAPPING:
             return None
         if not self.may_swap(s, c):
@@ -137,11 +137,11 @@ class CasCounter(Linearizable[Value], Model[State]):
         )
 
     def may_swap(self, s: State, c: Client) -> bool:
-        """Whether the memory still holds what the client has read."""
+        """True if the memory still holds what the client has read."""
         return s.value == s.local[c].value
 
     def stored(self, s: State, result: Value) -> Value:
-        """What the memory holds after a swap."""
+        """The value in memory after a successful swap."""
         return result
 
     @action
@@ -156,39 +156,39 @@ class CasCounter(Linearizable[Value], Model[State]):
             ways=self.after_return(s.ways, waiting, c, s.local[c].value),
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Client, ...]:
         return tuple(s.local)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent:
-        """What a client does, and what the counter holds then."""
+        """Describe a client's step and the counter's value after it."""
         c = arguments["c"]
         done = action.removeprefix("client_")
         if action == "client_swaps" and after.local[c].phase is Phase.READING:
             done = "fails to swap"
         return c, (done, "; counter: ", after.value)
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def no_increment_is_lost(self, s: State) -> bool:
-        """The counter holds as many as have taken effect."""
+        """The counter equals the number of increments that have taken effect."""
         return s.value == s.effects
 
     @always
     def is_linearizable(self, s: State) -> bool:
-        """Calls and returns can be explained by increments that each take effect at one moment in between."""
+        """Each increment appears to take effect at one moment between its call and its return."""
         return len(s.ways) > 0
 
     @lemma
     def what_has_happened_is_a_way(self, s: State) -> bool:
-        """The swaps since the last return lead from one of the ways to the present state."""
-        # Otherwise no way might be left when the next client returns.
+        """The swaps since the last return lead from some linearization to the current state."""
+        # Otherwise no linearization might be left when the next client returns.
         return any(self.leads_here(s, way) for way in s.ways)
 
     def leads_here(self, s: State, way: Way[Value]) -> bool:
-        """Whether a way is what had happened up to some swap, and the others have swapped since."""
+        """True if the linearization, extended by the later swaps, gives the current state."""
         known = frozenset(c for c in s.local if way.results[c] is not None)
         swapped = frozenset(c for c in s.local if s.local[c].phase is Phase.RETURNING)
         since = swapped - known
@@ -200,19 +200,19 @@ class CasCounter(Linearizable[Value], Model[State]):
             == frozenset((way.value + 1 + i) % self.wrap for i in range(len(since)))
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @temporal
     def increments_return(self) -> Formula[State]:
-        """Increments return for ever: the counter is lock-free."""
+        """Increments return infinitely often: the counter is lock-free."""
         return implies(self.somebody_never_stops(), infinitely_often(taken(self.client_returns)))
 
     def somebody_never_stops(self) -> Formula[State]:
-        """One client at least goes on taking steps, whatever the others do."""
+        """At least one client keeps taking steps, whatever the others do."""
         return any_of(*(self.takes_steps(c) for c in self.every(Client)))
 
     def takes_steps(self, c: Client) -> Formula[State]:
-        """A client takes a step again and again."""
+        """The client keeps taking steps."""
         return weakly_fair(
             taken(self.client_calls, c)
             | taken(self.client_reads, c)
@@ -220,25 +220,25 @@ class CasCounter(Linearizable[Value], Model[State]):
             | taken(self.client_returns, c)
         )
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_swap_will_fail(self, s: State) -> bool:
-        """Somebody was faster."""
+        """A client's swap is about to fail, because another client was faster."""
         return any(s.local[c].phase is Phase.SWAPPING and not self.may_swap(s, c) for c in s.local)
 
     @sometimes
     def all_have_swapped(self, s: State) -> bool:
-        """Everybody's increment has taken effect, and none has returned."""
+        """Every client's increment has taken effect, and none has returned."""
         return all(s.local[c].phase is Phase.RETURNING for c in s.local)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class CasCounterSketch(CasCounter):
-    """Broken: the sketch of introductory texts: `increment` returns the value plus one, and stores nothing.
+    """Broken: the textbook sketch: `increment` returns the value plus one, and stores nothing.
 
     That is `def increment(self): return self.value + 1`.
     """
@@ -249,9 +249,9 @@ class CasCounterSketch(CasCounter):
 
 @frozen
 class CasCounterWithoutCompare(CasCounter):
-    """Broken: read, add one, write, and do not compare: of two increments at once, one is lost.
+    """Broken: read, add one and write without comparing: one of two concurrent increments is lost.
 
-    It is what `counter += 1` does in most languages.  No cleverness helps: Herlihy 1991 shows that two
+    It is what `counter += 1` does in most languages. No cleverness helps: Herlihy 1991 shows that two
     processes cannot even agree on something by reads and writes, unless one waits for the other.
     """
 
@@ -261,12 +261,13 @@ class CasCounterWithoutCompare(CasCounter):
 
 @frozen
 class CasCounterIsWaitFree(CasCounter):
-    """Broken: it is taken to be wait-free, but one client may fail for ever while another one succeeds.
+    """Broken: claims to be wait-free, but one client may fail forever while another succeeds.
 
-    Herlihy 1991 asks of a wait-free object that everybody completes in a bounded number of its own steps.
+    Herlihy 1991 requires of a wait-free object that every process completes in a bounded number of its own
+    steps.
     """
 
     @temporal
     def everybody_returns(self, c: Client) -> Formula[State]:
-        """The increments of each client that never stops return for ever."""
+        """Each client that keeps taking steps completes infinitely many increments."""
         return implies(self.takes_steps(c), infinitely_often(taken(self.client_returns, c)))

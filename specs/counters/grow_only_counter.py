@@ -1,23 +1,23 @@
-"""A counter on several replicas that only grows, and needs no coordination.
+"""The G-Counter: a replicated counter that only grows, and needs no coordination.
 
 Source: Marc Shapiro, Nuno Preguiça, Carlos Baquero and Marek Zawirski, "A comprehensive study of Convergent
 and Commutative Replicated Data Types", INRIA RR-7506, 2011, section 3.1.2 (G-Counter).
 
-Each replica counts its own increments in an entry of its own, and has for each other replica the highest
-entry that it has heard of.  The value is the sum of the entries.  To merge two counters, take the higher one
-of each entry.
+Each replica counts its own increments in an entry of its own, and keeps the highest entry that it has seen
+for each other replica. The value is the sum of the entries. To merge two counters, take the higher one of
+each entry.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- A replica's value is the number of increments that it has heard of, each counted once.  This rests on
-  entries that only one replica raises, so that of two the higher one is the newer one.
+- A replica's value is the number of increments that it has seen, each counted once. This depends on each
+  entry having a single writer, so that the higher of two entries is the newer.
 - A value that was read is never followed by a lower one at the same replica.
-- All replicas come to have the same value: see `state_based.py`, which has the network and the faults.
+- All replicas converge: see `state_based.py`, which models the network and the faults.
 
-The first two rest on disks as well.  A replica that has lost its own entry counts anew what others have
-counted.
+The first two also depend on durable state. A replica that has lost its own entry reuses counts that others
+have already seen.
 
-A replica always answers, even if it can reach nobody.  Nothing here waits for anything.
+A replica always answers at once, even if it can reach no other.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ Entries = Map[Replica, Count]
 
 @frozen
 class Increment:
-    """An increment: who has made it, and which of its own it is."""
+    """An increment, identified by its replica and its sequence number there."""
 
     shown_as: ClassVar[str] = "increment {number} of {by}"
     by: Replica
@@ -44,43 +44,43 @@ State = Replicas[Entries, Increment]
 
 
 def higher(mine: Entries, theirs: Entries) -> Entries:
-    """For each replica the higher of two entries."""
+    """The entry-wise maximum of two vectors."""
     return Map({r: max(mine[r], theirs[r]) for r in mine})
 
 
 @frozen
 class GrowOnlyCounter(StateBased[Entries, Increment]):
-    """Replicas that count, each for itself, and tell each other."""
+    """Replicas that each count their own increments and exchange their vectors."""
 
     def zero(self) -> Entries:
-        """Nobody has counted."""
+        """The payload with all entries zero."""
         return Map.fill(self.every(Replica), 0)
 
     @action
     def replica_increments(self, s: State, r: Replica) -> State | None:
-        """Count one more."""
+        """A replica increments the counter."""
         if not self.may_update(s, r):
             return None
         increment = Increment(r, number=len(self.made_by(s, r)) + 1)
         return self.updated(s, r, increment, self.incremented(s.copies[r].payload, r))
 
     def incremented(self, entries: Entries, r: Replica) -> Entries:
-        """A replica's own entry, and no other, goes up by one."""
+        """The vector with the replica's own entry incremented."""
         return entries.set(r, entries[r] + 1)
 
     def merged(self, mine: Entries, theirs: Entries) -> Entries:
-        """For each replica the higher entry."""
+        """The entry-wise maximum of the two payloads."""
         return higher(mine, theirs)
 
     def value(self, entries: Entries) -> int:
-        """What a replica answers when it is asked for the value."""
+        """The counter's value: the sum of the entries."""
         return sum(entries.values())
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def counts_what_it_has_heard_of(self, s: State) -> bool:
-        """A replica's value is the number of increments that it knows: none is lost, none counted twice."""
+        """A replica's value is the number of increments that it has seen: none is lost or counted twice."""
         return all(self.value(copy.payload) == len(copy.heard) for copy in s.copies.values())
 
     @always
@@ -90,12 +90,12 @@ class GrowOnlyCounter(StateBased[Entries, Increment]):
             self.value(before.copies[r].payload) <= self.value(after.copies[r].payload) for r in before.copies
         )
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def entries_count_without_gaps(self, s: State) -> bool:
-        """A copy has heard of the first increments of each replica, as many as its entry says."""
-        # So the higher of two entries stands for all that either has heard of.
+        """A copy whose entry for a replica is n has seen exactly that replica's first n increments."""
+        # So the higher of two entries represents all that either copy has seen.
         return all(
             (one in copy.heard) == (one.number <= copy.payload[one.by])
             for copy in self.ever_held(s)
@@ -104,19 +104,19 @@ class GrowOnlyCounter(StateBased[Entries, Increment]):
 
     @lemma
     def a_replica_knows_its_own_entry_best(self, s: State) -> bool:
-        """What a replica holds is among what it has sent, and no copy has a higher entry for it."""
-        # So its next increment gets the next number.  It rests on the disk of the replica.
+        """A replica's current copy is among those it has sent, and no copy has a higher entry for it."""
+        # So its next increment gets the next number. This depends on the replica's disk.
         return all(s.copies[r] in s.sent[r] for r in s.copies) and all(
             copy.payload[r] <= s.copies[r].payload[r] for copy in self.ever_held(s) for r in s.copies
         )
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class GrowOnlyCounterAdds(GrowOnlyCounter):
-    """Broken: what arrives is added, so that what arrives twice is counted twice.
+    """Broken: merging adds the payloads, so a duplicated message is counted twice.
 
     RR-7506, section 3.1.2: such a merge is not idempotent.
     """
@@ -127,7 +127,7 @@ class GrowOnlyCounterAdds(GrowOnlyCounter):
 
 @frozen
 class GrowOnlyCounterOneEntry(GrowOnlyCounter):
-    """Broken: a single number takes the place of the entries, and of two increments at once one is lost.
+    """Broken: a single number replaces the vector, so one of two concurrent increments is lost.
 
     RR-7506, section 3.1.2: if two replicas both go from 0 to 1, the higher of the two is 1.
     """
@@ -141,10 +141,10 @@ class GrowOnlyCounterOneEntry(GrowOnlyCounter):
 
 @frozen
 class GrowOnlyCounterForgets(GrowOnlyCounter):
-    """Broken: a replica that has lost its entries counts from zero, hidden by what it had counted before.
+    """Broken: a replica that has lost its disk counts from zero, and its old entry masks new increments.
 
-    ScyllaDB's issue 2169, "Future counter updates may be lost after node crashes": what was counted last was
-    sent to others, and was not on disk.  Such a replica must take a new name.
+    ScyllaDB's issue 2169, "Future counter updates may be lost after node crashes": the latest counts were
+    sent to others but not persisted. Such a replica must take a new name.
     """
 
     disks_lost: int = 1

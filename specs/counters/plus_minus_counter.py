@@ -1,19 +1,18 @@
-"""A counter on several replicas that goes up and down, and needs no coordination.
+"""The PN-Counter: a replicated counter that goes up and down, and needs no coordination.
 
 Source: Marc Shapiro, Nuno Preguiça, Carlos Baquero and Marek Zawirski, "A comprehensive study of Convergent
 and Commutative Replicated Data Types", INRIA RR-7506, 2011, section 3.1.3 (PN-Counter).
 
-It is two counters that only grow: one for the increments, and one for the decrements.  The value is the
+It is two counters that only grow: one for the increments, and one for the decrements. The value is the
 difference.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- A replica's value is the number of increments that it has heard of, less that of decrements.  This rests on
-  two counters of which neither goes down, so that of two entries the higher one is the newer one; and on
-  disks.
-- All replicas come to have the same value: see `state_based.py`, which has the network and the faults.
+- A replica's value is the number of increments that it has seen minus the number of decrements. This depends
+  on neither counter ever decreasing, so that the higher of two entries is the newer, and on durable state.
+- All replicas converge: see `state_based.py`, which models the network and the faults.
 
-Not guaranteed: that the value never falls below zero, even if each replica takes care of that by itself.
+Not guaranteed: that the value stays non-negative, even if each replica checks this locally.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ from specs.counters.state_based import Copy, Replica, Replicas, StateBased
 
 @frozen
 class Decrement:
-    """A decrement: who has made it, and which of its own it is."""
+    """A decrement, identified by its replica and its sequence number there."""
 
     shown_as: ClassVar[str] = "decrement {number} of {by}"
     by: Replica
@@ -49,16 +48,16 @@ State = Replicas[Counts, Increment | Decrement]
 
 @frozen
 class PlusMinusCounter(StateBased[Counts, Increment | Decrement]):
-    """Replicas that count up and down, each for itself, and tell each other."""
+    """Replicas that each count their own increments and decrements, and exchange their vectors."""
 
     def zero(self) -> Counts:
-        """Nobody has counted."""
+        """The payload with all entries zero."""
         nothing: Entries = Map.fill(self.every(Replica), 0)
         return Counts(ups=nothing, downs=nothing)
 
     @action
     def replica_increments(self, s: State, r: Replica) -> State | None:
-        """Count one more."""
+        """A replica increments the counter."""
         if not self.may_update(s, r):
             return None
         increment = Increment(r, number=len(self.ups(self.made_by(s, r))) + 1)
@@ -66,22 +65,22 @@ class PlusMinusCounter(StateBased[Counts, Increment | Decrement]):
 
     @action
     def replica_decrements(self, s: State, r: Replica) -> State | None:
-        """Count one less."""
+        """A replica decrements the counter."""
         if not self.may_update(s, r) or not self.may_decrement(s.copies[r].payload):
             return None
         decrement = Decrement(r, number=len(self.downs(self.made_by(s, r))) + 1)
         return self.updated(s, r, decrement, self.decremented(s.copies[r].payload, r))
 
     def may_decrement(self, counts: Counts) -> bool:
-        """Whether a replica may count one less: always."""
+        """True if a replica may decrement, which here is always."""
         return True
 
     def incremented(self, counts: Counts, r: Replica) -> Counts:
-        """One more increment of a replica."""
+        """The payload after an increment at replica r."""
         return evolve(counts, ups=counts.ups.set(r, counts.ups[r] + 1))
 
     def decremented(self, counts: Counts, r: Replica) -> Counts:
-        """One more decrement of a replica."""
+        """The payload after a decrement at replica r."""
         return evolve(counts, downs=counts.downs.set(r, counts.downs[r] + 1))
 
     def merged(self, mine: Counts, theirs: Counts) -> Counts:
@@ -89,7 +88,7 @@ class PlusMinusCounter(StateBased[Counts, Increment | Decrement]):
         return Counts(ups=higher(mine.ups, theirs.ups), downs=higher(mine.downs, theirs.downs))
 
     def value(self, counts: Counts) -> int:
-        """What a replica answers when it is asked for the value."""
+        """The counter's value: the increments minus the decrements."""
         return sum(counts.ups.values()) - sum(counts.downs.values())
 
     def ups(self, heard: frozenset[Increment | Decrement]) -> frozenset[Increment]:
@@ -100,11 +99,11 @@ class PlusMinusCounter(StateBased[Counts, Increment | Decrement]):
         """The decrements among some updates."""
         return frozenset(update for update in heard if isinstance(update, Decrement))
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def counts_what_it_has_heard_of(self, s: State) -> bool:
-        """A replica's value is the number of increments that it knows, less that of decrements."""
+        """A replica's value is the number of increments that it has seen minus the number of decrements."""
         return all(
             self.value(copy.payload) == len(self.ups(copy.heard)) - len(self.downs(copy.heard))
             for copy in s.copies.values()
@@ -125,7 +124,7 @@ class PlusMinusCounter(StateBased[Counts, Increment | Decrement]):
 
     @refines(GrowOnlyCounter)
     def decrements_only_grow(self, s: State) -> GrowOnlyState:
-        """And so are the decrements."""
+        """The decrements by themselves are a grow-only counter."""
         return Replicas(
             copies=s.copies.map(lambda copy: self.decrements_of(copy)),
             sent=s.sent.map(lambda sent: frozenset(self.decrements_of(copy) for copy in sent)),
@@ -133,19 +132,19 @@ class PlusMinusCounter(StateBased[Counts, Increment | Decrement]):
         )
 
     def decrements_of(self, copy: Copy[Counts, Increment | Decrement]) -> Copy[Entries, Increment]:
-        """A copy without the increments; each decrement is one that is counted."""
+        """A copy without the increments, with each decrement mapped to an increment."""
         counted = frozenset(Increment(down.by, down.number) for down in self.downs(copy.heard))
         return Copy(copy.payload.downs, counted)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def goes_below_zero(self, s: State) -> bool:
-        """More was taken away than was there."""
+        """Some replica's value is negative."""
         return any(self.value(copy.payload) < 0 for copy in s.copies.values())
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
@@ -161,9 +160,9 @@ class PlusMinusCounterOneVector(PlusMinusCounter):
 
 @frozen
 class PlusMinusCounterStaysPositive(PlusMinusCounter):
-    """Broken: each replica goes down only from above zero, and so the counter is thought to stay there.
+    """Broken: claims to stay non-negative because each replica decrements only a positive value.
 
-    Two replicas take away the last one at the same time.  RR-7506, section 3.1.4 (non-negative counter).
+    Two replicas decrement from 1 concurrently. RR-7506, section 3.1.4 (non-negative counter).
     """
 
     def may_decrement(self, counts: Counts) -> bool:
@@ -171,5 +170,5 @@ class PlusMinusCounterStaysPositive(PlusMinusCounter):
 
     @always
     def never_below_zero(self, s: State) -> bool:
-        """No replica counts less than nothing."""
+        """No replica's value is negative."""
         return all(self.value(copy.payload) >= 0 for copy in s.copies.values())

@@ -1,40 +1,40 @@
-"""A counter in a register that a majority of acceptors keeps, incremented by CASPaxos.
+"""A counter in a register replicated on a majority of acceptors, incremented by CASPaxos.
 
 Sources: Denis Rystsov, "CASPaxos: Replicated State Machines without Logs", arXiv:1802.07000, 2018, section
 2.2 and appendix A; Leslie Lamport, "Paxos Made Simple", ACM SIGACT News 32(4), 2001.
 
 If a register can only be read and written, two clients that increment it may read the same value, and one
-increment is lost.  With CASPaxos a client submits a change, which is applied to whatever the register holds.
-It is Paxos with one difference.  Once a majority has promised a ballot, its proposer takes the value of the
-highest vote, and proposes not that, but what the change makes of it.  So the register changes again and
-again, and there is no log.
+increment is lost. With CASPaxos a client submits a change, which is applied to whatever the register holds.
+It is Paxos with one difference. Once a majority has promised a ballot, its proposer takes the value of the
+highest vote, and proposes the result of applying the change to it. So the register changes again and again,
+and there is no log.
 
-A client that waits in vain cannot know whether its increment has taken effect.  It begins again, in a higher
-ballot.  So that it is not counted twice, the register also holds what each client that was counted is told.
-A client that finds itself there changes nothing, but has that accepted all the same: what it has found may be
-on a minority only.
+A client that times out cannot know whether its increment has taken effect, and retries in a higher ballot. To
+avoid counting it twice, the register also stores the result for each client that has been counted. A client
+that finds its result there changes nothing, but still runs phase 2: the value that it found may be on a
+minority only.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
 - Each increment takes effect once, at one moment between its call and its return, and returns what the
-  counter held then: the counter is linearizable.  This rests on majorities, which meet, and on promises.
-- What a higher ballot proposes contains every increment that has returned.  This rests on the same.
-- An increment returns, sooner or later.  This rests on a majority of acceptors that work, on messages of
-  which some arrive, and on a client that nobody overtakes.  Two that overtake each other may go on for ever;
-  here the highest ballot stays the highest.
+  counter held then: the counter is linearizable. This depends on intersecting majorities and on promises.
+- A proposal of a higher ballot contains every increment that has returned. This has the same assumptions.
+- Some increment eventually returns. This assumes a live majority of acceptors, that some messages arrive, and
+  a client that is not pre-empted. Two clients may pre-empt each other forever; here the bound on ballots
+  means that the highest one is never pre-empted.
 
 Modelling decisions.
 
 - Each client makes one increment, and is its own proposer.
-- A ballot belongs to the client that starts it first.  In the paper it contains a name, so that no two can
+- A ballot belongs to the client that starts it first. In the paper it contains a name, so that no two can
   start it.
-- A proposal may arrive at any time, even if its client has long begun again.  So what was ever proposed is
-  kept.
-- A request to prepare that arrives when its client has begun again is left out: nobody waits for the promise.
-- An answer is taken as it is given.  If it is late or lost, that is a client which is slow to go on.
-- An acceptor that fails stays down.  One that comes back with its disk was only slow.
+- A proposal may arrive at any time, even long after its client has retried. So all proposals are kept.
+- A prepare request that arrives after its client has retried is omitted: no client is waiting for the
+  promise.
+- A reply is received in the step that sends it. A late or lost reply is equivalent to a slow client.
+- An acceptor that fails stays down. One that comes back with its disk was only slow.
 
-Its state is in `specs.counters.replicated_cas_counter_world`, and why its promises hold in
+Its state is in `specs.counters.replicated_cas_counter_world`, and the proof of its properties in
 `specs.counters.replicated_cas_counter_lemmas`.
 """
 
@@ -106,7 +106,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
 
     @initial
     def begins(self) -> State:
-        """The register holds zero, and nobody has called."""
+        """The register holds zero, and no client has called."""
         nothing: Map[int, Register | None] = Map.fill(range(self.max_ballot + 1), None)
         return State(
             copies=Map.fill(self.every(Acceptor), Copy(promised=0, vote=self.zero())),
@@ -118,11 +118,11 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         )
 
     def zero(self) -> Vote:
-        """What was there from the beginning, as if all had voted for it."""
+        """The initial value, treated as a vote of all acceptors in ballot 0."""
         return Vote(0, Register(0, told=Map.fill(self.every(Client), 0)))
 
     def entering(self, phase: Phase, b: Ballot) -> Local:
-        """A client at the beginning of a phase, when nobody has answered yet."""
+        """A client's state at the start of a phase, before any reply."""
         return Local(phase, ballot=b, heard=frozenset(), best=self.zero())
 
     def plus_one(self, value: Value) -> Value:
@@ -131,11 +131,11 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
     def is_majority(self, acceptors: frozenset[Acceptor]) -> bool:
         return 2 * len(acceptors) > self.acceptors
 
-    # -- phase 1: what does the register hold? --
+    # -- phase 1: read the register --
 
     @action
     def client_prepares(self, s: State, c: Client, b: Ballot) -> State | None:
-        """Call, or begin again: ask all acceptors to join a ballot of one's own."""
+        """A client calls or retries: it starts a new ballot and asks all acceptors for promises."""
         local = s.clients[c]
         if local.phase is Phase.RETURNED or b <= local.ballot or b in s.started:
             return None
@@ -143,7 +143,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
 
     @action
     def acceptor_promises(self, s: State, a: Acceptor, c: Client) -> State | None:
-        """Take part in no lower ballot any more, and tell the client the last vote."""
+        """An acceptor promises to take part in no lower ballot, and reports its last vote."""
         local, copy = s.clients[c], s.copies[a]
         if a in s.down or local.phase is not Phase.PREPARING or local.ballot <= copy.promised:
             return None
@@ -155,21 +155,21 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         )
 
     def promise(self, copy: Copy, b: Ballot) -> Ballot:
-        """What an acceptor promises when it is asked to join a ballot."""
+        """The acceptor's promised ballot after a prepare request for ballot b."""
         return b
 
-    # -- phase 2: let it hold one more --
+    # -- phase 2: write the incremented value --
 
     @action
     def client_proposes(self, s: State, c: Client) -> State | None:
-        """A majority has promised: change what the highest vote was for, and ask all to accept that."""
+        """Once a majority has promised, a client increments the highest vote's value and proposes the result."""
         local = s.clients[c]
         if local.phase is not Phase.PREPARING or not self.is_majority(local.heard):
             return None
         return self.proposed(s, c, self.changed(local.best.register, c))
 
     def proposed(self, s: State, c: Client, register: Register) -> State:
-        """A client has made a proposal in its ballot."""
+        """The state after a client proposes a register value in its ballot."""
         b = s.clients[c].ballot
         return evolve(
             s,
@@ -182,12 +182,12 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         return register if register.told[c] > 0 else self.incremented(register, c)
 
     def incremented(self, register: Register, c: Client) -> Register:
-        """One more, and what the client is told."""
+        """The register with its count incremented, and the new count recorded as the client's result."""
         return Register(register.value + 1, told=register.told.set(c, register.value + 1))
 
     @action
     def acceptor_accepts(self, s: State, a: Acceptor, b: Ballot) -> State | None:
-        """Vote for what was proposed in a ballot, unless a higher one was promised."""
+        """An acceptor votes for a ballot's proposal, unless it has promised a higher ballot."""
         copy, proposal = s.copies[a], s.proposals[b]
         if a in s.down or proposal is None or b < copy.promised:
             return None
@@ -198,13 +198,13 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         )
 
     def hearing(self, local: Local, a: Acceptor, b: Ballot) -> Local:
-        """A client after a vote, of which it is told if it waits for votes in that ballot."""
+        """A client's state after an acceptor votes, which it counts if it is waiting in that ballot."""
         waits = local.phase is Phase.ACCEPTING and local.ballot == b
         return evolve(local, heard=local.heard | {a}) if waits else local
 
     @action
     def client_returns(self, s: State, c: Client) -> State | None:
-        """A majority has accepted the proposal: the increment is over."""
+        """Once a majority has accepted the proposal, the increment returns."""
         local = s.clients[c]
         proposal = s.proposals[local.ballot]
         if proposal is None or not self.is_majority(local.heard):
@@ -212,7 +212,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         return self.returned(s, c, proposal)
 
     def returned(self, s: State, c: Client, register: Register) -> State:
-        """A client is told what the counter held after its increment."""
+        """The state after a client's increment returns its result."""
         waiting = frozenset(d for d in s.clients if s.clients[d].phase in {Phase.PREPARING, Phase.ACCEPTING})
         return evolve(
             s,
@@ -222,18 +222,18 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
 
     @action(when="failures > 0", fault=True)
     def acceptor_fails(self, s: State, a: Acceptor) -> State | None:
-        """Stop for ever."""
+        """An acceptor stops permanently."""
         if len(s.down) == self.failures:
             return None
         return evolve(s, down=s.down | {a})
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Client | Acceptor, ...]:
         return (*s.clients, *s.copies)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Requests to join a ballot as arrows, and what was proposed, accepted and returned."""
+        """Draw prepare requests as arrows, and describe proposals, votes and returns."""
         a, b, c = (arguments.get(name) for name in "abc")
         if action == "client_prepares":
             return c, ("begins ballot ", b)
@@ -247,16 +247,16 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         done = "returns" if local.phase is Phase.RETURNED else "proposes"
         return c, (done, " ", after.proposals[local.ballot] or "what it has read")
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def is_linearizable(self, s: State) -> bool:
-        """Calls and returns can be explained by increments that each take effect at one moment in between."""
+        """Each increment appears to take effect at one moment between its call and its return."""
         return len(s.ways) > 0
 
     @always
     def what_has_returned_stays(self, s: State) -> bool:
-        """What is proposed in a higher ballot contains every increment that has returned."""
+        """A proposal of a higher ballot contains every increment that has returned."""
         return all(
             self.contains(s.proposals[b], c)
             for c in s.clients
@@ -265,7 +265,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         )
 
     def contains(self, proposal: Register | None, c: Client) -> bool:
-        """Whether a proposal, if there is one, has counted a client."""
+        """True if there is no proposal, or it has counted the client."""
         return proposal is None or proposal.told[c] > 0
 
     def has_returned(self, s: State, c: Client) -> bool:
@@ -273,7 +273,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
 
     @always
     def nobody_is_counted_twice(self, s: State) -> bool:
-        """Whatever is proposed is the number of clients that it has counted."""
+        """Every proposal's value is the number of clients that it has counted."""
         return all(
             proposal is None or proposal.value == len([c for c in s.clients if proposal.told[c] > 0])
             for proposal in s.proposals.values()
@@ -286,7 +286,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
 
     @lemma
     def the_highest_ballot_can_go_on(self, s: State) -> bool:
-        """A client is in the highest ballot, and has heard all that have joined it; few acceptors have failed."""
+        """A client owns the highest ballot and has every promise for it, and at most `failures` are down."""
         # So there is always a next step.
         highest = max(local.ballot for local in s.clients.values())
         return (
@@ -301,18 +301,18 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
             )
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def those_that_work_go_on(self) -> Formula[State]:
         return all_of(self.acceptors_answer(), self.clients_go_on())
 
     def acceptors_answer(self) -> Formula[State]:
-        """As long as an acceptor that works is asked something, some acceptor answers."""
+        """While a live acceptor has a request to answer, some acceptor answers."""
         return all_of(weakly_fair(self.acceptor_promises), weakly_fair(self.acceptor_accepts))
 
     def clients_go_on(self) -> Formula[State]:
-        """As long as a client can begin, begin again, or go on, some client does."""
+        """While a client can start, retry or continue, some client does."""
         return all_of(
             weakly_fair(self.client_prepares),
             weakly_fair(self.client_proposes),
@@ -321,15 +321,15 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
 
     @final
     def an_increment_has_returned(self, s: State) -> bool:
-        """The other clients may have run out of ballots."""
+        """Some increment has returned; the other clients may have run out of ballots."""
         return any(self.has_returned(s, c) for c in s.clients)
 
     @temporal
     def somebody_returns(self) -> Formula[State]:
-        """An increment returns, sooner or later."""
+        """Some increment eventually returns."""
         return eventually(self.an_increment_has_returned)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def all_return(self, s: State) -> bool:
@@ -337,7 +337,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
 
     @sometimes
     def somebody_is_counted_by_another(self, s: State) -> bool:
-        """A client still waits, and its increment is in what another one has had accepted."""
+        """A client is still waiting, although another client's accepted proposal includes its increment."""
         return any(
             self.has_returned(s, c)
             and not self.has_returned(s, d)
@@ -348,23 +348,23 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
 
     @sometimes
     def somebody_finds_itself_counted(self, s: State) -> bool:
-        """A client has begun again, and its increment had taken effect before."""
+        """A client retries, and finds that its increment has already taken effect."""
         return any(
             local.phase is Phase.PREPARING and local.best.register.told[c] > 0
             for c, local in s.clients.items()
         )
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class ReplicatedCasCounterReadsThenWrites(ReplicatedCasCounter):
-    """Broken: nothing is promised: the register is read by a majority, and then written by a majority.
+    """Broken: acceptors make no promises: the register is read from a majority, then written to one.
 
     That is how Hagit Attiya, Amotz Bar-Noy and Danny Dolev share a register (JACM 42(1), 1995), with ballots
-    for their timestamps.  It is linearizable for reads and writes, but two clients may read the same value
-    before either writes.  No better register helps: Maurice Herlihy, "Wait-Free Synchronization", ACM TOPLAS
+    for their timestamps. It is linearizable for reads and writes, but two clients may read the same value
+    before either writes. No better register helps: Maurice Herlihy, "Wait-Free Synchronization", ACM TOPLAS
     13(1), 1991.
     """
 
@@ -374,9 +374,9 @@ class ReplicatedCasCounterReadsThenWrites(ReplicatedCasCounter):
 
 @frozen
 class ReplicatedCasCounterSkipsNoChange(ReplicatedCasCounter):
-    """Broken: a client whose change changes nothing returns what it has read, and has nothing accepted.
+    """Broken: a client whose change is a no-op returns the value it read, skipping phase 2.
 
-    What it has read may be on a minority only, and be overlooked by the next client.  Cassandra's lightweight
+    What it has read may be on a minority only, and be overlooked by the next client. Cassandra's lightweight
     transactions did this where a condition did not hold: CASSANDRA-12126.
     """
 
@@ -388,7 +388,7 @@ class ReplicatedCasCounterSkipsNoChange(ReplicatedCasCounter):
 
 @frozen
 class ReplicatedCasCounterCountsAgain(ReplicatedCasCounter):
-    """Broken: a client that waits in vain submits its increment again, and is counted twice.
+    """Broken: a client that times out resubmits its increment, and is counted twice.
 
     DataStax's Java driver did this by itself when a connection broke: JAVA-819.
     """

@@ -1,8 +1,8 @@
-"""The proof of the replicated counter: why its promises hold.
+"""The inductive proof of the replicated counter's safety properties.
 
-A lemma is an auxiliary invariant: no promise of the protocol, but what must be known of a state to see that no step
-leads out of the promises.  The first lemmas are the proof of Paxos, for proposals that extend each other; the last
-two say how a proposal explains the results.
+A lemma is an auxiliary invariant: it is not a guarantee of the protocol, but is needed to make the properties
+inductive. The first lemmas are the proof of Paxos, adapted to proposals that extend each other; the last two
+show how a proposal explains the results.
 """
 
 from __future__ import annotations
@@ -30,31 +30,31 @@ from specs.counters.replicated_cas_counter_world import (
 
 @frozen
 class ReplicatedCasCounterLemmas(Universe, ABC):
-    """Auxiliary invariants, and the words that they are said in; no model."""
+    """Auxiliary invariants and their helper definitions; not a model by itself."""
 
-    # -- words of the model --
+    # -- definitions that the model provides --
 
     @abstractmethod
     def zero(self) -> Vote:
-        """What was there from the beginning, as if all had voted for it."""
+        """The initial value, treated as a vote of all acceptors in ballot 0."""
 
     @abstractmethod
     def is_majority(self, acceptors: frozenset[Acceptor]) -> bool:
-        """As the model defines it."""
+        """True if `acceptors` is a majority."""
 
     @abstractmethod
     def has_returned(self, s: State, c: Client) -> bool:
-        """As the model defines it."""
+        """True if the client's increment has returned."""
 
     @abstractmethod
     def contains(self, proposal: Register | None, c: Client) -> bool:
-        """Whether a proposal, if there is one, has counted a client."""
+        """True if there is no proposal, or it has counted the client."""
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def each_ballot_has_one_client(self, s: State) -> bool:
-        """A client that has called is in a ballot of its own, and has proposed there unless it prepares."""
+        """A client that has called owns its ballot, and has proposed in it unless it is still preparing."""
         # So a proposal is never replaced.
         return all(s.proposals[b] is None or (b > 0 and b in s.started) for b in s.proposals) and all(
             local.ballot in s.started
@@ -66,8 +66,8 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
 
     @lemma
     def votes_are_for_proposals(self, s: State) -> bool:
-        """A vote that an acceptor holds, or that a client has heard of, is for the proposal of an earlier ballot."""
-        # So votes inherit what is known of proposals.
+        """Every vote held or reported is for its ballot's proposal, and is not above the holder's ballot."""
+        # So invariants about proposals carry over to votes.
         return all(
             self.was_proposed(s, copy.vote) and copy.vote.ballot <= copy.promised
             for copy in s.copies.values()
@@ -77,13 +77,14 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
         )
 
     def was_proposed(self, s: State, vote: Vote) -> bool:
-        """Whether a vote is for the proposal of its ballot, or is the one that all begin with."""
+        """True if a vote is for the proposal of its ballot, or is the one that all begin with."""
         return vote == self.zero() or s.proposals[vote.ballot] == vote.register
 
     @lemma
     def answers_are_true(self, s: State) -> bool:
-        """Whom a client has heard has joined its ballot, or has accepted there, as the client thinks."""
-        # An acceptor that has joined accepts nothing earlier; one that has accepted reports it to later ballots.
+        """Every acceptor that a client has heard from has really promised, or accepted in, its ballot."""
+        # An acceptor that has promised accepts nothing earlier; one that has accepted reports it to later
+        # ballots.
         return all(
             s.copies[a].promised >= local.ballot
             if local.phase is Phase.PREPARING
@@ -93,7 +94,7 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
         )
 
     def passes_on(self, s: State, a: Acceptor, b: Ballot) -> bool:
-        """Whether an acceptor has a vote of this ballot or a later one, and has told all later ballots that it joined."""
+        """True if the acceptor has a vote in ballot b or later, and reported one to all later ballots."""
         return s.copies[a].vote.ballot >= b and all(
             local.best.ballot >= b
             for local in s.clients.values()
@@ -102,8 +103,8 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
 
     @lemma
     def a_majority_passes_on_what_has_returned(self, s: State) -> bool:
-        """A majority tells every later ballot of the ballot in which a client has returned, or of a later one."""
-        # The client has forgotten who answered.  Every later client hears one of them.
+        """Once a client returns, a majority reports its ballot, or a later one, to every later ballot."""
+        # The client has forgotten which acceptors replied. Every later client hears from one of them.
         return all(
             self.is_majority(frozenset(a for a in s.copies if self.passes_on(s, a, s.clients[c].ballot)))
             for c in s.clients
@@ -112,7 +113,7 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
 
     @lemma
     def a_majority_has_joined_each_proposal(self, s: State) -> bool:
-        """Where something is proposed, a majority has joined that ballot or a later one."""
+        """For every proposal, a majority has promised its ballot or a later one."""
         # So a client that proposes late, in an earlier ballot, cannot return there.
         return all(
             self.is_majority(frozenset(a for a in s.copies if s.copies[a].promised >= b))
@@ -122,7 +123,7 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
 
     @lemma
     def later_proposals_extend_what_may_return(self, s: State) -> bool:
-        """If a client has returned in its ballot, or still can, all later proposals keep the answers of its proposal."""
+        """If a client has returned in its ballot, or still can, all later proposals keep its proposal's results."""
         # This is the invariant of Paxos, with "extends" in place of "equals".
         return all(
             self.extends(s.proposals[b], s.proposals[local.ballot])
@@ -132,13 +133,13 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
         )
 
     def can_return(self, s: State, local: Local) -> bool:
-        """Whether a majority has accepted in the ballot of a client, or has not joined a later one."""
+        """True if a majority has accepted in the client's ballot or has promised no later one."""
         return self.is_majority(
             local.heard | frozenset(a for a in s.copies if s.copies[a].promised <= local.ballot)
         )
 
     def extends(self, later: Register | None, earlier: Register | None) -> bool:
-        """Whether a proposal has all answers of another one, if both exist."""
+        """True if either proposal is missing, or `later` has all results of `earlier`."""
         return (
             later is None
             or earlier is None
@@ -147,8 +148,8 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
 
     @lemma
     def proposals_put_calls_in_a_row(self, s: State) -> bool:
-        """A proposal answers its own client, and only clients that have called, with different numbers up to its value."""
-        # This row is the order in which the increments take effect.
+        """A proposal gives distinct results up to its value, to its own client and only to clients that called."""
+        # These results give the order in which the increments take effect.
         return all(self.contains(s.proposals[s.clients[c].ballot], c) for c in s.clients) and all(
             s.clients[c].phase is not Phase.IDLE
             and proposal.told[c] <= proposal.value
@@ -160,12 +161,12 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
 
     @lemma
     def the_row_explains_what_has_returned(self, s: State) -> bool:
-        """One explanation of the results is the row of a proposal, up to the highest result that has returned."""
-        # That there is some explanation does not say that it can go on with the next result.
+        """One linearization is the order of a proposal's results, up to the highest that has returned."""
+        # The mere existence of a linearization would not show that it extends to the next result.
         return self.explanation(s) in s.ways
 
     def explanation(self, s: State) -> Way[Value]:
-        """The highest result that has returned, and the lower results of those that still wait."""
+        """The linearization with the highest returned result, and the lower results of pending clients."""
         highest, row = 0, self.zero().register
         for b, proposal in s.proposals.items():
             for c in s.clients:

@@ -1,4 +1,4 @@
-"""The types and the state of the replicated counter, which the model (`specs.counters.replicated_cas_counter`) and its lemmas share."""
+"""The types and state shared by `specs.counters.replicated_cas_counter` and its lemmas."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ from specs.counters.linearizable import Client, Way
 
 
 class Acceptor(Sort, label="a"):
-    """Keeps a copy of the register."""
+    """A server that stores a copy of the register."""
 
 
 class Phase(Enum):
-    """What a client is doing."""
+    """The phase of a client."""
 
     IDLE = "idle"
     PREPARING = "preparing"
@@ -33,7 +33,7 @@ Value = Annotated[int, Between(0, "max_ballot")]  # as no ballot adds more than 
 
 @frozen
 class Register:
-    """The count, and what each client that was counted is told; 0 for the others."""
+    """The count, and the result for each client that has been counted; 0 for the others."""
 
     shown_as: ClassVar[str] = "{value} with {told}"
     value: Value
@@ -42,7 +42,7 @@ class Register:
 
 @frozen
 class Vote:
-    """What an acceptor has accepted in a ballot; in ballot 0, what was there from the beginning."""
+    """The register value that an acceptor accepted in a ballot; ballot 0 has the initial value."""
 
     ballot: Ballot
     register: Register
@@ -50,7 +50,7 @@ class Vote:
 
 @frozen
 class Copy:
-    """An acceptor: below which ballot it takes part in none, and its last vote."""
+    """An acceptor's state: its promised ballot and its last vote."""
 
     promised: Ballot
     vote: Vote
@@ -58,7 +58,7 @@ class Copy:
 
 @frozen
 class Local:
-    """A client: its ballot, who has answered in this phase, and the highest vote among the promises."""
+    """A client's state: its ballot, the replies in this phase, and the highest vote reported."""
 
     phase: Phase
     ballot: Ballot
@@ -68,11 +68,11 @@ class Local:
 
 @frozen
 class State:
-    """The acceptors, the clients, all proposals ever made, and what properties see."""
+    """The acceptors, the clients, all proposals ever made, and a history variable."""
 
     copies: Map[Acceptor, Copy]
     down: frozenset[Acceptor]
     clients: Map[Client, Local]
     started: frozenset[Ballot]
     proposals: Map[Ballot, Register | None]
-    ways: frozenset[Way[Value]]  # all ways in which the calls and returns so far can be explained
+    ways: frozenset[Way[Value]]  # all linearizations of the calls and returns so far

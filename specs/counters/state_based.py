@@ -1,29 +1,29 @@
-"""State-based replication: each replica changes what it holds, and merges what it hears of others.
+"""State-based replication: each replica updates its own payload and merges those of others.
 
 Sources: Marc Shapiro, Nuno Preguiça, Carlos Baquero and Marek Zawirski, "Conflict-free Replicated Data
 Types", SSS 2011, and "A comprehensive study of Convergent and Commutative Replicated Data Types", INRIA
 RR-7506, 2011, section 2.
 
-Each replica holds a payload.  It answers from it and updates it at once, and asks nobody.  Now and then it
-sends the payload to the others, which merge it into theirs.  What a payload is, how it is updated and how two
-are merged is left to the counters that build on this: `grow_only_counter.py`, `plus_minus_counter.py` and
+Each replica holds a payload, which it reads and updates without coordination. It periodically sends the
+payload to the others, which merge it into theirs. The payload, its updates and the merge are defined by the
+counters that build on this module: `grow_only_counter.py`, `plus_minus_counter.py` and
 `versioned_counter.py`.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- Replicas that have heard of the same updates hold the same payload: strong eventual consistency.  This rests
-  on the merge, to which it must not matter in which order payloads arrive, nor how often.
-- Once there are no more updates, all replicas come to hold the same.  This rests on payloads of which some
-  arrive.  What is lost does no harm, for whatever is sent later contains it.
+- Replicas that have seen the same updates hold the same payload: strong eventual consistency. This depends on
+  a merge that is insensitive to the order and the duplication of payloads.
+- Once updates stop, all replicas converge. This assumes that some payloads arrive. Losing one is harmless,
+  since every later payload contains it.
 
 Modelling decisions.
 
-- Sending is no step.  Whatever a replica has ever held, it may have sent; that may arrive late, more than
-  once, in any order, or never.
-- A replica that crashes and comes back with its disk was only slow.  `disks_lost` is how many replicas come
+- Sending is not a step. Any payload that a replica has ever held may have been sent, and may arrive late,
+  more than once, in any order, or never.
+- A replica that crashes and comes back with its disk was only slow. `disks_lost` is how many replicas come
   back without, and go on under their old name.
 - Each replica makes `updates` updates at most.
-- Which updates have gone into a payload, only properties see.
+- The set of updates that a payload reflects is a history variable.
 """
 
 from __future__ import annotations
@@ -56,24 +56,24 @@ from checker.lang import (
 
 
 class Replica(Sort, label="r"):
-    """Holds a payload, updates it, and tells the others."""
+    """A server that holds a payload, updates it, and sends it to the others."""
 
 
 class Made(Protocol):
-    """An update, which can be told from all others."""
+    """A uniquely identifiable update."""
 
     @property
     def by(self) -> Replica:
         """The replica that made the update."""
 
 
-P = TypeVar("P")  # what a replica holds
+P = TypeVar("P")  # the payload
 U = TypeVar("U", bound=Made)
 
 
 @frozen
 class Copy(Generic[P, U]):
-    """What a replica holds, and the updates that have gone into it."""
+    """A replica's payload, and the updates that it reflects."""
 
     shown_as: ClassVar[str] = "{payload} from {heard}"
     payload: P
@@ -82,7 +82,7 @@ class Copy(Generic[P, U]):
 
 @frozen
 class Replicas(Generic[P, U]):
-    """What every replica holds, and all that it has ever held and may have sent."""
+    """Each replica's current copy, and all copies that it has held and may have sent."""
 
     copies: Map[Replica, Copy[P, U]]
     sent: Map[
@@ -104,11 +104,11 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
         raise NotImplementedError
 
     def merged(self, mine: P, theirs: P) -> P:
-        """What a replica holds once it has received another payload."""
+        """The payload after merging a received one."""
         raise NotImplementedError
 
     def value(self, payload: P) -> int:
-        """What a replica answers when it is asked for the value."""
+        """The counter's value for a payload."""
         raise NotImplementedError
 
     def nothing(self) -> Copy[P, U]:
@@ -117,7 +117,7 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
 
     @initial
     def begins(self) -> Replicas[P, U]:
-        """Nobody has made an update."""
+        """No replica has made an update."""
         return Replicas(
             copies=Map.fill(self.every(Replica), self.nothing()),
             sent=Map.fill(self.every(Replica), frozenset({self.nothing()})),
@@ -127,15 +127,15 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
     # -- updates --
 
     def may_update(self, s: Replicas[P, U], r: Replica) -> bool:
-        """Whether a replica has updates left to make."""
+        """True if a replica has updates left to make."""
         return len(self.made_by(s, r)) < self.updates
 
     def updated(self, s: Replicas[P, U], r: Replica, update: U, payload: P) -> Replicas[P, U]:
-        """A replica has made an update, and holds this payload now."""
+        """The state after a replica makes an update that results in `payload`."""
         return self.holding(s, r, Copy(payload, s.copies[r].heard | {update}))
 
     def holding(self, s: Replicas[P, U], r: Replica, copy: Copy[P, U]) -> Replicas[P, U]:
-        """A replica holds this now, and may send it."""
+        """The state in which a replica holds `copy`, and may send it."""
         return evolve(s, copies=s.copies.set(r, copy), sent=s.sent.set(r, s.sent[r] | {copy}))
 
     def ever_held(self, s: Replicas[P, U]) -> frozenset[Copy[P, U]]:
@@ -143,20 +143,20 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
         return frozenset(copy for r in s.sent for copy in s.sent[r])
 
     def made_by(self, s: Replicas[P, U], r: Replica) -> frozenset[U]:
-        """The updates that a replica has made, whether it still knows or not."""
+        """The updates that a replica has made, including any that it has lost."""
         return frozenset(update for copy in self.ever_held(s) for update in copy.heard if update.by == r)
 
-    # -- what replicas hear of each other --
+    # -- merging --
 
     def sent_by(self, s: Replicas[P, U], sender: Replica) -> frozenset[Copy[P, U]]:
-        """What may arrive from a replica."""
+        """The copies that may arrive from a replica."""
         return s.sent[sender]
 
     @action
     def replica_receives(
         self, s: Replicas[P, U], r: Replica, sender: Replica, message: Copy[P, U] = one_of(sent_by)
     ) -> Replicas[P, U] | None:
-        """Merge what another replica has held, now or long ago."""
+        """A replica merges a current or past copy of another replica."""
         if r == sender:
             return None
         mine = s.copies[r]
@@ -165,18 +165,18 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
 
     @action(when="disks_lost > 0", fault=True)
     def replica_loses_its_disk(self, s: Replicas[P, U], r: Replica) -> Replicas[P, U] | None:
-        """Begin anew, under the old name."""
+        """A replica loses its state and restarts under its old name."""
         if s.disks_lost == self.disks_lost:
             return None
         return evolve(s, copies=s.copies.set(r, self.nothing()), disks_lost=s.disks_lost + 1)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: Replicas[P, U]) -> tuple[Replica, ...]:
         return tuple(s.copies)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: Replicas[P, U]) -> LaneEvent:
-        """What a replica does, what it holds then, and what that comes to."""
+        """Describe a replica's step, and its payload and value afterwards."""
         r, sender = arguments["r"], arguments.get("sender")
         payload = after.copies[r].payload
         holds = ("; holds ", payload, ", counts ", self.value(payload))
@@ -184,14 +184,14 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
             return r, (action.removeprefix("replica_").replace("_", " "), *holds)
         return r, ("receives ", arguments["message"].payload, *holds), sender
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def strong_eventual_consistency(self, s: Replicas[P, U]) -> bool:
-        """Replicas that have heard of the same updates hold the same payload."""
+        """Replicas that have seen the same updates hold the same payload."""
         return all(a == b for a in self.ever_held(s) for b in self.ever_held(s) if a.heard == b.heard)
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def payloads_arrive(self) -> Formula[Replicas[P, U]]:
@@ -200,19 +200,19 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
 
     @temporal
     def replicas_converge(self) -> Formula[Replicas[P, U]]:
-        """Once there are no more updates, all replicas come to hold the same, and keep it."""
+        """Once updates stop, all replicas converge permanently."""
         return eventually_always(self.all_agree)
 
     @final
     def all_agree(self, s: Replicas[P, U]) -> bool:
-        """Whether all replicas have heard of the same updates, and hold the same payload."""
+        """All replicas have seen the same updates, and hold the same payload."""
         return all(a == b for a in s.copies.values() for b in s.copies.values())
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def two_update_at_the_same_time(self, s: Replicas[P, U]) -> bool:
-        """Each of two replicas has heard of something that the other has not."""
+        """Each of two replicas has seen an update that the other has not."""
         return any(
             not a.heard <= b.heard and not b.heard <= a.heard
             for a in s.copies.values()

@@ -4,28 +4,28 @@ Sources: IBM System/370 Principles of Operation, GA22-7000, appendix A ("Free-Po
 counter beside the pointer); Maged Michael, "Hazard Pointers: Safe Memory Reclamation for Lock-Free Objects",
 IEEE TPDS 15(6), 2004, section 2.3 (the ABA problem).
 
-What is counted does not fit into a word of memory.  So it lies in a cell, and a word points to that cell.  To
-increment, a client reads the pointer and what it points to, writes one more into a free cell, and swaps the
-pointer if it is still the one that it has read.  The cell that was replaced is free again.
+The counter does not fit in a machine word, so it is stored in a cell that a word points to. To increment, a
+client reads the pointer and the cell, writes the count plus one to a free cell, and swaps the pointer if it
+is unchanged. The old cell is then freed.
 
 Between reading and swapping the pointer may go from A to B and back to A, while A holds something else by
-then.  Comparing pointers does not notice.  A tag beside the pointer does, which every swap raises.
+then. Comparing pointers does not notice. A tag beside the pointer, incremented by every swap, does.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- No increment is lost.  This rests on the tag: it must not come round to the same number while a client is
+- No increment is lost. This depends on the tag: it must not wrap around to the same number while a client is
   between reading and swapping.
-- As long as anybody takes steps, all increments are made in the end, however steps are shared out.
+- As long as some client takes steps, all increments eventually complete, under any schedule.
 
 Modelling decisions.
 
 - To read the pointer with its tag, to read the cell, to write a free cell, and to swap are steps of their
   own.
 - A client that writes a cell takes it in the same step, so that no two clients write the same cell.
-- Each client increments `rounds` times.  A tag has `tags` values, and then begins again; by default it does
-  not get that far.
-- A cell that was read after it was freed may hold any number.  One more than that is cut off at the highest
-  count, for it never comes to count.
+- Each client increments `rounds` times. A tag wraps around after `tags` values, which the defaults never
+  reach.
+- A cell that is read after it was freed may hold any number. Its successor is capped at the highest count,
+  which is harmless since it is never installed.
 """
 
 from __future__ import annotations
@@ -58,11 +58,11 @@ from checker.lang import (
 
 
 class Client(Sort, label="c"):
-    """Increments the counter some times."""
+    """A client that increments the counter `rounds` times."""
 
 
 class Cell(Sort, label="m"):
-    """A place in memory that can hold the count."""
+    """A memory cell that can hold the count."""
 
 
 Count = Annotated[int, Between(0, "clients * rounds")]
@@ -71,7 +71,7 @@ Tag = Annotated[int, Between(0, "tags - 1")]
 
 @frozen
 class Pointer:
-    """Where the count lies, and how often the pointer was swapped."""
+    """The cell that holds the count, and a tag that counts the swaps."""
 
     shown_as: ClassVar[str] = "{cell} with tag {tag}"
     cell: Cell
@@ -131,7 +131,7 @@ class TaggedCounter(Model[State]):
 
     @action
     def client_reads_cell(self, s: State, c: Client) -> State | None:
-        """Read what the pointer points to, or what has become of it."""
+        """Read the cell that the pointer referred to, which may have been reused since."""
         local = s.local[c]
         if local.seen is None or local.count is not None:
             return None
@@ -150,17 +150,17 @@ class TaggedCounter(Model[State]):
         )
 
     def one_more(self, count: Count) -> Count:
-        """One more, as far as a cell can hold it."""
+        """The count plus one, capped at the largest value of a cell."""
         return min(count + 1, self.rounds * self.clients)
 
     def free(self, s: State) -> frozenset[Cell]:
-        """The cells that nobody has taken, and that do not hold the count."""
+        """The cells that no client has taken, and that do not hold the count."""
         taken = frozenset(s.local[c].taken for c in s.local)
         return frozenset(cell for cell in s.cells if cell not in taken and cell != s.pointer.cell)
 
     @action
     def client_swaps(self, s: State, c: Client) -> State | None:
-        """Point to the new cell, if the pointer is what was read; this frees the old one, or else the new."""
+        """Swap in the new cell and free the old one if the pointer is unchanged; otherwise free the new one."""
         local = s.local[c]
         if local.taken is None:
             return None
@@ -172,7 +172,7 @@ class TaggedCounter(Model[State]):
             local=s.local.set(c, self.begun(local.done + 1)),
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Client, ...]:
         return tuple(s.local)
@@ -191,7 +191,7 @@ class TaggedCounter(Model[State]):
             case _:
                 return c, ("swaps; pointer: ", after.pointer, ", count: ", after.cells[after.pointer.cell])
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def no_increment_is_lost(self, s: State) -> bool:
@@ -200,23 +200,24 @@ class TaggedCounter(Model[State]):
 
     @always
     def nobody_takes_what_is_counted(self, s: State) -> bool:
-        """The cell that holds the count is nobody's."""
+        """No client has taken the cell that holds the count."""
         return all(s.local[c].taken != s.pointer.cell for c in s.local)
 
-    # Why this holds, as long as no tag comes round.  A swap succeeds if pointer and tag are what was read.  Then
-    # nobody has swapped since (the first lemma), so that what was read is still the count (the second).  The
-    # client has written one more (the third) into a cell that nobody else could write (the last).
+    # Proof outline, assuming that no tag wraps around. A swap succeeds if pointer and tag are unchanged. Then
+    # no client has swapped since the read (the first lemma), so the value read is still the count (the
+    # second). The client has written that plus one (the third) to a cell that no other client could write
+    # (the last).
 
     @lemma
     def the_tag_counts_the_swaps(self, s: State) -> bool:
         """A tag is the number of swaps that have succeeded."""
-        # Otherwise it might be the same again, after swaps that a client has not noticed.
+        # Otherwise it might repeat after swaps that a client has not noticed.
         return s.pointer.tag == sum(local.done for local in s.local.values())
 
     @lemma
     def what_was_read_under_this_tag_holds(self, s: State) -> bool:
-        """A client that has read a pointer with the present tag has the present pointer, and the count if any."""
-        # A swap that succeeds is one of such a client.
+        """A client that has read the current tag has the current pointer, and the current count if it read one."""
+        # Only such a client's swap succeeds.
         return all(
             local.seen is None
             or local.seen.tag < s.pointer.tag
@@ -236,8 +237,8 @@ class TaggedCounter(Model[State]):
 
     @lemma
     def clients_go_step_by_step(self, s: State) -> bool:
-        """A client that has read a count has read a pointer.  A client that has read a pointer has an increment left."""
-        # Otherwise it might read another pointer, and take the old count for what that one names.
+        """A client reads the count only after the pointer, and the pointer only if it has an increment left."""
+        # Otherwise it might read a new pointer and pair it with the old count.
         return all(
             (local.count is None or local.seen is not None)
             and (local.seen is None or local.done < self.rounds)
@@ -247,14 +248,14 @@ class TaggedCounter(Model[State]):
     @lemma
     def nobody_shares_a_cell(self, s: State) -> bool:
         """No two clients have taken the same cell."""
-        # Otherwise one might write what the pointer of the other names.
+        # Otherwise one might overwrite the cell that the other is about to install.
         return all(
             a == b or s.local[a].taken is None or s.local[a].taken != s.local[b].taken
             for a in s.local
             for b in s.local
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def somebody_takes_steps(self) -> Formula[State]:
@@ -275,11 +276,11 @@ class TaggedCounter(Model[State]):
     def all_have_incremented(self, s: State) -> bool:
         return all(s.local[c].done == self.rounds for c in s.local)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def the_pointer_comes_back(self, s: State) -> bool:
-        """A client is about to swap, and the cell that it has read holds the count again, but another."""
+        """A client is about to swap, and the cell that it read is current again but holds a different count."""
         return any(
             local.taken is not None
             and local.seen is not None
@@ -290,21 +291,21 @@ class TaggedCounter(Model[State]):
 
     @sometimes
     def a_cell_is_freed_under_a_reader(self, s: State) -> bool:
-        """What a client is about to read is no longer the count."""
+        """The cell that a client is about to read no longer holds the count."""
         return any(
             local.seen is not None and local.count is None and local.seen.cell != s.pointer.cell
             for local in s.local.values()
         )
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class TaggedCounterWithoutTag(TaggedCounter):
-    """Broken: the pointer has no tag, and one that has come back is taken for one that never left.
+    """Broken: the pointer has no tag, so a pointer that changed and changed back looks unchanged.
 
-    This is the ABA problem.  IBM's manual warns of it where it shows how to use compare-and-swap.
+    This is the ABA problem. IBM's manual warns of it where it shows how to use compare-and-swap.
     """
 
     tags: Annotated[int, Between(1, 16)] = 1
@@ -314,7 +315,8 @@ class TaggedCounterWithoutTag(TaggedCounter):
 class TaggedCounterComesRound(TaggedCounter):
     """Broken: the tag is too short: it has one bit, and is the same again after two swaps.
 
-    A tag only makes it unlikely: IBM's manual counts on nobody being held up for as long as 32 bits last.
+    A tag only makes the problem unlikely: IBM's manual assumes that no client is delayed until 32 bits wrap
+    around.
     """
 
     tags: Annotated[int, Between(1, 16)] = 2

@@ -1,28 +1,29 @@
-"""A counter on several replicas whose values have versions, so that conflicts are found and none is lost.
+"""A replicated counter with version vectors, which detect conflicts so that no increment is lost.
 
 Sources: D. Stott Parker and others, "Detection of Mutual Inconsistency in Distributed Systems", IEEE
 Transactions on Software Engineering 9(3), 1983 (version vectors); Giuseppe DeCandia and others, "Dynamo:
 Amazon's Highly Available Key-value Store", SOSP 2007, section 4.4 (what becomes of a conflict).
 
-A replica holds a value with its version.  A version is a vector: how many increments of each replica have
-gone into the value.  A replica that receives a value compares the versions.  If one has no lower entry than the
-other, it has seen all that the other has: it is newer, and the other one is dropped.  If each has a higher
-entry somewhere, two replicas have incremented without knowing of each other.  That is a conflict, and both
+A replica holds a value with its version. A version is a vector: how many increments of each replica have
+gone into the value. A replica that receives a value compares the versions. If one has no lower entry than the
+other, it has seen all that the other has: it is newer, and the other one is dropped. If each has a higher
+entry somewhere, two replicas have incremented without knowing of each other. That is a conflict, and both
 values are kept.
 
-A replica that reads a conflict merges it: to one value, add what has gone into the others only.  An increment adds one
-to that, and gives it a version that is newer than all that the replica has held.  So it ends the conflict.
+A replica resolves a conflict when it reads: it takes one value and adds the increments that only the others
+have seen. An increment adds one to the result and gives it a version newer than all that the replica has
+held, which ends the conflict.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- A conflict is found exactly when there is one.  This rests on an entry for each replica, and on no version
-  that is used twice; and so on disks.
-- A replica's value is the number of increments that it has heard of: none is lost, none is counted twice.
-  This rests on conflicts that are found, and merged.
-- All replicas come to hold the same: see `state_based.py`, which has the network and the faults.
+- A conflict is detected exactly when there is one. This depends on having an entry for each replica and never
+  reusing a version, and so on durable state.
+- A replica's value is the number of increments that it has seen: none is lost or counted twice. This depends
+  on conflicts being detected and merged.
+- All replicas converge: see `state_based.py`, which models the network and the faults.
 
-As every increment adds one, a version's entries add up to its value.  So one could leave out the value, and
-with it the conflicts.  What is left is the grow-only counter, which this one refines.
+As every increment adds one, a version's entries add up to its value. So one could drop the value, and with it
+the conflicts. What is left is the grow-only counter, which this one refines.
 """
 
 from __future__ import annotations
@@ -37,28 +38,28 @@ from specs.counters.state_based import Copy, Replica, Replicas, StateBased
 
 @frozen
 class Versioned:
-    """A value, and how many increments of each replica have gone into it."""
+    """A value with its version vector: the number of increments from each replica that it reflects."""
 
     shown_as: ClassVar[str] = "{value} at {version}"
     value: Annotated[int, Between(0, "replicas * updates")]
     version: Entries
 
 
-Values = Annotated[frozenset[Versioned], Capacity("replicas")]  # several are in conflict
+Values = Annotated[frozenset[Versioned], Capacity("replicas")]  # more than one means a conflict
 State = Replicas[Values, Increment]
 
 
 @frozen
 class VersionedCounter(StateBased[Values, Increment]):
-    """Replicas that raise a value and its version, and keep values that are in conflict."""
+    """Replicas that increment a versioned value, and keep all conflicting values."""
 
     def zero(self) -> Values:
-        """Nobody has counted."""
+        """The value zero, with an all-zero version."""
         return frozenset({Versioned(0, version=Map.fill(self.every(Replica), 0))})
 
     @action
     def replica_increments(self, s: State, r: Replica) -> State | None:
-        """Merge what is in conflict, and add one; the result has a newer version."""
+        """A replica merges conflicting values and adds one, giving the result a newer version."""
         if not self.may_update(s, r):
             return None
         values = s.copies[r].payload
@@ -70,31 +71,31 @@ class VersionedCounter(StateBased[Values, Increment]):
         return version.set(r, version[r] + 1)
 
     def merged(self, mine: Values, theirs: Values) -> Values:
-        """Drop what is older than something else."""
+        """The values of both payloads, without those that a newer one supersedes."""
         both = mine | theirs
         return frozenset(one for one in both if not any(self.is_newer(other, one) for other in both))
 
     def is_newer(self, one: Versioned, other: Versioned) -> bool:
-        """Whether a value has seen all that another has, and more."""
+        """True if the version of `one` strictly dominates that of `other`."""
         return one.version != other.version and all(one.version[r] >= other.version[r] for r in one.version)
 
     def version(self, values: Values) -> Entries:
-        """What has gone into any of some values."""
+        """The entry-wise maximum of the values' versions."""
         return Map({r: max(one.version[r] for one in values) for r in self.every(Replica)})
 
     def value(self, values: Values) -> int:
-        """What a replica answers: one of the values, and what that has missed of the others."""
+        """The counter's value: one of the values, plus the increments that only the others have seen."""
         return max(one.value + self.missed(one, self.version(values)) for one in values)
 
     def missed(self, one: Versioned, version: Entries) -> int:
         """How many increments a version has seen that a value has not."""
         return sum(version[r] - one.version[r] for r in version)
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def conflicts_are_found_exactly(self, s: State) -> bool:
-        """What arrives changes what a replica holds exactly if it brings an increment that is new to it."""
+        """A merge changes a replica's payload if and only if it brings a new increment."""
         return all(
             (self.merged(a.payload, b.payload) == a.payload) == (b.heard <= a.heard)
             for a in self.ever_held(s)
@@ -103,12 +104,12 @@ class VersionedCounter(StateBased[Values, Increment]):
 
     @always
     def counts_what_it_has_heard_of(self, s: State) -> bool:
-        """A replica's value is the number of increments that it knows: none is lost, none counted twice."""
+        """A replica's value is the number of increments that it has seen: none is lost or counted twice."""
         return all(self.value(copy.payload) == len(copy.heard) for copy in s.copies.values())
 
     @refines(GrowOnlyCounter)
     def as_grow_only_counter(self, s: State) -> GrowOnlyState:
-        """The versions, without values and conflicts."""
+        """Keep only the versions, dropping values and conflicts."""
         return Replicas(
             copies=s.copies.map(lambda copy: self.version_of(copy)),
             sent=s.sent.map(lambda sent: frozenset(self.version_of(copy) for copy in sent)),
@@ -118,7 +119,7 @@ class VersionedCounter(StateBased[Values, Increment]):
     def version_of(self, copy: Copy[Values, Increment]) -> Copy[Entries, Increment]:
         return Copy(self.version(copy.payload), copy.heard)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_conflict_is_found(self, s: State) -> bool:
@@ -126,16 +127,16 @@ class VersionedCounter(StateBased[Values, Increment]):
         return any(len(copy.payload) > 1 for copy in s.copies.values())
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class VersionedCounterSketch(VersionedCounter):
-    """Broken: the sketch of introductory texts: a version is one number, and the higher version wins.
+    """Broken: the textbook sketch: a version is one number, and the higher version wins.
 
-    Value and version are raised side by side on each replica.  So of two replicas that count one each, both
-    hold 1 at version 1, and see no conflict; and of two that count differently often, the one that has
-    counted less is dropped.
+    Each replica increments its value and its version together. So two replicas that increment once each both
+    hold 1 at version 1, and see no conflict; and if they increment a different number of times, the lower
+    count is dropped.
     """
 
     def raised(self, version: Entries, r: Replica) -> Entries:
@@ -146,8 +147,8 @@ class VersionedCounterSketch(VersionedCounter):
 class VersionedCounterLastWriterWins(VersionedCounter):
     """Broken: conflicts are found, and then all but one of the values are thrown away.
 
-    All replicas agree in the end, on a value that is too low.  Kyle Kingsbury, "Call me maybe: Riak", 2013,
-    shows how much a store loses that is configured so.
+    All replicas converge on a value that is too low. Kyle Kingsbury, "Call me maybe: Riak", 2013, shows how
+    many writes a store loses with this setting.
     """
 
     def merged(self, mine: Values, theirs: Values) -> Values:
@@ -166,7 +167,7 @@ class VersionedCounterAddsValues(VersionedCounter):
 
 @frozen
 class VersionedCounterCutsVersions(VersionedCounter):
-    """Broken: entries are dropped to keep versions short, and what is newer looks like a conflict.
+    """Broken: version vectors are truncated, so a newer value looks like a conflict.
 
     DeCandia and others 2007, section 4.4, drop the oldest entry once there are more than ten; here, more than
     one.
@@ -178,9 +179,10 @@ class VersionedCounterCutsVersions(VersionedCounter):
 
 @frozen
 class VersionedCounterForgets(VersionedCounter):
-    """Broken: a replica that has lost its disk goes on under its old name, and uses a version a second time.
+    """Broken: a replica that has lost its disk keeps its old name, and reuses a version.
 
-    What it counts looks older than what others have, and is dropped: issue 679 of Riak's `riak_kv`.
+    Its new increments look older than the other replicas' values, and are dropped: issue 679 of Riak's
+    `riak_kv`.
     """
 
     disks_lost: int = 1
