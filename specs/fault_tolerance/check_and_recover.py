@@ -1,4 +1,4 @@
-"""Checkpoints and a write-ahead log: what was acknowledged survives a crash, and nothing else is made up.
+"""Checkpoints and a write-ahead log: acknowledged commands survive a crash, and recovery invents none.
 
 Sources: C. Mohan, Don Haderle, Bruce Lindsay, Hamid Pirahesh and Peter Schwarz, "ARIES: A Transaction Recovery
 Method Supporting Fine-Granularity Locking and Partial Rollbacks Using Write-Ahead Logging", ACM TODS 1992; Jim
@@ -6,37 +6,36 @@ Gray and Andreas Reuter, "Transaction Processing: Concepts and Techniques", 1993
 Sankaranarayana Pillai and others, "All File Systems Are Not Created Equal: On the Complexity of Crafting
 Crash-Consistent Applications", OSDI 2014.
 
-A machine carries out commands in memory.  Each is a record in a log, which is forced to the disk before the
-command is acknowledged.  So that the log does not grow for ever, the machine now and then writes what its memory
-holds into a checkpoint; once that is on the disk, it takes the place of the old one, and the log is truncated.
-After a crash, the machine loads the checkpoint and replays the records that come after it.
+A machine executes commands in memory. Each command gets a log record, which is forced to disk before the
+command is acknowledged. To keep the log short, the machine periodically writes its memory to a checkpoint;
+once that is on disk, it replaces the old one and the log is truncated. After a crash, the machine loads the
+checkpoint and replays the records that follow it.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- What is recovered is the state after some first part of the commands that were carried out: none is left out, made
-  up, or done twice.  This rests on numbers and checksums in the records, whatever a crash does to writes that were
-  not forced.
-- All that was acknowledged is in it.  This rests on a disk that keeps what it says it has forced, and on the order in
-  which things are forced.
-- Every command is acknowledged in the end, or was lost with a crash before.  This rests on a machine that comes back,
-  and on crashes that end.
+- Recovery yields the state after some prefix of the executed commands: none is skipped, invented or repeated.
+  This depends on sequence numbers and checksums in the records, and holds whatever a crash does to unforced
+  writes.
+- That prefix contains every acknowledged command. This depends on a disk that honours `fsync`, and on the
+  order in which data is forced.
+- Every command is eventually acknowledged, unless a crash loses it first. This assumes that the machine
+  restarts, and that crashes eventually stop.
 
-What goes wrong where a rule is left out is in `specs.fault_tolerance.check_and_recover_mistakes`.
+`specs.fault_tolerance.check_and_recover_mistakes` shows what goes wrong when a rule is dropped.
 
 Modelling decisions.
 
-- ARIES logs what overwrites data in place, and forces the record first.  Here a checkpoint is a new copy of everything, which takes the
-  place of the old one in one step; so it may hold commands whose records are not forced yet.
-- The state of the machine is the sequence of its commands: if that is right, so is whatever they do.
-- A write goes to the memory of the operating system.  When it is forced (`fsync`), it is on the disk.  A crash
+- ARIES logs in-place updates, and forces the record first. Here a checkpoint is a new copy of everything,
+  which replaces the old one in one step; so it may hold commands whose records are not forced yet.
+- The machine's state is the sequence of its commands: if that is right, so is any state computed from it.
+- A write goes to the memory of the operating system. When it is forced (`fsync`), it is on the disk. A crash
   before that keeps any of the writes, in any combination: later ones without earlier ones, which leaves a hole,
   and halves of records, which are torn.
-- A checksum tells a torn record from a whole one.  That it could be wrong by chance is left out, as are bits
-  that rot on the disk later.
-- A draft of a checkpoint is a file of its own.  That it takes the place of the old one (`rename`), and that the
-  log loses its beginning or its end, is atomic and at once on the disk.  On most file systems the directory has to be
-  forced for that as well.  A crash before the draft is forced leaves half of it.
-- Recovery is one step.  It writes nothing but the new end of the log, so a crash in the middle of it changes
+- A checksum distinguishes a torn record from a whole one. Checksum collisions and bit rot are not modelled.
+- A draft checkpoint is a separate file. Replacing the old checkpoint (`rename`) and truncating either end of
+  the log are atomic and immediately durable. Most file systems also need the directory to be forced for that.
+  A crash before the draft is forced leaves half of it.
+- Recovery is one step. It writes nothing but the new end of the log, so a crash in the middle of it changes
   nothing.
 """
 
@@ -72,18 +71,18 @@ from checker.lang import (
 
 
 class Command(Sort, label="c"):
-    """Something to be carried out."""
+    """A command for the machine to execute."""
 
 
 class Part(Enum):
-    """What a crash wipes, and what it leaves: traces have a lane for each."""
+    """The volatile and the durable part of the machine, each with a lane in traces."""
 
     MEMORY = "memory"
     DISK = "disk"
 
 
 class Damage(Enum):
-    """What a crash can leave where a record was written."""
+    """The damage that a crash can leave in place of a record."""
 
     HOLE = "hole"
     TORN = "torn"
@@ -92,12 +91,12 @@ class Damage(Enum):
 Place = Annotated[int, Between(0, "max_commands")]
 Number = Annotated[int, Between(1, "max_commands")]
 Commands = Annotated[tuple[Command | None, ...], MaxLen("max_commands")]
-"""What was carried out, in order; None is a command that nobody has given."""
+"""The executed commands, in order; None is a command that no client issued."""
 
 
 @frozen
 class Record:
-    """The command with this number, from the very first one on."""
+    """A log record: a command and its sequence number, counted from the very first command."""
 
     number: Number
     command: Command | None
@@ -118,7 +117,7 @@ class Draft:
 
 @frozen
 class State:
-    """A machine, its disk, and what it has promised."""
+    """A machine, its disk, and the commands that it has acknowledged."""
 
     up: bool
     memory: Commands
@@ -128,7 +127,7 @@ class State:
     checkpoint_is_forced: bool
     draft: Draft | None
     crashes: Annotated[int, Between(0, "max_crashes")]
-    done: Commands  # what was carried out, but for what a crash has undone
+    done: Commands  # the executed commands, except those that a crash has undone
     acknowledged: Commands
 
 
@@ -143,7 +142,7 @@ class CheckAndRecover(Model[State]):
 
     @initial
     def begins(self) -> State:
-        """Nothing was done, and the disk has an empty checkpoint and an empty log."""
+        """No command has been executed, and the disk has an empty checkpoint and an empty log."""
         return State(
             up=True,
             memory=(),
@@ -161,7 +160,7 @@ class CheckAndRecover(Model[State]):
 
     @action
     def machine_executes(self, s: State, command: Command) -> State | None:
-        """Carry out a command in memory, and write its record."""
+        """Execute a command in memory, and write its record."""
         if not s.up or len(s.memory) == self.max_commands:
             return None
         record = Record(len(s.memory) + 1, command)
@@ -179,7 +178,7 @@ class CheckAndRecover(Model[State]):
 
     @action
     def machine_acknowledges(self, s: State) -> State | None:
-        """Tell the clients of all commands that may be told."""
+        """Acknowledge every command that may be acknowledged."""
         return evolve(s, acknowledged=self.may_be_acknowledged(s)) if s.up else None
 
     def may_be_acknowledged(self, s: State) -> Commands:
@@ -190,7 +189,7 @@ class CheckAndRecover(Model[State]):
 
     @action
     def machine_drafts_checkpoint(self, s: State) -> State | None:
-        """Begin to write what the memory holds to a new file."""
+        """Start writing the contents of memory to a new checkpoint file."""
         return evolve(s, draft=Draft(s.memory, forced=False)) if s.up else None
 
     @action
@@ -200,13 +199,13 @@ class CheckAndRecover(Model[State]):
 
     @action
     def machine_installs_checkpoint(self, s: State) -> State | None:
-        """Put the draft in the place of the checkpoint."""
+        """Replace the checkpoint with the draft."""
         if s.draft is None or not self.may_be_installed(s.draft):
             return None
         return evolve(s, checkpoint=s.draft.commands, checkpoint_is_forced=s.draft.forced, draft=None)
 
     def may_be_installed(self, draft: Draft) -> bool:
-        """Whether the draft is on the disk."""
+        """True if the draft is on the disk."""
         return draft.forced
 
     @action
@@ -215,7 +214,7 @@ class CheckAndRecover(Model[State]):
         return evolve(s, log=tuple(record for record in s.log if not self.is_covered(s, record)))
 
     def is_covered(self, s: State, record: Record | Damage) -> bool:
-        """Whether the checkpoint has the command of a record."""
+        """True if the checkpoint has the command of a record."""
         if isinstance(record, Damage) or s.checkpoint is None:
             return False
         return record.number <= len(s.checkpoint)
@@ -223,7 +222,7 @@ class CheckAndRecover(Model[State]):
     # -- crashes --
 
     def unforced_places(self, s: State) -> frozenset[Place]:
-        """The records that a crash may lose, by their places."""
+        """The positions of the unforced records, which a crash may lose."""
         return frozenset(range(len(s.unforced)))
 
     @action(fault=True)
@@ -233,7 +232,7 @@ class CheckAndRecover(Model[State]):
         whole: frozenset[Place] = subset_of(unforced_places),
         torn: frozenset[Place] = subset_of(unforced_places),
     ) -> State | None:
-        """Memory is lost, if there is any; of what was not forced, some is on the disk, whole or torn."""
+        """The machine loses its memory; each unforced record ends up whole, torn or missing."""
         if s.crashes == self.max_crashes:
             return None
         written = tuple(
@@ -249,7 +248,7 @@ class CheckAndRecover(Model[State]):
         return self.crashed(s, s.log[:kept]) if s.crashes < self.max_crashes else None
 
     def crashed(self, s: State, log: Log) -> State:
-        """A machine that is down, with what it finds on its disk."""
+        """The state after a crash that leaves `log` on the disk."""
         return evolve(
             s,
             up=False,
@@ -264,7 +263,7 @@ class CheckAndRecover(Model[State]):
 
     @action
     def machine_recovers(self, s: State) -> State | None:
-        """Load the checkpoint, replay the log after it, and cut off what cannot be used."""
+        """Load the checkpoint, replay the log after it, and truncate the damaged tail."""
         if s.up:
             return None
         memory = self.replayed(s)
@@ -279,32 +278,32 @@ class CheckAndRecover(Model[State]):
         return memory
 
     def usable(self, log: Log) -> Log:
-        """The log up to the first place that holds no whole record."""
+        """The prefix of the log before the first damaged record."""
         damaged = [place for place, record in enumerate(log) if self.is_damaged(record)]
         return log[: min(damaged, default=len(log))]
 
     def is_damaged(self, record: Record | Damage) -> bool:
-        """Whether a checksum is wrong, or there is none."""
+        """True if the record is torn or missing."""
         return isinstance(record, Damage)
 
     def is_next(self, record: Record | Damage, memory: Commands) -> bool:
-        """Whether a record is that of the next command; the checkpoint may cover the first records."""
+        """True if a record is that of the next command; the checkpoint may cover the first records."""
         return isinstance(record, Damage) or record.number == len(memory) + 1
 
     def command_of(self, record: Record | Damage) -> Command | None:
-        """What a record says; half of one says something that nobody has said."""
+        """The command in a record; a torn record yields one that no client issued."""
         return None if isinstance(record, Damage) else record.command
 
     @final
     def all_is_done(self, s: State) -> bool:
-        """Nothing more is asked, and all was acknowledged."""
+        """All commands have been executed and acknowledged."""
         return s.up and len(s.acknowledged) == self.max_commands
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def a_prefix_is_recovered(self, before: State, after: State) -> bool:
-        """What is recovered is a first part of what was done: nothing is left out, made up, or done twice."""
+        """Recovery yields a prefix of the executed commands: none is skipped, invented or repeated."""
         return before.up or after.memory == before.done[: len(after.memory)]
 
     @always
@@ -314,15 +313,15 @@ class CheckAndRecover(Model[State]):
 
     @always
     def clients_are_not_told_otherwise(self, before: State, after: State) -> bool:
-        """What was acknowledged stays so."""
+        """An acknowledged command stays acknowledged."""
         return after.acknowledged[: len(before.acknowledged)] == before.acknowledged
 
     @always
     def a_checkpoint_is_whole(self, s: State) -> bool:
-        """There is always a checkpoint to begin with."""
+        """There is always an intact checkpoint to recover from."""
         return s.checkpoint is not None
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def checkpoints_are_of_what_was_done(self, s: State) -> bool:
@@ -346,8 +345,8 @@ class CheckAndRecover(Model[State]):
 
     @lemma
     def records_are_of_what_was_done(self, s: State) -> bool:
-        """The records before the first damage are in order, and recovery gets as far as each, with its command."""
-        # What recovery skips stays in the log, and must not come to life when its number is used again.
+        """The records before the first damage are in order, correct, and all reached by recovery."""
+        # A record that recovery skips stays in the log, and must not be revived when its number is reused.
         records = [record for record in self.usable(s.log) if isinstance(record, Record)]
         found = min(len(self.replayed(s)), len(s.done))
         return all(
@@ -374,14 +373,14 @@ class CheckAndRecover(Model[State]):
             )
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def the_machine_goes_on(self) -> Formula[State]:
         return all_of(self.it_works(), self.it_comes_back())
 
     def it_works(self) -> Formula[State]:
-        """While it runs, the machine carries out commands, forces their records, and acknowledges them."""
+        """While it runs, the machine executes commands, forces their records, and acknowledges them."""
         return all_of(
             weakly_fair(self.machine_executes),
             weakly_fair(self.machine_forces_log),
@@ -394,10 +393,10 @@ class CheckAndRecover(Model[State]):
 
     @temporal
     def all_is_acknowledged(self) -> Formula[State]:
-        """As many commands as there are to be are acknowledged in the end."""
+        """All `max_commands` commands are eventually acknowledged."""
         return eventually(self.all_is_done)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_torn_record_is_cut_off(self, s: State) -> bool:
@@ -414,17 +413,17 @@ class CheckAndRecover(Model[State]):
 
     @sometimes
     def more_is_recovered_than_acknowledged(self, s: State) -> bool:
-        """A command that nobody was told of has survived."""
+        """An unacknowledged command has survived a crash."""
         return not s.up and len(self.replayed(s)) > len(s.acknowledged)
 
     @sometimes
     def something_is_lost(self, s: State) -> bool:
-        """A command that was carried out, and not acknowledged, will not be recovered."""
+        """A command that was executed but not acknowledged will not be recovered."""
         return not s.up and len(self.replayed(s)) < len(s.done)
 
     @sometimes
     def the_log_is_truncated(self, s: State) -> bool:
-        """Something was carried out, nothing was ever lost, and the log is empty."""
+        """Commands were executed, there was no crash, and the log is empty."""
         return s.crashes == 0 and len(s.memory) > 0 and len(s.log) + len(s.unforced) == 0
 
     @sometimes
@@ -437,13 +436,13 @@ class CheckAndRecover(Model[State]):
         """One part is recovered from the checkpoint, another from the log."""
         return not s.up and s.checkpoint is not None and 0 < len(s.checkpoint) < len(self.replayed(s))
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Part, ...]:
         return tuple(Part)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """What is in memory, and what goes to the disk or comes from it."""
+        """Describe a step in the lane of the memory or of the disk."""
         match action:
             case "machine_executes":
                 return Part.MEMORY, ("carries out ", arguments["command"])

@@ -1,14 +1,14 @@
-"""What goes wrong with checkpoints and a write-ahead log where a rule is left out.
+"""What goes wrong with checkpoints and a write-ahead log when one rule is dropped.
 
-Each variant of `specs.fault_tolerance.check_and_recover` leaves out one rule:
+Each variant of `specs.fault_tolerance.check_and_recover` drops one rule:
 
     AcknowledgesEarly  the record is forced before the command is acknowledged    what was acknowledged is lost
     TruncatesEarly     the checkpoint is forced before the log is truncated       what was acknowledged is lost
     ForgetsTheRename   the new name is on the disk before the log is truncated    what was acknowledged is lost
     InstallsEarly      the checkpoint is forced before it replaces the old one    there is no checkpoint
-    WithoutChecksums   a torn record is told from a whole one                     something is made up
-    KeepsTheTail       what lies behind a torn record is wiped                    something comes back from the dead
-    ReplaysTwice       a record says which command it is                          something is done twice
+    WithoutChecksums   a torn record is detected                                  a command is invented
+    KeepsTheTail       records after a torn one are erased                        a lost command reappears
+    ReplaysTwice       a record has a sequence number                             a command is executed twice
 """
 
 from __future__ import annotations
@@ -47,8 +47,8 @@ class CheckAndRecoverTruncatesEarly(CheckAndRecover):
 class CheckAndRecoverForgetsTheRename(CheckAndRecover):
     """Broken: the log is truncated once the new checkpoint was renamed, and the rename is not on the disk.
 
-    Pillai and others (2014) found programs that force a file and not the directory that it is in.  Here the draft takes
-    the place of the checkpoint only when the directory is forced.
+    Pillai and others (2014) found programs that force a file and not the directory that it is in. Here the
+    draft replaces the checkpoint only when the directory is forced.
     """
 
     def is_covered(self, s: State, record: Record | Damage) -> bool:
@@ -59,7 +59,7 @@ class CheckAndRecoverForgetsTheRename(CheckAndRecover):
 
 @frozen
 class CheckAndRecoverInstallsEarly(CheckAndRecover):
-    """Broken: the new checkpoint takes the place of the old one before it is forced to the disk.
+    """Broken: the new checkpoint replaces the old one before it is forced to disk.
 
     Programs that rename a file that they have not forced found it empty after a crash, when ext4 began to
     delay its writes (Theodore Ts'o, "Delayed allocation and the zero-length file problem", 2009).
@@ -73,7 +73,7 @@ class CheckAndRecoverInstallsEarly(CheckAndRecover):
 class CheckAndRecoverWithoutChecksums(CheckAndRecover):
     """Broken: records have no checksum, and half of one is replayed as if it were whole.
 
-    One of the vulnerabilities that Pillai and others (2014) found: an append is taken for atomic.
+    One of the vulnerabilities that Pillai and others (2014) found: an append is assumed to be atomic.
     """
 
     def is_damaged(self, record: Record | Damage) -> bool:
@@ -82,9 +82,9 @@ class CheckAndRecoverWithoutChecksums(CheckAndRecover):
 
 @frozen
 class CheckAndRecoverKeepsTheTail(CheckAndRecover):
-    """Broken: recovery stops at a hole, and leaves the records behind it where they are.
+    """Broken: recovery stops at a hole, but does not erase the records after it.
 
-    When the hole is filled by a new record, the old ones follow it again at the next recovery.  The tail has to
+    When the hole is filled by a new record, the old ones follow it again at the next recovery. The tail has to
     be wiped before anything is written: etcd does so with what follows a torn record
     (go.etcd.io/etcd, `wal.ReadAll`, which zeroes the tail).
     """
@@ -99,7 +99,7 @@ class CheckAndRecoverKeepsTheTail(CheckAndRecover):
 
     @action
     def machine_forces_log(self, s: State) -> State:
-        """Wait until every record is on the disk, in its place after the last usable one."""
+        """Force the new records to disk, directly after the last usable one."""
         log = (*self.usable(s.log), *s.unforced)
         return evolve(s, log=(*log, *s.log[len(log) :]), unforced=())
 

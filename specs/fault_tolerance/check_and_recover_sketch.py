@@ -1,22 +1,23 @@
 """Recovery as introductory texts sketch it: check the operation, execute it, and recover if that went wrong.
 
-Source: no paper.  The sketch, in one sentence: check whether the operation was done, execute it if not, and after a failure
-recover by doing the same again.  What it lacks is in Jim Gray and Andreas Reuter, "Transaction Processing: Concepts and
-Techniques", 1993, and in Collin Lee and others, "Implementing Linearizability at Large Scale and Low Latency" (RIFL), SOSP
-2015: the note that an operation was done reaches the disk in one step with its effect.
+Source: no paper. The sketch, in one sentence: check whether the operation was done, execute it if not, and
+after a failure recover by doing the same again. What it lacks is in Jim Gray and Andreas Reuter, "Transaction
+Processing: Concepts and Techniques", 1993, and in Collin Lee and others, "Implementing Linearizability at
+Large Scale and Low Latency" (RIFL), SOSP 2015: an operation's completion record reaches the disk atomically
+with its effect.
 
-To check, to execute and to note are separate steps here, and something may fall between any two of them: a crash, or the same
-request again, from a client that has waited too long.  The sketch does not say when to note, so there are two readings.
+Checking, executing and recording completion are separate steps here, and a crash or a client's retry may come
+between any two of them. The sketch does not say when to record completion, so there are two readings.
 
-    CheckAndRecoverSketch            the note comes after the effect.  The operation may be done twice.
-    CheckAndRecoverSketchNotesFirst  the note comes with the check.  The operation may never be done.
+    CheckAndRecoverSketch            recorded after the effect: the operation may be done twice
+    CheckAndRecoverSketchNotesFirst  recorded with the check: the operation may never be done
 
 Modelling decisions.
 
-- There is one operation, and all requests ask for it.  The second is the first one repeated.
-- The effect and the note are on the disk at once.  How far the machine has come with a request is in memory, and lost in a crash.
-- Recovery is part of the crash: the machine is back, and begins anew with each request that it has not answered.
-- Nothing is lost on the way, since the sketch fails without that.
+- There is one operation, and all requests are for it. The second request is a retry of the first.
+- The effect and the completion record are immediately durable. A request's progress is volatile.
+- Recovery is part of the crash step: the machine restarts every request that it has not answered.
+- No message is lost: the sketch fails even so.
 """
 
 from __future__ import annotations
@@ -44,11 +45,11 @@ from specs.fault_tolerance.check_and_recover import CheckAndRecover
 
 
 class Request(Sort, label="r"):
-    """Asks for the operation, for the first time or again."""
+    """A request for the operation, either the first or a retry."""
 
 
 class Stage(Enum):
-    """How far the machine has come with a request."""
+    """The machine's progress with a request."""
 
     ASKED = "asked"
     CHECKED = "checked"
@@ -58,7 +59,7 @@ class Stage(Enum):
 
 @frozen
 class State:
-    """The requests, and what the disk holds: the note that the operation was done, and its effect."""
+    """The requests, and the durable state: the completion record and the operation's effect."""
 
     stage: Map[Request, Stage]
     noted: bool
@@ -69,7 +70,7 @@ class State:
 @variant_of(CheckAndRecover)
 @frozen
 class CheckAndRecoverSketch(Model[State]):
-    """Broken: the sketch of introductory texts: check the operation, execute it, and recover by doing so again."""
+    """Broken: the textbook sketch: check the operation, execute it, and recover by repeating both."""
 
     requests: Size[Request] = 2
     crashes: Annotated[int, Between(0, 9)] = 1
@@ -81,33 +82,33 @@ class CheckAndRecoverSketch(Model[State]):
 
     @action
     def machine_checks(self, s: State, r: Request) -> State | None:
-        """Look whether the operation was done; if so, that is the answer."""
+        """Check whether the operation was done, and if so, answer at once."""
         if s.stage[r] is not Stage.ASKED:
             return None
         stage = Stage.ANSWERED if s.noted else Stage.CHECKED
         return evolve(s, stage=s.stage.set(r, stage), noted=s.noted or self.notes_first())
 
     def notes_first(self) -> bool:
-        """Whether the operation is noted as done when it is checked, and not once it was executed."""
+        """True if completion is recorded at the check, instead of after execution."""
         return False
 
     @action
     def machine_executes(self, s: State, r: Request) -> State | None:
-        """Do what was found to be left to do."""
+        """Execute the operation, which the check found not to be done."""
         if s.stage[r] is not Stage.CHECKED:
             return None
         return evolve(s, stage=s.stage.set(r, Stage.EXECUTED), effects=min(s.effects + 1, 2))
 
     @action
     def machine_answers(self, s: State, r: Request) -> State | None:
-        """Note that the operation was done, and say so."""
+        """Record that the operation was done, and answer."""
         if s.stage[r] is not Stage.EXECUTED:
             return None
         return evolve(s, stage=s.stage.set(r, Stage.ANSWERED), noted=True)
 
     @action(fault=True)
     def machine_crashes(self, s: State) -> State | None:
-        """Forget how far it has come; what is not answered is asked again."""
+        """The machine crashes, and restarts every unanswered request."""
         if s.crashes == self.crashes:
             return None
         again = s.stage.map(lambda stage: Stage.ANSWERED if stage is Stage.ANSWERED else Stage.ASKED)
@@ -115,35 +116,35 @@ class CheckAndRecoverSketch(Model[State]):
 
     @final
     def all_are_answered(self, s: State) -> bool:
-        """No request is left."""
+        """Every request has been answered."""
         return all(s.stage[r] is Stage.ANSWERED for r in s.stage)
 
-    # -- what is expected --
+    # -- safety --
 
     @always
     def it_is_done_at_most_once(self, s: State) -> bool:
-        """The operation has its effect once, however often it is asked for."""
+        """The operation takes effect at most once, however often it is requested."""
         return s.effects <= 1
 
     @always
     def what_is_answered_was_done(self, s: State) -> bool:
-        """Nobody is told that the operation is done before it is."""
+        """No request is answered before the operation has taken effect."""
         return s.effects > 0 or all(s.stage[r] is not Stage.ANSWERED for r in s.stage)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def all_goes_well(self, s: State) -> bool:
         """All requests are answered, and the operation was done once."""
         return self.all_are_answered(s) and s.effects == 1
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Request, ...]:
         return tuple(s.stage)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """What the machine does about each request, and how often the operation was done."""
+        """Describe the machine's step for a request, and how often the operation was done."""
         if action == "machine_crashes":
             return next(iter(after.stage)), "the machine crashes, recovers, and begins anew"
         r = arguments["r"]
@@ -158,7 +159,7 @@ class CheckAndRecoverSketch(Model[State]):
 
 @frozen
 class CheckAndRecoverSketchNotesFirst(CheckAndRecoverSketch):
-    """Broken: the sketch of introductory texts: the check notes the operation, and a crash comes before its effect."""
+    """Broken: the textbook sketch: the check records completion, and a crash prevents the effect."""
 
     requests: Size[Request] = 1
 

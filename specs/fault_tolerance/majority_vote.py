@@ -1,25 +1,25 @@
-"""Repeated execution with a majority vote: the right result, though some runs go wrong.
+"""Redundant execution with a majority vote: the result is right even if some runs are faulty.
 
 Sources: John von Neumann, "Probabilistic Logics and the Synthesis of Reliable Organisms from Unreliable
 Components", 1956 (majority organs); R. E. Lyons and W. Vanderkulk, "The Use of Triple-Modular Redundancy to
-Improve Computer Reliability", IBM Journal of Research and Development 6(2), 1962.  BOINC does it with the machines
+Improve Computer Reliability", IBM Journal of Research and Development 6(2), 1962. BOINC does it with the machines
 of volunteers (github.com/BOINC/boinc, wiki page JobReplication).
 
-A computation may go wrong without anybody noticing: a bit flips, a machine overheats, somebody cheats.  So it is
-run several times, by one machine after another or by several at once.  A result is accepted once more than half of
-all runs have come to it.
+A computation may fail silently: a bit flips, a machine overheats, a volunteer cheats. So it is run several
+times, in sequence or in parallel. A result is accepted once more than half of all runs have produced it.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- What is accepted is right.  This rests on a majority of runs that do not go wrong: 2f + 1 runs for f that may.
-  So it rests on independence as well: what makes one run go wrong must not reach the others.
-- A result is accepted in the end.  This rests on the same, and on waiting for nobody else.
+- The accepted result is right. This assumes a majority of correct runs: 2f + 1 runs tolerate f faulty ones.
+  So it also assumes independence: a fault in one run must not affect the others.
+- A result is eventually accepted. This has the same assumptions, and depends on not waiting for the remaining
+  runs.
 
 Modelling decisions.
 
 - The computation has one right result, and the vote can tell whether two results are the same.
-- A run that goes wrong comes to any result, to one after the other, or to none.  So those that do may agree.
-- The vote itself does not go wrong.  Where it could, it is repeated as well (Lyons and Vanderkulk 1962).
+- A faulty run may produce any result, several in turn, or none. So faulty runs may agree.
+- The voter itself is not faulty. Where it could be, it is replicated too (Lyons and Vanderkulk 1962).
 """
 
 from __future__ import annotations
@@ -55,11 +55,11 @@ from checker.lang import (
 
 
 class Run(Sort, label="r"):
-    """The computation, carried out once."""
+    """One execution of the computation."""
 
 
 class Result(Sort, label="v"):
-    """What a run can come to."""
+    """A possible result of a run."""
 
 
 class Party(Enum):
@@ -72,8 +72,8 @@ class Party(Enum):
 class State:
     """The runs, and the vote."""
 
-    right: Result  # what a run comes to that does not go wrong
-    wrong: frozenset[Run]  # those that go wrong
+    right: Result  # the result of a correct run
+    wrong: frozenset[Run]  # the faulty runs
     results: Map[Run, Result | None]
     accepted: Result | None
 
@@ -89,7 +89,7 @@ class MajorityVote(Model[State]):
 
     @initial
     def begins(self, right: Result) -> State:
-        """No run is over."""
+        """No run has finished."""
         return State(
             right=right,
             wrong=frozenset(),
@@ -101,18 +101,18 @@ class MajorityVote(Model[State]):
 
     @action(when="faults > 0", fault=True)
     def run_goes_wrong(self, s: State, run: Run) -> State | None:
-        """From now on, a run may come to anything, or to nothing."""
+        """A run becomes faulty: from now on it may produce any result, or none."""
         if len(s.wrong) >= self.faults:
             return None
         return evolve(s, wrong=s.wrong | self.reached(run))
 
     def reached(self, run: Run) -> frozenset[Run]:
-        """The runs that go wrong for the same reason as one: none but itself, if they are independent."""
+        """The runs that share a fault with `run`: only itself, if runs are independent."""
         return self.every(Run) if self.common_cause else frozenset({run})
 
     @action
     def run_ends(self, s: State, run: Run, result: Result) -> State | None:
-        """A run comes to a result."""
+        """A run produces a result."""
         if run not in s.wrong and result != s.right:
             return None
         return evolve(s, results=s.results.set(run, result))
@@ -121,17 +121,17 @@ class MajorityVote(Model[State]):
 
     @action
     def voter_accepts(self, s: State, result: Result) -> State | None:
-        """Enough runs have come to a result."""
+        """The voter accepts a result that enough runs have produced."""
         if not self.is_enough(s, result):
             return None
         return evolve(s, accepted=result)
 
     def is_enough(self, s: State, result: Result) -> bool:
-        """Whether more than half of all runs have come to a result; those that are not over count too."""
+        """True if more than half of all runs, finished or not, have produced the result."""
         return 2 * self.votes(s, result) > self.runs
 
     def votes(self, s: State, result: Result) -> int:
-        """How many runs have come to a result."""
+        """The number of runs that have produced the result."""
         return len([run for run in s.results if s.results[run] == result])
 
     @final
@@ -139,38 +139,38 @@ class MajorityVote(Model[State]):
         """The vote is over."""
         return s.accepted is not None
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def what_is_accepted_is_right(self, s: State) -> bool:
         """No wrong result is accepted."""
         return s.accepted in {None, s.right}
 
-    # Why this holds.  The runs that go wrong are no majority (the first lemma), so a majority has one among it that
-    # does not, and that one is right (the second).
+    # Proof outline. The faulty runs are not a majority (the first lemma), so every majority contains a
+    # correct run, whose result is right (the second).
 
     @lemma
     def few_go_wrong(self, s: State) -> bool:
-        """No more runs go wrong than may."""
+        """At most `faults` runs are faulty."""
         return len(s.wrong) <= self.faults
 
     @lemma
     def the_others_are_right(self, s: State) -> bool:
-        """A run that does not go wrong comes to the right result, if to any."""
+        """A correct run produces only the right result."""
         return all(s.results[run] in {None, s.right} for run in s.results if run not in s.wrong)
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def the_rest_goes_on(self) -> Formula[State]:
         return all_of(self.right_runs_end(), self.votes_are_counted())
 
     def right_runs_end(self) -> Formula[State]:
-        """Runs that do not go wrong come to a result."""
+        """Correct runs eventually produce a result."""
         return weakly_fair(taken(self.run_ends, where=lambda s, run: run not in s.wrong))
 
     def votes_are_counted(self) -> Formula[State]:
-        """A result that enough runs have come to is accepted."""
+        """A result that enough runs have produced is eventually accepted."""
         return weakly_fair(self.voter_accepts)
 
     @temporal
@@ -178,30 +178,30 @@ class MajorityVote(Model[State]):
         """Some result is accepted."""
         return eventually(self.a_result_is_accepted)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_wrong_result_is_outvoted(self, s: State) -> bool:
-        """A result was accepted although a run has come to another one."""
+        """A result was accepted although some run produced a different one."""
         return s.accepted is not None and any(s.results[run] not in {None, s.accepted} for run in s.results)
 
     @sometimes
     def one_run_is_not_waited_for(self, s: State) -> bool:
-        """A result was accepted before all runs were over."""
+        """A result was accepted before all runs had finished."""
         return s.accepted is not None and None in s.results.values()
 
     @sometimes
     def all_are_unanimous(self, s: State) -> bool:
-        """All runs have come to the same result."""
+        """All runs have produced the same result."""
         return all(s.results[run] == s.right for run in s.results)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Any, ...]:
         return (*s.results, *Party)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """What each run comes to, what is accepted, and whether that is right."""
+        """Describe each result produced or accepted, and whether it is right."""
         if action == "run_goes_wrong":
             others = ", and all others with it" if self.common_cause else ""
             return arguments["run"], "goes wrong" + others
@@ -212,15 +212,15 @@ class MajorityVote(Model[State]):
         return Party.VOTER, ("accepts ", *judged)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class MajorityVoteSketch(MajorityVote):
-    """Broken: the sketch of introductory texts: run it twice, and if the results differ, take one of them.
+    """Broken: the textbook sketch: run it twice, and if the results differ, take one of them.
 
-    The texts say: the new one.  It does not matter which that is, for two results that differ tell that something went
-    wrong, and not which of them is right.
+    The texts say to take the second. The choice does not matter: two different results show that something
+    went wrong, but not which is right.
     """
 
     runs: Size[Run] = 2
@@ -231,9 +231,9 @@ class MajorityVoteSketch(MajorityVote):
 
 @frozen
 class MajorityVoteTwoRuns(MajorityVote):
-    """Broken: there are 2f runs only; when half of them go wrong, there is no majority, and no result.
+    """Broken: there are only 2f runs, so if half are faulty there is no majority and no result.
 
-    Two runs can tell that there is an error, and not correct it (Martin Shooman, "Reliability of Computer Systems and
+    Two runs can detect an error, but not correct it (Martin Shooman, "Reliability of Computer Systems and
     Networks", 2002, chapter 4).
     """
 
@@ -242,7 +242,7 @@ class MajorityVoteTwoRuns(MajorityVote):
 
 @frozen
 class MajorityVoteOfThoseSoFar(MajorityVote):
-    """Broken: the result of most runs that are over is accepted, and the first one alone is a majority.
+    """Broken: the majority is taken over the finished runs, so the first result alone wins.
 
     SLINC, a framework for computing with volunteers, takes the first result unless told otherwise
     (slinc.sourceforge.net, "Result Validator").
@@ -254,11 +254,11 @@ class MajorityVoteOfThoseSoFar(MajorityVote):
 
 @frozen
 class MajorityVoteCommonCause(MajorityVote):
-    """Broken: the runs are not independent, and go wrong together: they have the same input, or the same bug.
+    """Broken: the runs are not independent, and fail together because of a shared input or bug.
 
-    Not even programs that different people have written are: John Knight and Nancy Leveson, "An Experimental
-    Evaluation of the Assumption of Independence in Multiversion Programming", IEEE Transactions on Software
-    Engineering 12(1), 1986.
+    Even programs written by different people do not fail independently: John Knight and Nancy Leveson, "An
+    Experimental Evaluation of the Assumption of Independence in Multiversion Programming", IEEE Transactions
+    on Software Engineering 12(1), 1986.
     """
 
     common_cause: bool = True

@@ -1,35 +1,34 @@
-"""A register that is kept by several replicas, and read and written by quorums.
+"""A replicated register that is read and written by quorums.
 
-Sources: Hagit Attiya, Amotz Bar-Noy and Danny Dolev, "Sharing Memory Robustly in Message-Passing Systems", JACM
-42(1), 1995 (the algorithm, here for one writer); David Gifford, "Weighted Voting for Replicated Data", SOSP 1979
-(quorums that meet); Leslie Lamport, "On Interprocess Communication", Distributed Computing 1, 1986 (regular and
-atomic registers).
+Sources: Hagit Attiya, Amotz Bar-Noy and Danny Dolev, "Sharing Memory Robustly in Message-Passing Systems",
+JACM 42(1), 1995 (the algorithm, here for one writer); David Gifford, "Weighted Voting for Replicated Data",
+SOSP 1979 (intersecting quorums); Leslie Lamport, "On Interprocess Communication", Distributed Computing 1,
+1986 (regular and atomic registers).
 
-Each value has a version.  The writer gives the next version to its value, sends both to all replicas, and is done
-once a write quorum has stored them.  A replica keeps what has the highest version.  A reader asks all replicas,
-takes the highest version of those that a read quorum answers with, and writes it back: it returns only once a
-write quorum has stored it.
+Each value has a version. The writer gives the next version to its value, sends both to all replicas, and is
+done once a write quorum has stored them. A replica keeps the value with the highest version. A reader asks
+all replicas, takes the highest version of those that a read quorum answers with, and writes it back: it
+returns only once a write quorum has stored it.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- A read returns a value that was written, and no older one than the last write that was over when the read began:
-  the register is regular.  This rests on read quorums that meet write quorums: R + W > N.
-- A read returns no older value than a read that was over when it began.  This rests on the write-back.  With
-  both, the register is atomic (Lamport 1986, part II), which is to say linearizable.
-- Every write ends, and some reader's reads go on.  This rests on quorums of replicas that do not crash, on clients that go on, and
-  on messages that arrive in the end.  Nothing else is asked of time.
+- A read returns a written value that is no older than the last write completed before the read began: the
+  register is regular. This depends on read and write quorums intersecting: R + W > N.
+- A read returns no older value than a read that completed before it began. This depends on the write-back.
+  With both, the register is atomic (Lamport 1986, part II), which is to say linearizable.
+- Every write completes, and reads keep completing. This assumes live quorums, clients that keep taking steps,
+  and eventual delivery of messages. There are no other timing assumptions.
 
 Modelling decisions.
 
-- There is one writer, so that versions are the numbers of its writes.  What is written does not matter: a value is
+- There is one writer, so that versions are the numbers of its writes. What is written does not matter: a value is
   its version.
-- The network may delay messages for ever, reorder and duplicate them: what was ever sent to a replica may arrive
-  at any time, again too.  As a replica only ever goes up, that is the same as that the version which it holds may
-  rise to any that was ever sent.
-- An answer is taken when it is given: an answer that is under way for long is one of a reader that waits for long.
-- An acknowledgement is not modelled as a message.  That a replica has stored a version can be seen for ever after.
-- A replica that crashes takes no more steps.  So some of them may stop at any moment, and need not: fairness is about
-  the others.  (One that comes back with its disk was only slow.)
+- The network may delay messages forever, reorder them and duplicate them. As a replica's version never
+  decreases, this is modelled by letting it rise to any version that was ever sent.
+- A reply is received in the step that sends it: a delayed reply is equivalent to a slow reader.
+- Acknowledgements are not modelled as messages. Once a replica has stored a version, that fact stays visible.
+- A crashed replica takes no more steps. So some replicas may stop at any moment, but need not: fairness
+  applies only to the others. (One that restarts with its disk was only slow.)
 """
 
 from __future__ import annotations
@@ -65,7 +64,7 @@ from checker.lang import (
 
 
 class Replica(Sort, label="r"):
-    """Keeps a copy of the register."""
+    """A server that stores a copy of the register."""
 
 
 class Reader(Sort, label="c"):
@@ -79,7 +78,7 @@ class Party(Enum):
 
 
 class Phase(Enum):
-    """What a reader is doing."""
+    """The phase of a reader."""
 
     ASKING = "asking"
     WRITING_BACK = "writing back"
@@ -91,12 +90,12 @@ Version = Annotated[int, Between(0, "max_writes")]
 
 @frozen
 class Read:
-    """A read: who has answered, the highest version so far, and what properties compare it with."""
+    """A read: the replicas that have replied, the highest version so far, and two history variables."""
 
     phase: Phase
     answered: frozenset[Replica]
     best: Version
-    written: Version  # the last write that was over when the read began
+    written: Version  # the last write that had completed when the read began
     returned: Version  # the highest version that a read had returned by then
 
 
@@ -107,7 +106,7 @@ class State:
     held: Map[Replica, Version]
     crashing: frozenset[Replica]  # those that may stop at any moment
     sent: Version  # the last write that has begun
-    written: Version  # the last write that the writer knows to be over
+    written: Version  # the last write that the writer knows to be complete
     reads: Map[Reader, Read]
     returned: Version
 
@@ -132,7 +131,7 @@ class QuorumRegister(Model[State]):
 
     @initial
     def begins(self, crashing: frozenset[Replica]) -> State | None:
-        """Every replica holds what was there from the beginning."""
+        """Every replica holds the initial version."""
         if len(crashing) != self.crashes:
             return None
         nothing = Read(Phase.DONE, answered=frozenset(), best=0, written=0, returned=0)
@@ -156,13 +155,13 @@ class QuorumRegister(Model[State]):
 
     @action
     def writer_ends(self, s: State) -> State | None:
-        """A write quorum has stored the last version, so all writes are over."""
+        """A write quorum has stored the last version, so all writes are complete."""
         if not self.is_stored(s, s.sent):
             return None
         return evolve(s, written=s.sent)
 
     def is_stored(self, s: State, version: Version) -> bool:
-        """Whether a write quorum has acknowledged a version, or a later one."""
+        """True if a write quorum has acknowledged a version, or a later one."""
         return len([r for r in s.held if s.held[r] >= version]) >= self.write_quorum
 
     # -- the replicas --
@@ -175,12 +174,12 @@ class QuorumRegister(Model[State]):
         return evolve(s, held=s.held.set(r, self.kept(s.held[r], version)))
 
     def kept(self, held: Version, version: Version) -> Version:
-        """What a replica holds once a version has arrived."""
+        """The version that a replica holds after receiving `version`."""
         return max(held, version)
 
     @action
     def replica_answers(self, s: State, r: Replica, c: Reader) -> State | None:
-        """A replica tells a reader what it holds."""
+        """A replica reports its version to a reader."""
         read = s.reads[c]
         if read.phase is not Phase.ASKING:
             return None
@@ -191,14 +190,14 @@ class QuorumRegister(Model[State]):
 
     @action
     def reader_begins(self, s: State, c: Reader) -> State | None:
-        """Ask all replicas."""
+        """A reader starts a read by querying all replicas."""
         if s.reads[c].phase is not Phase.DONE:
             return None
         asking = Read(Phase.ASKING, answered=frozenset(), best=0, written=s.written, returned=s.returned)
         return evolve(s, reads=s.reads.set(c, asking))
 
     def better(self, read: Read, version: Version) -> Version:
-        """What a reader takes, once one more replica has answered."""
+        """The version that a reader keeps after one more reply."""
         return max(read.best, version)
 
     @action
@@ -211,7 +210,7 @@ class QuorumRegister(Model[State]):
 
     @action
     def reader_returns(self, s: State, c: Reader) -> State | None:
-        """A write quorum has stored what the read returns."""
+        """A read returns once a write quorum has stored its version."""
         read = s.reads[c]
         if read.phase is not Phase.WRITING_BACK or not self.may_return(s, read):
             return None
@@ -219,35 +218,36 @@ class QuorumRegister(Model[State]):
         return evolve(s, reads=s.reads.set(c, done), returned=max(s.returned, read.best))
 
     def may_return(self, s: State, read: Read) -> bool:
-        """Whether what was read is where later reads will find it."""
+        """True if a write quorum has the version read, so that later reads will find it."""
         return self.is_stored(s, read.best)
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def reads_what_was_written(self, s: State) -> bool:
-        """A read returns what a write that has begun has sent."""
+        """A read returns only a version whose write has begun."""
         return all(s.reads[c].best <= s.sent for c in s.reads)
 
     @always
     def reads_the_last_write(self, s: State) -> bool:
-        """A read returns no older version than the last write that was over when it began: a regular register."""
+        """A read is no older than the last write that completed before it began: a regular register."""
         return all(s.reads[c].best >= s.reads[c].written for c in s.reads if s.reads[c].phase is Phase.DONE)
 
     @always
     def never_reads_backwards(self, s: State) -> bool:
-        """A read returns no older version than a read that was over when it began: an atomic register."""
+        """A read is no older than any read that completed before it began: an atomic register."""
         return all(s.reads[c].best >= s.reads[c].returned for c in s.reads if s.reads[c].phase is Phase.DONE)
 
     @always
     def what_was_returned_is_kept(self, s: State) -> bool:
-        """Whatever was written or returned is on a write quorum: this is why the next read finds it."""
+        """Every version written or returned is on a write quorum, which is why the next read finds it."""
         return self.is_stored(s, s.written) and all(
             self.is_stored(s, s.reads[c].best) for c in s.reads if s.reads[c].phase is Phase.DONE
         )
 
-    # Why this holds.  What is written or returned is on a write quorum, and stays there (the property above).  A read
-    # quorum has a member in common with that one, so a read finds it (the third lemma).
+    # Proof outline. A version that was written or returned is on a write quorum, and stays there (the
+    # property above). Every read quorum intersects that quorum, so a read finds the version (the third
+    # lemma).
 
     @lemma
     def replicas_hold_what_was_sent(self, s: State) -> bool:
@@ -263,7 +263,7 @@ class QuorumRegister(Model[State]):
 
     @lemma
     def who_asks_will_find_it(self, s: State) -> bool:
-        """A write quorum that has not answered a reader yet holds what that read must find, unless it was found."""
+        """A pending read has found the version that it needs, or a write quorum with it has yet to reply."""
         # A read quorum cannot answer without one of them.
         return all(
             self.will_find(s, read, read.written) and self.will_find(s, read, read.returned)
@@ -272,13 +272,13 @@ class QuorumRegister(Model[State]):
         )
 
     def will_find(self, s: State, read: Read, version: Version) -> bool:
-        """Whether a read has found a version, or a later one, or a write quorum has one and is still to answer."""
+        """True if the read has found `version` or later, or a write quorum that has it is yet to reply."""
         holders = [r for r in s.held if s.held[r] >= version and r not in read.answered]
         return read.best >= version or len(holders) >= self.write_quorum
 
     @lemma
     def who_has_asked_has_found_it(self, s: State) -> bool:
-        """Once a read quorum has answered, the reader has what it must find."""
+        """Once a read quorum has replied, the reader has the version that it needs."""
         # It returns this when it has written it back.
         return all(
             read.best >= read.written and read.best >= read.returned
@@ -286,7 +286,7 @@ class QuorumRegister(Model[State]):
             if read.phase is not Phase.ASKING
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def whoever_can_act_acts(self) -> Formula[State]:
@@ -313,15 +313,15 @@ class QuorumRegister(Model[State]):
 
     @temporal
     def every_write_ends(self) -> Formula[State]:
-        """The last write is over in the end."""
+        """The last write eventually completes."""
         return eventually(lambda s: s.written == self.max_writes)
 
     @temporal
     def reads_go_on(self) -> Formula[State]:
-        """Again and again a read returns: of some reader, not of each, for fairness is to all of them together."""
+        """Infinitely often some read returns; not one of each reader, since fairness is to all together."""
         return infinitely_often(taken(self.reader_returns))
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_read_overtakes_a_write(self, s: State) -> bool:
@@ -330,7 +330,7 @@ class QuorumRegister(Model[State]):
 
     @sometimes
     def readers_know_different_versions(self, s: State) -> bool:
-        """No reader is at it, and one has seen a write of which another one knows nothing."""
+        """Two readers have finished reads that returned different versions."""
         return any(
             s.reads[a].phase is Phase.DONE
             and s.reads[b].phase is Phase.DONE
@@ -341,16 +341,16 @@ class QuorumRegister(Model[State]):
 
     @sometimes
     def a_replica_is_not_needed(self, s: State) -> bool:
-        """The last write is over although a replica has never heard of any."""
+        """The last write has completed although one replica has received no write."""
         return s.written == self.max_writes and 0 in s.held.values()
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Any, ...]:
         return (*Party, *s.reads, *s.held)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Versions as they arrive, and what a reader takes and returns."""
+        """Describe the versions that replicas store and report, and that readers choose and return."""
         c, r = arguments.get("c"), arguments.get("r")
         match action:
             case "writer_begins":
@@ -369,15 +369,15 @@ class QuorumRegister(Model[State]):
                 return c, (done, " version ", after.reads[arguments["c"]].best)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class QuorumRegisterSketch(QuorumRegister):
-    """Broken: the sketch of introductory texts: write to all, read all, and take the last that differs.
+    """Broken: the textbook sketch: write to all, read all, and take the last that differs.
 
-    There are no versions by which a reader could tell which of two that differ is newer.  Two reads, one after
-    the other, may disagree about which value came first; and while one replica is down, nobody gets on.
+    Without versions, a reader cannot tell which of two values is newer. Two successive reads may disagree
+    about which value came first; and while one replica is down, no operation completes.
     """
 
     read_quorum: int = 3
@@ -392,7 +392,7 @@ class QuorumRegisterSketch(QuorumRegister):
 
 @frozen
 class QuorumRegisterQuorumsMiss(QuorumRegister):
-    """Broken: read quorums need not meet write quorums, for R + W = N (Gifford 1979 asks for R + W > N)."""
+    """Broken: read and write quorums need not intersect, as R + W = N (Gifford 1979 requires R + W > N)."""
 
     read_quorum: int = 1
 

@@ -1,30 +1,30 @@
-"""Requests that are repeated until they are answered, and have their effect exactly once.
+"""Requests that are retried until they are answered, and take effect exactly once.
 
 Sources: Andrew Birrell and Bruce Nelson, "Implementing Remote Procedure Calls", TOCS 2(1), 1984, section 3; Alfred
 Spector, "Performing Remote Operations Efficiently on a Local Computer Network", CACM 25(4), 1982 (at least, at
 most and exactly once); Collin Lee and others, "Implementing Linearizability at Large Scale and Low Latency" (RIFL),
 SOSP 2015 (the record of completion is as durable as the effect).
 
-A client cannot tell a lost request from a lost answer, so it repeats the request.  Each call has an id, which all
-its repetitions carry.  The server keeps, for each client, the id of the last call that it has carried out, and
-the answer.  If a request comes that is not newer, it sends that answer again, and does nothing else.
+A client cannot tell a lost request from a lost reply, so it retries. Each call has an id, which all its
+retries carry. For each client the server keeps the id and the reply of the last call that it executed. If a
+request is not newer, the server only resends that reply.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- No call has its effect twice.  This rests on the server's record, which is written in one step with the effect,
-  and survives a crash; and on ids that are never used twice, which is why a client must keep its last one too.
-- A client takes only the answer to its own call, which has had its effect.  This rests on the same.
-- Every call of a client that does not crash is answered, and so has its effect exactly once.  This rests on clients
-  that do not give up, and on a network that does not lose everything for ever.
+- No call takes effect twice. This depends on the server's record being written atomically with the effect and
+  surviving a crash; and on ids never being reused, which is why a client must persist its last one.
+- A client accepts only the reply to its own call, which has taken effect. This has the same assumptions.
+- Every call of a client that does not crash is answered, and so takes effect exactly once. This assumes that
+  clients keep retrying, and that the network does not lose every message.
 
 Modelling decisions.
 
-- The network loses messages, delays and reorders them.  One that repeats some is like a client that does, long after
-  the answer.
+- The network loses, delays and reorders messages. Duplication is modelled by a client that resends a request,
+  even long after the reply.
 - A client makes one call at a time, so that the server needs only the last id.
-- A crash of a client ends its call, whose outcome nobody knows.  The server crashes between two requests, as effect
-  and record are one step; one that is down for long is one that is slow.
-- Calls have true numbers, which only properties look at.  The server looks at ids.
+- A client's crash ends its call with an unknown outcome. The server crashes only between requests, since
+  effect and record are one step; a long outage is equivalent to a slow server.
+- Each call has a true number, which only properties read. The server sees only ids.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ from checker.lang import (
 
 
 class Client(Sort, label="c"):
-    """Makes one call after the other."""
+    """A client that makes one call at a time."""
 
 
 class Party(Enum):
@@ -77,7 +77,7 @@ Number = Annotated[int, Between(0, "calls")]
 
 @frozen
 class Call:
-    """What a client asks for, with its true number."""
+    """A call, identified by its client and its true number."""
 
     client: Client
     number: Number
@@ -85,7 +85,7 @@ class Call:
 
 @frozen
 class Request:
-    """A client asks for its call to be carried out."""
+    """A client's request to execute a call."""
 
     call: Call
     id: Number
@@ -93,7 +93,7 @@ class Request:
 
 @frozen
 class Answer:
-    """The server has carried out a call."""
+    """The server's reply to an executed call."""
 
     call: Call
     id: Number
@@ -113,7 +113,7 @@ class Local:
 
 @frozen
 class State:
-    """The clients, the network, the server's record, and what has come of each call."""
+    """The clients, the network, the server's record, and the outcome of each call."""
 
     clients: Map[Client, Local]
     sent: frozenset[Message]
@@ -133,7 +133,7 @@ class Retry(Model[State]):
 
     @initial
     def begins(self) -> State:
-        """Nobody has called."""
+        """No client has called."""
         return State(
             clients=Map.fill(self.every(Client), Local(number=0, id=0, waits=False)),
             sent=frozenset(),
@@ -162,12 +162,12 @@ class Retry(Model[State]):
         return evolve(s, sent=s.sent | {Request(Call(c, local.number), local.id)})
 
     def answers(self, s: State) -> frozenset[Answer]:
-        """What is on its way to clients."""
+        """The replies in flight to clients."""
         return frozenset(message for message in s.sent if isinstance(message, Answer))
 
     @action
     def client_receives(self, s: State, answer: Answer = one_of(answers)) -> State:
-        """Take an answer; if it is to the last call, that is over."""
+        """A client receives a reply, which completes its pending call if the ids match."""
         c, rest = answer.call.client, evolve(s, sent=s.sent - {answer})
         local = s.clients[c]
         if not local.waits or answer.id != local.id:
@@ -180,7 +180,7 @@ class Retry(Model[State]):
 
     @action(when="crashes > 0", fault=True)
     def client_crashes(self, s: State, c: Client) -> State | None:
-        """Forget the call, and come back."""
+        """A client crashes, abandons its call, and restarts."""
         if s.crashes == self.crashes:
             return None
         return evolve(s, clients=s.clients.set(c, self.client_recovers(s.clients[c])), crashes=s.crashes + 1)
@@ -192,23 +192,23 @@ class Retry(Model[State]):
     # -- the server --
 
     def requests(self, s: State) -> frozenset[Request]:
-        """What is on its way to the server."""
+        """The requests in flight to the server."""
         return frozenset(message for message in s.sent if isinstance(message, Request))
 
     @action
     def server_receives(self, s: State, request: Request = one_of(requests)) -> State:
-        """Carry out a call that is new; otherwise give the last answer again."""
+        """The server executes a new call, or resends the last reply for an old one."""
         rest, last = evolve(s, sent=s.sent - {request}), s.record[request.call.client]
         if last is None or self.is_new(request, last):
             return self.carried_out(rest, request)
         return evolve(rest, sent=rest.sent | {last})
 
     def is_new(self, request: Request, last: Answer) -> bool:
-        """Whether a request is none that was carried out before."""
+        """True if the request is newer than the last one executed."""
         return request.id > last.id
 
     def carried_out(self, s: State, request: Request) -> State:
-        """The effect and the record of it, in one step; and the answer."""
+        """Apply the effect, record it and send the reply, in one atomic step."""
         answer = Answer(request.call, request.id)
         return evolve(
             s,
@@ -232,29 +232,29 @@ class Retry(Model[State]):
 
     @action
     def network_loses(self, s: State, message: Message = one_of(State.sent)) -> State:
-        """A message is gone."""
+        """The network loses a message."""
         return evolve(s, sent=s.sent - {message})
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def at_most_once(self, s: State) -> bool:
-        """No call has its effect twice."""
+        """No call takes effect twice."""
         return len(s.effects) == s.effects.total()
 
     @always
     def only_calls_are_carried_out(self, s: State) -> bool:
-        """Nothing has an effect that no client has asked for."""
+        """Only calls that a client has made take effect."""
         return all(0 < call.number <= s.clients[call.client].number for call in s.effects)
 
     @always
     def an_answered_call_was_carried_out(self, s: State) -> bool:
-        """A call that a client has an answer to has had its effect."""
+        """Every answered call has taken effect."""
         return all(s.effects[call] > 0 for call in s.answered)
 
     @always
     def answers_are_to_ones_own_call(self, before: State, after: State) -> bool:
-        """A client takes only the answer to the call that it waits for."""
+        """A client accepts only the reply to its pending call."""
         return all(
             before.clients[call.client].waits
             and before.clients[call.client].number == call.number
@@ -264,16 +264,16 @@ class Retry(Model[State]):
 
     @always
     def only_a_crash_ends_a_call_without_answer(self, s: State) -> bool:
-        """As many calls as are over were answered, but for one with each crash."""
+        """Every finished call was answered, except at most one per crash."""
         over = sum(local.number - int(local.waits) for local in s.clients.values())
         return over <= len(s.answered) + s.crashes
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def ids_are_the_true_numbers(self, s: State) -> bool:
         """The id of a client's last call is its number, and a waiting client has called."""
-        # So no id is used twice.  It rests on the disk of the client.
+        # So no id is used twice. This depends on the client's disk.
         return all(
             local.id == local.number and (local.number > 0 or not local.waits) for local in s.clients.values()
         )
@@ -281,19 +281,19 @@ class Retry(Model[State]):
     @lemma
     def messages_are_about_calls_that_were_made(self, s: State) -> bool:
         """A message has the id of its call, and the client has made that call."""
-        # The server looks at the id, and the promises are about the call.
+        # The server sees only the id, while the properties are about the call.
         return all(m.id == m.call.number and 0 < m.id <= s.clients[m.call.client].number for m in s.sent)
 
     @lemma
     def answers_follow_effects(self, s: State) -> bool:
-        """An answer that is under way is to a call that has had its effect."""
+        """Every reply in flight is for a call that has taken effect."""
         # The client that takes it cannot see the effect.
         return all(s.effects[answer.call] > 0 for answer in self.answers(s))
 
     @lemma
     def the_record_is_of_an_effect(self, s: State) -> bool:
-        """The server's record for a client is the answer to a call of that client which has had its effect."""
-        # The server sends it again without looking.
+        """The server's record for a client is the reply to a call of that client that has taken effect."""
+        # The server resends it without checking.
         return all(
             last is None or (last.call == Call(c, last.id) and s.effects[last.call] > 0)
             for c, last in s.record.items()
@@ -301,24 +301,24 @@ class Retry(Model[State]):
 
     @lemma
     def no_effect_lies_beyond_the_record(self, s: State) -> bool:
-        """The server takes no call for new that has had its effect."""
-        # This is why it needs only the last id.  It rests on the disk of the server.
+        """The server never treats a call that has taken effect as new."""
+        # This is why it needs only the last id. It depends on the server's disk.
         return all(self.is_covered(call, s.record[call.client]) for call in s.effects)
 
     def is_covered(self, call: Call, last: Answer | None) -> bool:
-        """Whether a record is of this call, or of a later one."""
+        """True if a record is of this call, or of a later one."""
         return last is not None and call.number <= last.id
 
     @lemma
     def nobody_waits_for_what_is_answered(self, s: State) -> bool:
-        """A call that was answered is over."""
-        # So an answer that ends a call is to one that had none.
+        """An answered call is no longer pending."""
+        # So a reply that completes a call is the first for that call.
         return all(
             call.number <= s.clients[call.client].number - int(s.clients[call.client].waits)
             for call in s.answered
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def whoever_can_act_acts(self) -> Formula[State]:
@@ -342,25 +342,25 @@ class Retry(Model[State]):
         return strongly_fair(taken(self.client_receives, where=lambda s, answer: self.is_awaited(s, answer)))
 
     def is_awaited(self, s: State, message: Message) -> bool:
-        """Whether a message belongs to a call that its client waits for."""
+        """True if a message belongs to a call that its client waits for."""
         local = s.clients[message.call.client]
         return local.waits and local.id == message.id
 
     @temporal
     def every_call_is_over_in_the_end(self) -> Formula[State]:
-        """Every client makes all its calls, and waits for none of them for ever."""
+        """Every client makes all its calls, and waits for none of them forever."""
         return eventually(self.all_calls_are_over)
 
     @final
     def all_calls_are_over(self, s: State) -> bool:
-        """No client waits, and none will call any more."""
+        """No client is waiting, and all calls have been made."""
         return all(local.number == self.calls and not local.waits for local in s.clients.values())
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def an_answer_is_lost(self, s: State) -> bool:
-        """A call has had its effect, its client still waits, and nothing is under way."""
+        """A call has taken effect, its client is still waiting, and no message is in flight."""
         return len(s.sent) == 0 and any(
             s.clients[call.client].waits and s.clients[call.client].number == call.number
             for call in s.effects
@@ -368,7 +368,7 @@ class Retry(Model[State]):
 
     @sometimes
     def an_outcome_is_unknown(self, s: State) -> bool:
-        """All calls are over, and one has had its effect without an answer."""
+        """All calls have ended, and one took effect without being answered."""
         return self.all_calls_are_over(s) and any(call not in s.answered for call in s.effects)
 
     @sometimes
@@ -378,20 +378,20 @@ class Retry(Model[State]):
 
     @sometimes
     def a_late_request_arrives(self, s: State) -> bool:
-        """A request is under way although a later call of its client has been carried out."""
+        """A request is in flight although a later call of its client has been executed."""
         return any(
             request.call.client == call.client and request.call.number < call.number
             for request in self.requests(s)
             for call in s.effects
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Any, ...]:
         return (*s.clients, *Party)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Calls with their ids, and how often the server has carried them out."""
+        """Describe calls by their ids, and how often the server has executed each."""
         match action:
             case "client_calls":
                 c = arguments["c"]
@@ -416,16 +416,16 @@ class Retry(Model[State]):
                 return arguments.get("c", Party.SERVER), "crashes"
 
     def named(self, message: Message) -> tuple[Any, ...]:
-        """The call that a message is about."""
+        """Format the call that a message belongs to."""
         return ("call ", message.call.number, ", with id ", message.id)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class RetryWithoutDeduplication(Retry):
-    """Broken: the server keeps no record, and carries out a call as often as it comes: at least once.
+    """Broken: the server keeps no record, and executes every duplicate: at-least-once semantics.
 
     Birrell and Nelson 1984, section 3, give each call an id for this reason.
     """
@@ -436,7 +436,7 @@ class RetryWithoutDeduplication(Retry):
 
 @frozen
 class RetryVolatileRecord(Retry):
-    """Broken: the record of what was carried out is in memory only, and a crash loses it.
+    """Broken: the record of executed calls is in memory only, and a crash loses it.
 
     Lee and others 2015: the record of completion must be as durable as the effect.
     """
@@ -447,7 +447,7 @@ class RetryVolatileRecord(Retry):
 
 @frozen
 class RetryReusesIds(Retry):
-    """Broken: a client counts its ids from the beginning after a crash, and gets the answer of an older call.
+    """Broken: a client restarts its ids after a crash, and gets the reply to an older call.
 
     Birrell and Nelson 1984, section 3, add the time of the client's start to its ids, against this.
     """
