@@ -1,1 +1,1 @@
-"""Locks: what keeps those apart who change the same thing."""
+"""Locks and concurrency control: keeping concurrent updates apart."""

@@ -1,10 +1,11 @@
-"""What two-phase locking, timestamp ordering and optimistic locking are all for: transactions that commit as if alone.
+"""The properties shared by two-phase locking, timestamp ordering and optimistic locking.
 
 Source: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database
 Systems", 1987, chapter 2.
 
-Each model derives from `ConcurrencyControl`, and says which of its transactions have committed.  What is promised of
-those is in terms of `specs.locks.serialisation`.  Nothing here knows how transactions are kept apart.
+Each model derives from `ConcurrencyControl` and defines which of its transactions have committed. The
+properties of those transactions are stated in terms of `specs.locks.serialisation`, independently of the
+scheduler.
 
 `StrictConcurrencyControl` is for schedulers that also make transactions wait for the commits of others.
 """
@@ -31,25 +32,25 @@ S = TypeVar("S", bound=Recorded)
 
 @frozen(slots=False)
 class ConcurrencyControl(Model[S], ABC, Generic[S]):
-    """Transactions that each commit once, and are serialisable."""
+    """Transactions that each commit once, and are serializable."""
 
     @abstractmethod
     def committed(self, s: S) -> frozenset[Transaction]:
-        """The transactions that are over."""
+        """The transactions that have committed."""
 
     @final
     def all_have_committed(self, s: S) -> bool:
-        """Every transaction is over."""
+        """Every transaction has committed."""
         return self.committed(s) == self.every(Transaction)
 
     @always
     def committed_transactions_are_serialisable(self, s: S) -> bool:
-        """No transactions that have committed come before each other in a circle."""
+        """The serialization graph of the committed transactions has no cycle."""
         return s.history.is_serialisable(self.committed(s))
 
     @always
     def no_update_is_lost(self, s: S) -> bool:
-        """Nobody has committed a write between another transaction's reading an item and writing it."""
+        """No committed write falls between another committed transaction's read and write of the item."""
         return not s.history.has_lost_update(self.committed(s))
 
     def lanes(self, s: S) -> tuple[Transaction, ...]:
@@ -59,16 +60,16 @@ class ConcurrencyControl(Model[S], ABC, Generic[S]):
 
 @frozen(slots=False)
 class StrictConcurrencyControl(ConcurrencyControl[S], ABC, Generic[S]):
-    """Transactions that wait until what they use is committed, so that each can be undone by itself."""
+    """Strict schedules: transactions use only committed data, so each can be undone by itself."""
 
     @always
     def nothing_uncommitted_is_used(self, before: S, after: S) -> bool:
-        """Nobody reads or overwrites what another transaction has written and not committed."""
+        """No transaction reads or overwrites another's uncommitted write."""
         return not after.history.uses_uncommitted(before.history, self.committed(before))
 
     @sometimes
     def commits_are_out_of_order(self, s: S) -> bool:
-        """A transaction has committed that comes after one that has not."""
+        """A transaction has committed although one that precedes it has not."""
         return any(
             s.history.comes_before(a, b)
             for a in self.every(Transaction) - self.committed(s)

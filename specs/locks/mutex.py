@@ -1,15 +1,15 @@
-"""Mutual exclusion: what a lock is for, however it is kept.
+"""Mutual exclusion: the specification of a lock, independent of its implementation.
 
 Source: Edsger Dijkstra, "Solution of a Problem in Concurrent Programming Control", CACM 8(9), 1965.
 
-A client takes the lock while nobody has it, and gives it back.  Nothing is said of how it comes to know that nobody
-has it: `specs.locks.pessimistic_lock` does, and says so with a refinement mapping.
+A client acquires the lock when it is free, and later releases it. How the client knows that the lock is free
+is left open: `specs.locks.pessimistic_lock` implements that, and has a refinement mapping to this spec.
 
 Modelling decisions.
 
-- A step looks at all clients at once.
-- Nobody has to give the lock back, and nobody has to take it.  So there is no fairness here, and no promise that
-  a client that wants the lock gets it.
+- A step reads the state of all clients at once.
+- No client has to acquire or release the lock. So there is no fairness here, and no guarantee that a client
+  that wants the lock gets it.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from checker.lang import Model, Size, Sort, action, always, frozen, initial, som
 
 
 class Client(Sort, label="c"):
-    """Wants something for itself, for a while."""
+    """A client that needs exclusive access for a while."""
 
 
 @frozen
@@ -36,7 +36,7 @@ class Mutex(Model[Holders]):
 
     @initial
     def begins(self) -> Holders:
-        """Nobody has the lock."""
+        """No client holds the lock."""
         return Holders(frozenset())
 
     @action
@@ -44,7 +44,7 @@ class Mutex(Model[Holders]):
         return Holders(s.holders | {c}) if self.may_take(s) else None
 
     def may_take(self, s: Holders) -> bool:
-        """Whether nobody has the lock."""
+        """True if no client holds the lock."""
         return len(s.holders) == 0
 
     @action
@@ -63,9 +63,9 @@ class Mutex(Model[Holders]):
 
 @frozen
 class MutexWithoutLooking(Mutex):
-    """Broken: a client takes the lock without looking whether somebody has it.
+    """Broken: a client takes the lock without checking that it is free.
 
-    So does one that creates a lock file without `O_EXCL`: that succeeds where the file exists.
+    Creating a lock file without `O_EXCL` has this bug: it succeeds even if the file exists.
     """
 
     def may_take(self, s: Holders) -> bool:

@@ -1,33 +1,31 @@
-"""Optimistic locking: no transaction waits for an item.  A transaction begins again if an item that it read has changed.
+"""Optimistic locking: a transaction never waits for an item, but restarts if one that it read has changed.
 
 Source: H. T. Kung and John Robinson, "On Optimistic Methods for Concurrency Control", ACM TODS 6(2), 1981: a read
-phase, a validation phase, and a write phase.  This is their serial validation (section 4), with the version numbers
+phase, a validation phase, and a write phase. This is their serial validation (section 4), with the version numbers
 that applications and object-relational mappers use.
 
-A transaction reads items and remembers the version of each.  What it writes it keeps to itself.  When it wants to
-commit, it looks whether each item that it has read still has the same version.  If so, it installs what it
-has written and raises the versions; if not, it throws everything away and begins again.
+A transaction reads items and remembers their versions, and buffers its writes. To commit, it checks that each
+item it read still has the same version. If so, it installs its writes and increments their versions; if not,
+it discards everything and restarts.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- What is committed is complete, and serialisable, as if it had happened one after the other; so no update is lost.
-  This rests on validating all that was read, on versions that no two writes share, and on nobody else committing
-  meanwhile.
-- A transaction begins again only because another one has committed.  So somebody always gets on, and in the end
-  all have, whichever transaction is favoured.  This needs only that not all stop, and that none stops in the middle of
-  its commit: so it is not lock-free in the strict sense.
-- One transaction alone may begin again as often as others commit.  There is no promise of how long that takes.
+- Committed transactions are complete and serializable, so no update is lost. This depends on validating the
+  whole read set, on no two writes sharing a version, and on no other transaction committing meanwhile.
+- A transaction restarts only because another has committed. So some transaction always makes progress, and
+  eventually all commit, under any schedule. This assumes only that not all stop, and that none stops in the
+  middle of its commit: so it is not lock-free in the strict sense.
+- A single transaction may restart as often as others commit. There is no bound on how long that takes.
 
 Modelling decisions.
 
-- A transaction commits once, and does what it likes before: it reads some items and writes some, in any
-  order.  An item is read at most once, and not once it was written: the transaction then has what it
-  has written itself.
-- What an item holds does not matter, only who uses it and when.  That is kept in a history, for properties.
-- Reading is not protected.  A transaction that will have to begin again can see one item before another
+- A transaction commits once, after any reads and writes in any order. It reads an item at most once, and not
+  after writing it, since it would then see its own write.
+- Values do not matter, only which transaction uses an item and when. A history variable records that.
+- Reading is not protected. A transaction that will have to begin again can see one item before another
   transaction's commit and a second one after it; what it computes from that must do no harm.
-- Validation and installation of all items are one critical section.  It is modelled by a latch that one
-  transaction holds, step by step, since this is what home-grown variants leave out.
+- Validation and installation of all items are one critical section. It is modelled by a latch that one
+  transaction holds, step by step, since this is what home-grown variants omit.
 """
 
 from __future__ import annotations
@@ -59,7 +57,7 @@ from specs.locks.serialisation import History, Item, Operation, Transaction, Use
 
 
 class Phase(Enum):
-    """How far a transaction has come."""
+    """The phase of a transaction."""
 
     READING = "reading"
     INSTALLING = "installing"
@@ -76,16 +74,16 @@ class Local:
     phase: Phase
     seen: Map[Item, Version | None]
     writes: frozenset[Item]
-    left: frozenset[Item]  # of the writes, those that are still to be installed
+    left: frozenset[Item]  # the writes still to be installed
 
 
 @frozen
 class State:
-    """The items with their versions, the transactions, and for properties what was done."""
+    """The items' versions, the transactions, and the history of operations."""
 
     version: Map[Item, Version]
     local: Map[Transaction, Local]
-    latch: Transaction | None  # who is committing
+    latch: Transaction | None  # the transaction that is committing
     history: History
 
 
@@ -123,7 +121,7 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @action
     def transaction_writes(self, s: State, t: Transaction, x: Item) -> State | None:
-        """Write an item, where nobody else sees it."""
+        """Write an item in the transaction's private buffer."""
         local = s.local[t]
         if local.phase is not Phase.READING:
             return None
@@ -133,7 +131,7 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @action
     def transaction_validates(self, s: State, t: Transaction) -> State | None:
-        """Nothing that was read has changed: begin to commit, and keep others from it meanwhile."""
+        """If nothing that it read has changed, a transaction takes the latch and starts to commit."""
         if not self.may_validate(s, t) or not self.is_valid(s, t):
             return None
         installing = evolve(s.local[t], phase=Phase.INSTALLING, left=s.local[t].writes)
@@ -141,21 +139,21 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @action
     def transaction_begins_again(self, s: State, t: Transaction) -> State | None:
-        """Something that was read has changed: throw away what was done."""
+        """If something that it read has changed, a transaction discards its work and restarts."""
         if not self.may_validate(s, t) or self.is_valid(s, t):
             return None
         return evolve(s, local=s.local.set(t, self.begun()), history=s.history.without(t))
 
     def may_validate(self, s: State, t: Transaction) -> bool:
-        """Whether a transaction is in its read phase, and nobody is committing."""
+        """True if the transaction is in its read phase, and no other is committing."""
         return s.local[t].phase is Phase.READING and self.latch_is_free(s)
 
     def latch_is_free(self, s: State) -> bool:
-        """Whether nobody is committing."""
+        """True if no transaction is committing."""
         return s.latch is None
 
     def is_valid(self, s: State, t: Transaction) -> bool:
-        """Whether everything that has to be validated is as it was seen."""
+        """True if every item to be validated still has the version that the transaction read."""
         return all(self.is_same(s.local[t].seen[x], s.version[x]) for x in self.validated(s.local[t]))
 
     def validated(self, local: Local) -> frozenset[Item]:
@@ -163,14 +161,14 @@ class OptimisticLock(ConcurrencyControl[State]):
         return frozenset(x for x in local.seen if local.seen[x] is not None)
 
     def is_same(self, seen: Version | None, now: Version) -> bool:
-        """Whether two versions are the same."""
+        """True if two versions are the same."""
         return seen == now
 
     # -- the write phase --
 
     @action
     def transaction_installs(self, s: State, t: Transaction, x: Item) -> State | None:
-        """Show what was written to others, item by item."""
+        """Install one buffered write, making it visible to others."""
         local = s.local[t]
         if x not in local.left:
             return None
@@ -187,7 +185,7 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @action
     def transaction_commits(self, s: State, t: Transaction) -> State | None:
-        """All is installed: let others commit."""
+        """Once all writes are installed, a transaction commits and releases the latch."""
         local = s.local[t]
         if local.phase is not Phase.INSTALLING or len(local.left) > 0:
             return None
@@ -196,7 +194,7 @@ class OptimisticLock(ConcurrencyControl[State]):
     def committed(self, s: State) -> frozenset[Transaction]:
         return frozenset(t for t in s.local if s.local[t].phase is Phase.COMMITTED)
 
-    # -- what is guaranteed, besides what holds for all `ConcurrencyControl` --
+    # -- safety, in addition to that of `ConcurrencyControl` --
 
     @always
     def commits_are_complete(self, s: State) -> bool:
@@ -205,7 +203,7 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @always
     def only_commits_make_others_begin_again(self, before: State, after: State) -> bool:
-        """A transaction that begins again has read something that another transaction has written since."""
+        """A transaction restarts only if another has written an item since it read it."""
         return all(
             after.local[t] != self.begun()
             or before.local[t] == self.begun()
@@ -215,21 +213,22 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @always
     def nobody_reads_behind_its_own_write(self, before: State, after: State) -> bool:
-        """A transaction that has written an item has that value, and does not look at what others see."""
+        """A transaction that has written an item does not read the shared version afterwards."""
         return all(
             after.local[t].seen[x] == before.local[t].seen[x]
             for t in before.local
             for x in before.local[t].writes & after.local[t].writes
         )
 
-    # Why this holds.  A transaction that has written nothing yet and comes before another one has read what has changed
-    # since (`whoever_comes_first_is_done_or_out_of_date`).  So it fails its validation, and a valid transaction follows
-    # all that have committed.  The other lemmas say that versions, latch and history tell the same story.
+    # Proof outline. A transaction that has installed nothing and precedes another has read an item that has
+    # changed since (`whoever_comes_first_is_done_or_out_of_date`). So it fails validation, and a valid
+    # transaction follows all committed ones. The other lemmas say that the versions, the latch and the
+    # history are consistent.
 
     @lemma
     def what_is_seen_was_read(self, s: State) -> bool:
         """A transaction remembers the versions of the items that it has read, and of no others."""
-        # The history is what properties look at, and the versions are what a transaction looks at.
+        # Properties read the history, while transactions read the versions.
         return all(
             (Operation(x, Use.READ) in s.history.done[t]) == (s.local[t].seen[x] is not None)
             for t in s.local
@@ -238,7 +237,7 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @lemma
     def what_is_installed_was_written(self, s: State) -> bool:
-        """A transaction has written, for others to see, what it has installed."""
+        """The history has a transaction's write if and only if the transaction has installed it."""
         # A transaction in its read phase has installed nothing yet.
         return all(
             self.has_installed(s, t, x)
@@ -248,12 +247,12 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     def has_installed(self, s: State, t: Transaction, x: Item) -> bool:
-        """Whether others can see what a transaction has written to an item."""
+        """True if others can see what a transaction has written to an item."""
         return Operation(x, Use.WRITE) in s.history.done[t]
 
     @lemma
     def only_who_installs_has_something_left(self, s: State) -> bool:
-        """What is left to be installed is left to a transaction in its write phase, which has written it."""
+        """Only a transaction in its write phase has writes left to install, all from its write set."""
         # So nothing is installed once a transaction has committed, or before its validation.
         return all(
             len(local.left) == 0 or (local.phase is Phase.INSTALLING and local.left <= local.writes)
@@ -263,13 +262,13 @@ class OptimisticLock(ConcurrencyControl[State]):
     @lemma
     def who_installs_has_the_latch(self, s: State) -> bool:
         """The transaction that has the latch is the one in its write phase."""
-        # So nobody validates or installs meanwhile.
+        # So no other transaction validates or installs meanwhile.
         return all((s.latch == t) == (s.local[t].phase is Phase.INSTALLING) for t in s.local)
 
     @lemma
     def versions_only_rise(self, s: State) -> bool:
-        """Nobody has seen a version that there is not yet."""
-        # Otherwise a version might become again what somebody has seen.
+        """No transaction has read a version higher than the current one."""
+        # Otherwise an item might later reach the version that a transaction has read.
         return all(
             self.is_out_of_date(s, t, x) or s.local[t].seen[x] in {None, s.version[x]}
             for t in s.local
@@ -277,13 +276,13 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     def is_out_of_date(self, s: State, t: Transaction, x: Item) -> bool:
-        """Whether an item has a higher version than the one that a transaction has read."""
+        """True if an item has a higher version than the one that a transaction has read."""
         seen = s.local[t].seen[x]
         return seen is not None and seen < s.version[x]
 
     @lemma
     def whoever_comes_first_is_done_or_out_of_date(self, s: State) -> bool:
-        """If a transaction used an item before another one, it has written it, or what it has read has changed."""
+        """A transaction that used an item before another has installed it, or has read a stale version."""
         # A transaction that is out of date does not pass its validation.
         return all(
             self.has_installed(s, first, x) or self.is_out_of_date(s, first, x)
@@ -294,7 +293,7 @@ class OptimisticLock(ConcurrencyControl[State]):
     @lemma
     def who_installs_is_up_to_date(self, s: State) -> bool:
         """In its write phase, a transaction has read the present version of each item that it has not written yet."""
-        # It was so at the validation, and nobody else has installed anything since.
+        # This held at validation, and no other transaction has installed anything since.
         return all(
             s.local[t].phase is not Phase.INSTALLING
             or self.has_installed(s, t, x)
@@ -305,14 +304,14 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @lemma
     def nobody_writes_between_read_and_write(self, s: State) -> bool:
-        """No two transactions come before each other because of one item."""
+        """The conflicts on a single item never order two transactions both ways."""
         # This is `no_update_is_lost` of all transactions, also of those that have not committed.
         return not any((b, a) in pairs for pairs in s.history.order.values() for a, b in pairs)
 
     @lemma
     def who_installs_comes_last(self, s: State) -> bool:
         """A transaction in its write phase comes before none that has committed."""
-        # So it closes no circle when it commits.
+        # So its commit closes no cycle.
         return not any(
             s.local[first].phase is Phase.INSTALLING and s.local[then].phase is Phase.COMMITTED
             for x in s.version
@@ -321,8 +320,8 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @lemma
     def a_change_has_an_author(self, s: State) -> bool:
-        """Where a transaction has read what has changed since, another one that has written it comes after it."""
-        # So who begins again does so because of another one's commit.
+        """A transaction with a stale read precedes another transaction that has written the item."""
+        # So a restart is always caused by another transaction's commit.
         return all(
             self.has_installed(s, t, x)
             or not self.is_out_of_date(s, t, x)
@@ -331,7 +330,7 @@ class OptimisticLock(ConcurrencyControl[State]):
             for x in s.version
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def somebody_goes_on(self) -> Formula[State]:
@@ -340,14 +339,14 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @temporal
     def everybody_commits(self) -> Formula[State]:
-        """Since each commits once, all of them have in the end."""
+        """Every transaction eventually commits."""
         return eventually(self.all_have_committed)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_transaction_is_out_of_date(self, s: State) -> bool:
-        """What one has read has changed, and it does not know yet."""
+        """A transaction has read an item that has since changed, and has not yet validated."""
         return any(s.local[t].phase is Phase.READING and not self.is_valid(s, t) for t in s.local)
 
     @sometimes
@@ -363,7 +362,7 @@ class OptimisticLock(ConcurrencyControl[State]):
 
     @sometimes
     def transactions_commit_side_by_side(self, s: State) -> bool:
-        """Two have committed, each has written something, and neither comes before the other."""
+        """Two transactions that wrote have committed, and neither precedes the other."""
         return any(
             a != b
             and len(s.history.written(a)) > 0
@@ -374,10 +373,10 @@ class OptimisticLock(ConcurrencyControl[State]):
             for b in self.committed(s)
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """What a transaction does, with the versions of items."""
+        """Describe a transaction's step, with the item's version."""
         t = arguments["t"]
         match action:
             case "transaction_reads":
@@ -397,15 +396,15 @@ class OptimisticLock(ConcurrencyControl[State]):
         return local.phase.value, reads, tuple(f"{x}=" for x in local.seen if x in local.writes)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class OptimisticLockChecksThenSets(OptimisticLock):
-    """Broken: check and set are not atomic; another one may commit between them.
+    """Broken: check and set are not atomic, so another transaction may commit between them.
 
-    The way of applications that load a row, compare its version, and then save it, in place of one
-    `UPDATE ... WHERE version = ?` whose count of rows says whether it was still the same.  Peter Bailis and
+    This happens in applications that load a row, compare its version, and then save it, instead of one
+    `UPDATE ... WHERE version = ?` whose count of rows says whether it was still the same. Peter Bailis and
     others, "Feral Concurrency Control", SIGMOD 2015, found such checks all over web applications.
     """
 
@@ -444,8 +443,8 @@ class OptimisticLockTies(OptimisticLock):
 class OptimisticLockBlindWrites(OptimisticLock):
     """Broken: a transaction that has not read an item before it writes it leaves the version as it was.
 
-    The way of statements that change rows directly: by default Hibernate's bulk updates do not raise versions
-    (Hibernate ORM User Guide, on `UPDATE` and `VERSIONED`).
+    This happens with statements that change rows directly: by default Hibernate's bulk updates do not raise
+    versions (Hibernate ORM User Guide, on `UPDATE` and `VERSIONED`).
     """
 
     def raised(self, s: State, t: Transaction, x: Item) -> Version:

@@ -1,18 +1,18 @@
 """Optimistic locking as introductory texts sketch it: a lock that one merely tries.
 
-Source: no paper.  The sketch, in one sentence: try to get the lock, and do not wait if another one has it, but go on.
-That is `lock.acquire(blocking=False)`, and nobody looks at what it returns.  What it lacks is in H. T. Kung and John Robinson,
-"On Optimistic Methods for Concurrency Control", ACM TODS 6(2), 1981: a validation, before the write, that nothing has changed
-since the read.
+Source: no paper. The sketch, in one sentence: try to get the lock, and do not wait if another transaction has
+it, but go on. That is `lock.acquire(blocking=False)`, with the result ignored. What it lacks is in H. T. Kung
+and John Robinson, "On Optimistic Methods for Concurrency Control", ACM TODS 6(2), 1981: a validation, before
+the write, that nothing has changed since the read.
 
-Not to wait is what both have in common, and so one is taken for the other.  An optimistic transaction needs no lock while it
-works, since it finds out at the end whether somebody was in its way.  The sketch finds out at the beginning, and does not mind.
+Neither approach waits, so they are easily confused. An optimistic transaction needs no lock while it works,
+since it detects conflicts at the end. The sketch detects a conflict at the start, and ignores it.
 
 Modelling decisions.
 
 - Each transaction adds one to an item: it reads the number there, and writes that number plus one.
 - It has committed once it has written, and gives back the lock in that step, if it has it.
-- No transaction crashes, and the holder of the lock keeps it as long as necessary: the sketch fails without that.
+- No transaction crashes, and the holder of the lock keeps it as long as necessary: the sketch fails even so.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from specs.locks.serialisation import History, Item, Operation, Transaction, Use
 
 
 class Phase(Enum):
-    """How far a transaction has come."""
+    """The phase of a transaction."""
 
     BEGUN = "begun"
     TRIED = "tried"
@@ -49,7 +49,7 @@ class Local:
 
 @frozen
 class State:
-    """The items with their numbers, who has the lock, the transactions, and for properties what was done."""
+    """The items' numbers, the lock's holder, the transactions, and the history of operations."""
 
     number: Map[Item, Number]
     holder: Transaction | None
@@ -60,7 +60,7 @@ class State:
 @variant_of(OptimisticLock)
 @frozen
 class OptimisticLockSketch(ConcurrencyControl[State]):
-    """Broken: the sketch of introductory texts: try a lock, go on without it, and compare no version."""
+    """Broken: the textbook sketch: try a lock, go on without it, and compare no version."""
 
     transactions: Size[Transaction] = 2
     items: Size[Item] = 1
@@ -83,7 +83,7 @@ class OptimisticLockSketch(ConcurrencyControl[State]):
         return evolve(s, holder=t if s.holder is None else s.holder, local=tried)
 
     def goes_on_without(self) -> bool:
-        """Whether somebody who does not get the lock goes on, and does not wait."""
+        """True if a transaction that fails to get the lock proceeds instead of waiting."""
         return True
 
     @action
@@ -109,23 +109,23 @@ class OptimisticLockSketch(ConcurrencyControl[State]):
         )
 
     def may_write(self, s: State, t: Transaction) -> bool:
-        """Whether what was read allows the write: nobody asks."""
+        """True if the transaction may write: always, since the sketch has no validation."""
         return True
 
     def committed(self, s: State) -> frozenset[Transaction]:
         return frozenset(t for t in s.local if s.local[t].phase is Phase.COMMITTED)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def all_are_counted(self, s: State) -> bool:
-        """Every transaction has added its one."""
+        """Every transaction's increment has been counted."""
         return sum(s.number.values()) == self.transactions
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Whether a transaction gets the lock, and the number that is read and written."""
+        """Describe whether a transaction gets the lock, and the number that it reads or writes."""
         t = arguments["t"]
         match action:
             case "transaction_tries_lock":

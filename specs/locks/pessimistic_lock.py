@@ -1,41 +1,41 @@
-"""A lock service with leases, and why the resource itself must have the last word.
+"""A lock service with leases, and the fencing tokens that the resource needs to stay safe.
 
 Sources: Cary Gray and David Cheriton, "Leases: An Efficient Fault-Tolerant Mechanism for Distributed File Cache
 Consistency", SOSP 1989; Mike Burrows, "The Chubby Lock Service for Loosely-Coupled Distributed Systems", OSDI
 2006, section 2.4 (sequencers); Martin Kleppmann, "How to do distributed locking", 2016 (fencing tokens).
 
-A client asks a service for a lock, and gets it for so long: a lease.  When that ends, the service may give the
-lock to another client, whether or not the first has noticed.  With each lease comes a token, a number that grows.
-A client sends it with everything that it asks of the resource, and the resource refuses what comes with a
-lower token than it has seen.
+A client asks a service for a lock, and gets it for a limited time: a lease. When the lease expires, the
+service may grant the lock to another client, whether or not the first has noticed. Each lease comes with a
+fencing token, an increasing number. The client sends the token with every request to the resource, which
+rejects any token lower than one that it has seen.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- The resource never goes back to an earlier holder's writes once it has seen a later one's.  This rests on the tokens,
-  and on a resource that does not forget them: not on clocks, not on how long messages or pauses take.
-- No two clients believe at the same time that they hold the lock, and a client begins a write only with it.  This rests
-  on clocks: they may not drift further apart during a lease than the margin that a client leaves.
-- The lock is free again and again, whatever becomes of those who hold it.  This rests on time that passes.
+- The resource never applies an earlier holder's write after a later holder's. This depends on the tokens, and
+  on the resource persisting them; not on clocks, message delays or pauses.
+- No two clients believe at the same time that they hold the lock, and a client starts a write only while it
+  holds it. This depends on clocks: their drift during a lease must not exceed the client's safety margin.
+- The lock always becomes free again, whatever happens to its holder. This assumes that time advances.
 
-That nobody writes once the lock was given to another client is not guaranteed.  A client may look at its clock, and
-pause before it writes; so a lease alone does not make a resource safe.
+Not guaranteed: that no client writes after the lock has been granted to another. A client may check its clock
+and then pause before it writes, so a lease alone does not make a resource safe.
 
-What goes wrong where one of these is missing is in `specs.locks.pessimistic_lock_mistakes`.
+`specs.locks.pessimistic_lock_mistakes` shows what goes wrong when one of these is missing.
 
 Modelling decisions.
 
-- Time passes in ticks, by the service's clock.  A client's clock may miss some of them: `drift` is how many
-  during one lease.  Only the difference of the two clocks matters, so the service's clock is taken to be right.
-- A client counts its lease from the moment at which it asks, and gives it up `margin` ticks early.
-- All messages take any time.  Whether a client has paused before it writes, or the network was slow, is all the same
-  to the resource.  A client waits for the answer before it goes on.
-- A client that crashes does nothing more, or begins anew, and then its write is lost.  One whose write survives it
-  is a client that does nothing more.
-- The service may crash.  Its token is on disk; who holds the lock is not, so that after a restart it waits for
-  as long as a lease can last (Gray and Cheriton 1989).
-- The resource keeps the highest token that it has seen on disk, written in one step with what came with it.  So a
-  crash changes nothing for it, and there is none.
-- Leases have true numbers, which only properties look at; tokens are what the protocol has.
+- Time passes in ticks, by the service's clock. A client's clock may miss some of them: `drift` is how many
+  during one lease. Only the difference of the two clocks matters, so the service's clock is taken to be right.
+- A client counts its lease from the moment of its request, and gives it up `margin` ticks early.
+- Messages have arbitrary delays. The resource cannot distinguish a paused client from a slow network. A
+  client waits for the reply before it continues.
+- A client that crashes either takes no more steps, or restarts and loses its write. A write that outlives its
+  client is modelled by a client that takes no more steps.
+- The service may crash. Its token counter is on disk, but the lock's holder is not, so after a restart it
+  waits for one full lease (Gray and Cheriton 1989).
+- The resource persists the highest token that it has seen, atomically with the write. So a crash of the
+  resource changes nothing, and is not modelled.
+- Each lease has a true number, which only properties read; the protocol sees only tokens.
 """
 
 from __future__ import annotations
@@ -71,13 +71,13 @@ from specs.locks.mutex import Client, Holders, Mutex
 
 
 class Phase(Enum):
-    """What a client is doing."""
+    """The phase of a client."""
 
     IDLE = "idle"
-    ASKING = "asking"  # its request is under way
-    GRANTED = "granted"  # and now the answer is
+    ASKING = "asking"  # its request is in flight
+    GRANTED = "granted"  # the grant is in flight
     HOLDING = "holding"
-    WRITING = "writing"  # it has looked at its clock, and its write is under way
+    WRITING = "writing"  # it has checked its clock, and its write is in flight
 
 
 class Party(Enum):
@@ -107,12 +107,12 @@ class State:
     """The clients, the service, and the resource."""
 
     local: Map[Client, Local]
-    held: bool  # whether the service has given the lock to somebody, or cannot know
-    left: Span  # what is left of the last lease, given back or not
-    token: Lease  # the last one that it has given
-    releases: frozenset[Lease]  # the tokens that are given back, on their way to the service
+    held: bool  # true if the lock is granted, or the service cannot know
+    left: Span  # the time left on the last lease, released or not
+    token: Lease  # the last token issued
+    releases: frozenset[Lease]  # the tokens of the releases in flight to the service
     fence: Lease  # the highest token that the resource has seen
-    leases: Lease  # how many there were
+    leases: Lease  # the number of leases granted
     applied: Lease  # the number of the lease with which the resource was last written
     crashes: Annotated[int, Between(0, "crashes")]
 
@@ -143,7 +143,7 @@ class PessimisticLock(Model[State]):
         )
 
     def idle(self) -> Local:
-        """A client that wants nothing."""
+        """The state of an idle client."""
         return Local(phase=Phase.IDLE, left=0, missed=0, token=0, number=0)
 
     # -- time --
@@ -154,7 +154,7 @@ class PessimisticLock(Model[State]):
 
     @action
     def time_passes(self, s: State, slow: frozenset[Client] = subset_of(clocks)) -> State:
-        """A tick, which the clocks of some clients miss."""
+        """One tick passes, which the clocks of the `slow` clients miss."""
         left = max(0, s.left - 1)
         return evolve(
             s,
@@ -173,13 +173,13 @@ class PessimisticLock(Model[State]):
 
     @action
     def client_asks(self, s: State, c: Client) -> State:
-        """Ask for the lock, start to count, and forget about whatever was before."""
+        """A client requests the lock, starts its lease timer, and abandons any earlier lease."""
         asking = evolve(self.idle(), phase=Phase.ASKING, left=self.lease - self.margin)
         return evolve(s, local=s.local.set(c, asking))
 
     @action
     def service_grants(self, s: State, c: Client) -> State | None:
-        """Give the lock to a client that has asked, with a token that nobody has had."""
+        """The service grants the lock to a requesting client, with a new token."""
         local = s.local[c]
         if local.phase is not Phase.ASKING or s.held or s.leases == self.max_leases:
             return None
@@ -195,53 +195,53 @@ class PessimisticLock(Model[State]):
 
     @action
     def client_learns(self, s: State, c: Client) -> State | None:
-        """The answer arrives."""
+        """A client receives the grant."""
         local = s.local[c]
         if local.phase is not Phase.GRANTED:
             return None
         return evolve(s, local=s.local.set(c, evolve(local, phase=Phase.HOLDING, left=self.counted(local))))
 
     def counted(self, local: Local) -> Span:
-        """What is left of a lease when the client learns of it: it counts from when it has asked."""
+        """The time left on a lease when the grant arrives, counted from the request."""
         return local.left
 
     @action
     def client_releases(self, s: State, c: Client) -> State | None:
-        """Give the lock back, or forget about a lease that has ended."""
+        """A client releases the lock, even if its lease has expired."""
         if s.local[c].phase is not Phase.HOLDING:
             return None
         return evolve(s, releases=s.releases | {s.local[c].token}, local=s.local.set(c, self.idle()))
 
     @action
     def service_learns(self, s: State, token: Lease = one_of(State.releases)) -> State:
-        """A release arrives; one of an earlier lease says nothing of the present one."""
+        """The service receives a release, and ignores it if it is for an earlier lease."""
         return evolve(s, releases=s.releases - {token}, held=s.held and not self.frees(s, token))
 
     def frees(self, s: State, token: Lease) -> bool:
-        """Whether a release is of the present lease."""
+        """True if the release is for the current lease."""
         return token == s.token
 
     @action(when="crashes > 0", fault=True)
     def service_restarts(self, s: State) -> State | None:
-        """The service crashes, and comes back with its token, and without knowing who holds the lock."""
+        """The service crashes and restarts with its token counter, but without the lock's holder."""
         if s.crashes == self.crashes:
             return None
         wait = self.waits_after_restart()
         return evolve(s, crashes=s.crashes + 1, token=self.kept(s), held=wait > 0, left=wait)
 
     def kept(self, s: State) -> Lease:
-        """What the service knows of its tokens after a crash."""
+        """The service's token counter after a crash."""
         return s.token
 
     def waits_after_restart(self) -> Span:
-        """For how long the service gives the lock to nobody after a crash."""
+        """The number of ticks for which the service grants no lease after a crash."""
         return self.lease
 
     # -- the resource --
 
     @action
     def client_writes(self, s: State, c: Client) -> State | None:
-        """Look at the clock, and write if the lease has not ended."""
+        """A client checks its clock, and sends a write if its lease has not expired."""
         local = s.local[c]
         if local.phase is not Phase.HOLDING or local.left == 0:
             return None
@@ -249,7 +249,7 @@ class PessimisticLock(Model[State]):
 
     @action
     def resource_receives(self, s: State, c: Client) -> State | None:
-        """A write arrives, is applied unless it comes with a lower token than one that was seen, and is answered."""
+        """The resource receives a write, applies it unless its token is stale, and replies."""
         local = s.local[c]
         if local.phase is not Phase.WRITING:
             return None
@@ -259,15 +259,15 @@ class PessimisticLock(Model[State]):
         return evolve(answered, fence=local.token, applied=local.number)
 
     def accepts(self, s: State, token: Lease) -> bool:
-        """Whether the resource has seen no higher token."""
+        """True if the resource has seen no higher token."""
         return token >= s.fence
 
     @final
     def no_lease_is_left(self, s: State) -> bool:
-        """All leases that there are have been given."""
+        """All `max_leases` leases have been granted."""
         return s.leases == self.max_leases
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def writes_never_go_back(self, before: State, after: State) -> bool:
@@ -276,7 +276,7 @@ class PessimisticLock(Model[State]):
 
     @always
     def at_most_one_believes_it_holds(self, s: State) -> bool:
-        """No two clients have something left of a lease by their own clocks."""
+        """No two clients have an unexpired lease by their own clocks."""
         return len([c for c in s.local if self.believes(s, c)]) <= 1
 
     @refines(Mutex)
@@ -285,12 +285,12 @@ class PessimisticLock(Model[State]):
         return Holders(frozenset(c for c in s.local if self.believes(s, c)))
 
     def believes(self, s: State, c: Client) -> bool:
-        """Whether a client holds the lock as far as it can tell."""
+        """True if a client holds the lock as far as it can tell."""
         return s.local[c].phase in {Phase.HOLDING, Phase.WRITING} and s.local[c].left > 0
 
     @always
     def whoever_begins_to_write_holds_the_lock(self, before: State, after: State) -> bool:
-        """When a client looks at its clock, no later lease was given; when its write arrives, one may have been."""
+        """A client starts a write only with the latest lease, though a later one may precede its arrival."""
         return all(
             before.local[c].number == before.leases or before.local[c].phase is Phase.WRITING
             for c in before.local
@@ -299,7 +299,7 @@ class PessimisticLock(Model[State]):
 
     @always
     def the_lock_goes_to_who_has_asked(self, before: State, after: State) -> bool:
-        """Nobody is given a lock for which it does not wait."""
+        """The lock is granted only to a client that is waiting for it."""
         return all(
             after.local[c].phase is not Phase.GRANTED
             or before.local[c].phase in {Phase.ASKING, Phase.GRANTED}
@@ -308,7 +308,7 @@ class PessimisticLock(Model[State]):
 
     @always
     def what_is_given_back_stays_free(self, before: State, after: State) -> bool:
-        """The next client can have the lock at once, unless the service has crashed and cannot know."""
+        """A released lock stays free until the next grant, unless the service crashes."""
         taken = after.held and not before.held
         return not taken or after.leases > before.leases or after.crashes > before.crashes
 
@@ -321,12 +321,13 @@ class PessimisticLock(Model[State]):
             if local.phase is Phase.WRITING and local.number == s.leases
         )
 
-    # Why this holds.  Tokens number the leases (the first lemmas), so the resource never goes back.  A client with time
-    # left of a lease by its own clock has the last one, and the service has lent it for at least as long (the others).
+    # Proof outline. Tokens number the leases (the first lemmas), so the resource never goes back to an
+    # earlier lease. A client whose lease has not expired by its own clock has the latest one, and the service
+    # reserves the lock for at least as long (the others).
 
     @lemma
     def tokens_number_the_leases(self, s: State) -> bool:
-        """The service, the clients and the resource have as token the true number of a lease."""
+        """Every token of the service, a client or the resource equals the true number of its lease."""
         # Properties are about leases, and the resource compares tokens.
         return (
             s.token == s.leases
@@ -336,8 +337,8 @@ class PessimisticLock(Model[State]):
 
     @lemma
     def no_token_is_from_the_future(self, s: State) -> bool:
-        """No client, resource or release has a token that was not given yet."""
-        # So a new token is higher than all that there are.
+        """No client, resource or release has a token that has not been issued yet."""
+        # So a new token is higher than all existing ones.
         return (
             s.fence <= s.token
             and all(token <= s.token for token in s.releases)
@@ -345,7 +346,7 @@ class PessimisticLock(Model[State]):
         )
 
     def has_lease(self, local: Local) -> bool:
-        """Whether a client was given a lease, and has not given it back."""
+        """True if a client was given a lease, and has not given it back."""
         return local.phase in {Phase.GRANTED, Phase.HOLDING, Phase.WRITING}
 
     @lemma
@@ -361,14 +362,14 @@ class PessimisticLock(Model[State]):
 
     @lemma
     def what_is_given_back_is_not_used(self, s: State) -> bool:
-        """Nobody has a lease of which the release is under way."""
+        """No client holds a lease whose release is in flight."""
         # The service gives the lock to another client when the release arrives.
         return all(local.token not in s.releases for local in s.local.values() if self.has_lease(local))
 
     @lemma
     def clients_count_from_the_request(self, s: State) -> bool:
-        """No client expects its lease to last for longer than one that is given now, less the margin."""
-        # The service may give it at any moment.  A tick that a clock has missed makes up for one of the margin.
+        """No client expects its lease to outlast one granted now, less the margin."""
+        # The service may grant it at any moment. Each missed tick uses up one tick of the margin.
         return all(
             local.left == 0 or local.left + self.margin <= self.lease + local.missed
             for local in s.local.values()
@@ -376,15 +377,15 @@ class PessimisticLock(Model[State]):
 
     @lemma
     def the_lock_is_lent_to_who_believes_it(self, s: State) -> bool:
-        """A client with time left on a lease has the last lease, and the service has lent the lock at least as long."""
-        # So nobody else gets it before.
+        """A client with time left has the latest lease, and the service reserves the lock at least as long."""
+        # So no other client gets the lock earlier.
         return all(
             s.held and local.token == s.token and local.left + self.margin <= s.left + local.missed
             for local in s.local.values()
             if self.has_lease(local) and local.left > 0
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def time_goes_on(self) -> Formula[State]:
@@ -393,10 +394,10 @@ class PessimisticLock(Model[State]):
 
     @temporal
     def the_lock_is_free_again(self) -> Formula[State]:
-        """Whatever became of the holder, its lease ends, again and again."""
+        """The lock is free infinitely often, whatever happens to its holders."""
         return infinitely_often(lambda s: not s.held)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_lease_ends_unnoticed(self, s: State) -> bool:
@@ -426,23 +427,23 @@ class PessimisticLock(Model[State]):
 
     @sometimes
     def a_late_release_is_ignored(self, s: State) -> bool:
-        """The lock was given anew while the release of an earlier lease was under way."""
+        """The lock was given anew while the release of an earlier lease was in flight."""
         return s.held and any(token < s.token for token in s.releases)
 
     @sometimes
     def a_late_write_is_refused(self, s: State) -> bool:
-        """A write is under way of somebody who has lost the lock, and the next holder has written already."""
+        """A former holder's write is in flight, and the next holder has already written."""
         return any(
             local.phase is Phase.WRITING and not self.accepts(s, local.token) for local in s.local.values()
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Any, ...]:
         return *s.local, *Party
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """Messages as arrows; a client that is late does not know of it."""
+        """Draw messages as arrows; a client with an expired lease does not know that it is late."""
         c = arguments.get("c")
         local = self.idle() if c is None else after.local[c]
         match action:
@@ -466,7 +467,7 @@ class PessimisticLock(Model[State]):
         return (Party.SERVICE, "crashes, and comes back") if c is None else (c, "gives the lock back")
 
     def lane_state(self, lane: object, s: State) -> tuple[object, ...]:
-        """A client with its lease by its own clock, the service with the right one, the resource with its fence."""
+        """A client's lease by its own clock, the service's true lease, or the resource's highest token."""
         if lane is Party.SERVICE:
             return "lent" if s.held else "free", f"{s.left} left"
         if lane is Party.RESOURCE:

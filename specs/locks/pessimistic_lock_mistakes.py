@@ -1,8 +1,8 @@
-"""What goes wrong with leases and fencing tokens where a rule is left out.
+"""What goes wrong with leases and fencing tokens when one rule is dropped.
 
-Each variant of `specs.locks.pessimistic_lock` leaves out one rule, or expects too much:
+Each variant of `specs.locks.pessimistic_lock` drops one rule, or expects too much:
 
-    WithoutFencing       the resource does not look at tokens            a late write undoes a newer one
+    WithoutFencing       the resource does not check tokens              a late write undoes a newer one
     Alone                a lease does not make a resource safe           a write comes after the lock was lost
     Drifts               clocks keep within the margin                   two believe that they hold the lock
     CountsFromTheAnswer  a lease counts from when it was asked for       two believe that they hold the lock
@@ -22,9 +22,9 @@ from specs.locks.pessimistic_lock import Lease, Local, Party, PessimisticLock, S
 
 @frozen
 class PessimisticLockWithoutFencing(PessimisticLock):
-    """Broken: the resource takes every write; a client that has paused overwrites what came after it.
+    """Broken: the resource accepts every write, so a paused client overwrites later writes.
 
-    Kleppmann 2016, with a pause for garbage collection; HBase had this bug, as he tells there.
+    Kleppmann 2016, with a pause for garbage collection; HBase had this bug, as he reports.
     """
 
     def accepts(self, s: State, token: Lease) -> bool:
@@ -33,14 +33,14 @@ class PessimisticLockWithoutFencing(PessimisticLock):
 
 @frozen
 class PessimisticLockAlone(PessimisticLock):
-    """Broken: a lease is taken to be enough, but a write may arrive after the lock was given to another client.
+    """Broken: claims that a lease is enough, but a write may arrive after the lock has moved on.
 
-    No clock helps against a pause between looking at it and writing (Kleppmann 2016).
+    No clock helps against a pause between checking it and writing (Kleppmann 2016).
     """
 
     @always
     def only_the_last_holder_writes(self, before: State, after: State) -> bool:
-        """Nothing is applied with a lease after another one was given."""
+        """No write is applied with a lease after a later lease has been granted."""
         return after.applied in {before.applied, before.leases}
 
 
@@ -48,7 +48,7 @@ class PessimisticLockAlone(PessimisticLock):
 class PessimisticLockDrifts(PessimisticLock):
     """Broken: clocks drift further apart during a lease than the margin, and two believe they hold the lock.
 
-    Kleppmann 2016 shows it of Redlock, whose safety rests on clocks that run at the same rate.
+    Kleppmann 2016 shows it of Redlock, whose safety depends on clocks that run at the same rate.
     """
 
     drift: int = 2
@@ -56,7 +56,7 @@ class PessimisticLockDrifts(PessimisticLock):
 
 @frozen
 class PessimisticLockCountsFromTheAnswer(PessimisticLock):
-    """Broken: a client counts its lease from when it learns of it, and not from when it has asked.
+    """Broken: a client counts its lease from the arrival of the grant instead of from its request.
 
     Gray and Cheriton 1989: the time that the answer takes has to be subtracted from the term.
     """
@@ -79,7 +79,7 @@ class PessimisticLockReleasesAnybodys(PessimisticLock):
 
 @frozen
 class PessimisticLockForgetsTokens(PessimisticLock):
-    """Broken: the counter of tokens is not on disk, and after a crash the service gives them anew.
+    """Broken: the token counter is not on disk, so the service reissues tokens after a crash.
 
     Burrows 2006 keeps the lock's generation number in the replicated database for this.
     """
@@ -90,14 +90,14 @@ class PessimisticLockForgetsTokens(PessimisticLock):
 
 @frozen
 class PessimisticLockResourceForgets(PessimisticLock):
-    """Broken: the resource has the highest token in memory only, and after a restart takes any.
+    """Broken: the resource keeps the highest token in memory only, and accepts any after a restart.
 
-    Kleppmann 2016 asks of the storage to check tokens; a check that a restart undoes is none.
+    Kleppmann 2016 requires the storage to check tokens; a check that a restart resets is not enough.
     """
 
     @action
     def resource_restarts(self, s: State) -> State:
-        """What was written is there, and the token is not."""
+        """The resource restarts with its data, but without its highest token."""
         return evolve(s, fence=0)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
@@ -108,7 +108,7 @@ class PessimisticLockResourceForgets(PessimisticLock):
 
 @frozen
 class PessimisticLockGrantsAtOnce(PessimisticLock):
-    """Broken: after a crash the service gives the lock without waiting for leases that it has forgotten.
+    """Broken: after a crash the service grants the lock without waiting for earlier leases to expire.
 
     Gray and Cheriton 1989: a server that has crashed waits for as long as the longest term.
     """

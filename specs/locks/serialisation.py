@@ -1,14 +1,14 @@
-"""The history of reads and writes, and their order: whether transactions could have run one after the other.
+"""Histories of reads and writes, and conflict serializability.
 
 Source: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database
 Systems", 1987, chapter 2.
 
-Two operations conflict if they use the same item, and one of them writes it.  Of two transactions with conflicting
-operations, the one that was first comes first in any serial order that has the same effect.  There is such an order
-if and only if no transactions come before each other in a circle.
+Two operations conflict if they use the same item and one of them writes it. Of two transactions with
+conflicting operations, the earlier must come first in any equivalent serial order. Such an order exists if
+and only if this relation, the serialization graph, has no cycle.
 
-Only properties look at a history.  Of what has happened it keeps no more than they need: what each transaction has
-done, and who was first.  What is undone is struck out.
+Only properties read a history. It keeps just what they need: each transaction's operations, and the order of
+conflicts. The operations of an aborted transaction are removed.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ from checker.lang import Map, Sort, frozen
 
 
 class Item(Sort, label="x"):
-    """Something that is read and written."""
+    """A data item that transactions read and write."""
 
 
 class Transaction(Sort, label="t"):
-    """Reads and writes that are to happen together, or not at all."""
+    """A group of reads and writes that must take effect atomically."""
 
 
 class Use(Enum):
-    """What can be done with an item."""
+    """The type of an operation."""
 
     READ = "read"
     WRITE = "write"
@@ -36,7 +36,7 @@ class Use(Enum):
 
 @frozen
 class Operation:
-    """To read an item, or to write it."""
+    """A read or a write of an item."""
 
     item: Item
     use: Use
@@ -44,24 +44,24 @@ class Operation:
     shown_as: ClassVar[str] = "{use} {item}"
 
     def conflicts_with(self, other: Operation) -> bool:
-        """Whether it matters which of two operations is first."""
+        """True if the two operations use the same item and one of them is a write."""
         return self.item == other.item and Use.WRITE in {self.use, other.use}
 
     def is_settled(self, done: frozenset[Operation]) -> bool:
-        """Whether a transaction with these operations done can skip this one: it is among them, or the item was written."""
+        """True if this operation is redundant after `done`: it was done already, or the item was written."""
         return self in done or Operation(self.item, Use.WRITE) in done
 
 
 @frozen
 class History:
-    """What transactions have done."""
+    """The operations of each transaction, and the order of their conflicts."""
 
     done: Map[Transaction, frozenset[Operation]]
     # For each pair of conflicting transactions, which came first.
     order: Map[Item, frozenset[tuple[Transaction, Transaction]]]
 
     def after(self, t: Transaction, operation: Operation) -> History:
-        """A transaction does something, after all that has been done."""
+        """The history extended by one operation of a transaction."""
         x = operation.item
         pairs = frozenset(
             (other, t) for other in self.done if other != t and self.conflicts(other, operation)
@@ -72,11 +72,11 @@ class History:
         )
 
     def conflicts(self, t: Transaction, operation: Operation) -> bool:
-        """Whether a transaction has done something that conflicts with an operation."""
+        """True if a transaction has done something that conflicts with an operation."""
         return any(operation.conflicts_with(other) for other in self.done[t])
 
     def without(self, t: Transaction) -> History:
-        """What a transaction has done is undone."""
+        """The history without a transaction's operations."""
         return History(
             done=self.done.set(t, frozenset()),
             order=self.order.map(lambda pairs: frozenset((a, b) for a, b in pairs if t not in {a, b})),
@@ -87,23 +87,23 @@ class History:
         return frozenset(operation.item for operation in self.done[t] if operation.use is Use.WRITE)
 
     def comes_before(self, a: Transaction, b: Transaction) -> bool:
-        """Whether, because of some item, a transaction must come before another in any serial order."""
+        """True if a conflict on some item forces a before b in any serial order."""
         return any((a, b) in self.order[x] for x in self.order)
 
     def is_serialisable(self, some: frozenset[Transaction]) -> bool:
-        """Whether some transactions come before each other in no circle: take away the first, until none is left."""
+        """True if the conflicts among the transactions `some` form no cycle, by topological elimination."""
         for _ in self.done:
             some = frozenset(t for t in some if any(self.comes_before(other, t) for other in some))
         return len(some) == 0
 
     def has_lost_update(self, some: frozenset[Transaction]) -> bool:
-        """Whether one of some transactions has written an item after another has read it and before it has written it."""
+        """True if, among `some`, one transaction wrote an item between another's read and write of it."""
         return any(
             (a, b) in pairs and (b, a) in pairs for pairs in self.order.values() for a in some for b in some
         )
 
     def uses_uncommitted(self, before: History, committed: frozenset[Transaction]) -> bool:
-        """Whether, since an earlier history, somebody has used what another one had written and not committed."""
+        """True if, since `before`, a transaction has used an item that another wrote and had not committed."""
         return any(
             other != t
             and other not in committed
@@ -115,7 +115,7 @@ class History:
 
 
 def nothing_done(transactions: frozenset[Transaction], items: frozenset[Item]) -> History:
-    """Nobody has read or written anything."""
+    """The empty history."""
     nothing: frozenset[Operation] = frozenset()
     nobody: frozenset[tuple[Transaction, Transaction]] = frozenset()
     return History(done=Map.fill(transactions, nothing), order=Map.fill(items, nobody))

@@ -1,33 +1,33 @@
-"""Timestamp ordering: transactions take effect in the order of their timestamps, and who is too late begins again.
+"""Timestamp ordering: conflicts follow timestamp order, and a transaction that is too late restarts.
 
 Sources: Philip Bernstein and Nathan Goodman, "Concurrency Control in Distributed Database Systems", ACM Computing
 Surveys 13(2), 1981, section 4; Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and
 Recovery in Database Systems", 1987, section 4.2 (the scheduler, here the strict one).
 
-Each transaction has a timestamp, and no two have the same.  Each item remembers the highest timestamp with which it
-was read, and the highest with which it was written.  A transaction is too late to read an item that a later transaction has
-written.  It is too late to write an item that a later transaction has read or written.  It is then undone,
-and begins again with a new timestamp.  A transaction that is not too late waits, if the last writer of the item has not
-committed yet.
+Each transaction has a timestamp, and no two have the same. Each item remembers the highest timestamp with
+which it was read, and the highest with which it was written. A transaction is too late to read an item that a
+later transaction has written. It is too late to write an item that a later transaction has read or written.
+It is then aborted, and restarts with a new timestamp. A transaction that is not too late waits, if the last
+writer of the item has not committed yet.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- What is committed is serialisable, in the order of the timestamps; so no update is lost.  This rests on timestamps
-  that never tie, and on both of an item's timestamps.
-- Nobody uses what a transaction has written and not committed.  This rests on waiting for it.
-- Nobody waits in a circle: everybody waits for older ones only.  This, too, rests on timestamps that never tie.
-- A transaction commits once the others leave it alone.  This rests on the new timestamp with which it begins again,
-  and on transactions and a scheduler that go on.  Nothing more is promised: two transactions can make each other
-  begin again for ever.
+- Committed transactions are serializable in timestamp order, so no update is lost. This depends on unique
+  timestamps, and on both of an item's timestamps.
+- No transaction uses uncommitted data. This depends on waiting for the writer's commit.
+- There is no deadlock, since a transaction waits only for older ones. This also depends on unique timestamps.
+- A transaction commits once the others stop interfering. This depends on restarting with a new timestamp, and
+  on fairness for the transactions and the scheduler. Nothing more is guaranteed: two transactions can make
+  each other restart forever.
 
 Modelling decisions.
 
-- A transaction commits once, and does what it likes before: it reads and writes items, in any order.
-- What an item holds does not matter, only who uses it and when.  That is kept in a history, for properties.
-- Nothing but the order of timestamps matters.  So they are numbered anew after each step, without gaps, and all
-  states are finitely many, although transactions may begin again without end.
-- When a transaction is undone, the items keep its timestamps.  This can only make others too late.
-- Thomas's write rule, by which a write that is too late can be left out if nobody would have read it, is left out.
+- A transaction commits once, after any reads and writes in any order.
+- Values do not matter, only which transaction uses an item and when. A history variable records that.
+- Only the order of timestamps matters. So they are renumbered without gaps after each step, which keeps the
+  state space finite although transactions may restart forever.
+- When a transaction is aborted, the items keep its timestamps. This can only make others too late.
+- Thomas's write rule, which skips a late write that no transaction would have read, is not modelled.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ class Local:
 
 @frozen
 class State:
-    """The transactions, the timestamps of items, and for properties what was done."""
+    """The transactions, the items' timestamps, and the history of operations."""
 
     local: Map[Transaction, Local]
     latest: Map[Operation, Timestamp]  # the highest timestamp with which each item was read, and written
@@ -108,7 +108,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @action
     def transaction_requests(self, s: State, t: Transaction, operation: Operation) -> State | None:
-        """Ask the scheduler for something that the transaction has not done yet."""
+        """A transaction requests an operation that it has not done yet."""
         local = s.local[t]
         if local.committed or local.request is not None or operation.is_settled(local.done):
             return None
@@ -116,7 +116,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @action
     def transaction_commits(self, s: State, t: Transaction) -> State | None:
-        """End."""
+        """A transaction with no pending request commits."""
         local = s.local[t]
         if local.request is not None:
             return None
@@ -126,7 +126,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @action
     def scheduler_executes(self, s: State, t: Transaction) -> State | None:
-        """Do what a transaction has asked for, unless it is too late or has to wait."""
+        """The scheduler executes a transaction's request, unless it is too late or has to wait."""
         local, operation = s.local[t], s.local[t].request
         if operation is None or self.is_too_late(s, t) or any(self.waits_for(s, t, u) for u in s.local):
             return None
@@ -140,34 +140,34 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @action
     def scheduler_rejects(self, s: State, t: Transaction) -> State | None:
-        """Undo what a transaction has done that is too late; it begins again."""
+        """The scheduler aborts a transaction that is too late, which restarts."""
         if not self.is_too_late(s, t):
             return None
         begun = self.begun(self.next_timestamp(s, t))
         return self.renumbered(evolve(s, local=s.local.set(t, begun), history=s.history.without(t)))
 
     def is_too_late(self, s: State, t: Transaction) -> bool:
-        """Whether a later transaction has done something that conflicts with what a transaction asks for."""
+        """True if a later transaction has done an operation that conflicts with this one's request."""
         local, request = s.local[t], s.local[t].request
         return request is not None and any(
             local.timestamp < s.latest[other] for other in s.latest if self.must_come_after(request, other)
         )
 
     def must_come_after(self, operation: Operation, other: Operation) -> bool:
-        """Whether an operation is too late once a later transaction has done another one."""
+        """True if `operation` is too late once a later transaction has done `other`."""
         return operation.conflicts_with(other)
 
     def waits_for(self, s: State, t: Transaction, other: Transaction) -> bool:
-        """Whether a transaction asks for what another one has written and not committed."""
+        """True if t requests an item that `other` has written and not committed."""
         wanted, done = s.local[t].request, s.local[other].done
         return wanted is not None and Operation(wanted.item, Use.WRITE) in done
 
     def next_timestamp(self, s: State, t: Transaction) -> Timestamp:
-        """The timestamp with which a transaction begins again: higher than any other."""
+        """The timestamp with which a transaction restarts: higher than any other."""
         return max(local.timestamp for local in s.local.values()) + 1
 
     def renumbered(self, s: State) -> State:
-        """The same, with timestamps from 0 on and without gaps."""
+        """The state with its timestamps renumbered from 0, without gaps."""
         used = frozenset(local.timestamp for local in s.local.values()) | frozenset(s.latest.values())
         return evolve(
             s,
@@ -176,13 +176,13 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
         )
 
     def place(self, timestamp: Timestamp, used: frozenset[int]) -> Timestamp:
-        """How many timestamps are lower."""
+        """The rank of a timestamp among those in use."""
         return len([other for other in used if other < timestamp])
 
     def committed(self, s: State) -> frozenset[Transaction]:
         return frozenset(t for t in s.local if s.local[t].committed)
 
-    # -- what is guaranteed, besides what holds for all `StrictConcurrencyControl` --
+    # -- safety, in addition to that of `StrictConcurrencyControl` --
 
     @always
     def conflicts_are_in_order(self, s: State) -> bool:
@@ -195,12 +195,12 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @always
     def commits_are_for_good(self, before: State, after: State) -> bool:
-        """No transaction that has committed is undone."""
+        """A committed transaction is never aborted."""
         return self.committed(before) <= self.committed(after)
 
     @always
     def nobody_begins_again_in_time(self, before: State, after: State) -> bool:
-        """A transaction that is not too late waits, or does what it has asked for."""
+        """A transaction that is not too late is not aborted: it waits, or its request is executed."""
         return all(
             local.request is None
             or local.request == after.local[t].request
@@ -211,7 +211,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @always
     def waits_for_older_ones_only(self, s: State) -> bool:
-        """A waiting transaction has a higher timestamp than the transactions it waits for, so there is no deadlock."""
+        """A transaction waits only for transactions with lower timestamps, so there is no deadlock."""
         return all(
             s.local[other].timestamp < s.local[t].timestamp or self.is_too_late(s, t)
             for t in s.local
@@ -219,7 +219,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
             if self.waits_for(s, t, other)
         )
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def timestamps_differ(self, s: State) -> bool:
@@ -230,7 +230,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
     @lemma
     def operations_leave_their_timestamps(self, s: State) -> bool:
         """The latest timestamp of an operation is at least that of each transaction that has done it."""
-        # The scheduler looks at this timestamp, and not at the history.
+        # The scheduler checks this timestamp, not the history.
         return all(s.latest[done] >= s.local[t].timestamp for t in s.local for done in s.history.done[t])
 
     @lemma
@@ -244,14 +244,14 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @lemma
     def requests_are_for_something_new(self, s: State) -> bool:
-        """A transaction that asks has not committed, and has not done or overwritten what it asks for."""
+        """A transaction with a request has not committed, and the request is not redundant."""
         # So it does not wait for itself, and a rejection undoes no commit.
         return all(
             local.request is None or not (local.committed or local.request.is_settled(local.done))
             for local in s.local.values()
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def everybody_goes_on(self) -> Formula[State]:
@@ -267,23 +267,23 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     @temporal
     def whoever_is_left_alone_commits(self) -> Formula[State]:
-        """Once all others are over, the last transaction will be too."""
+        """Once all other transactions have committed, the last one eventually does."""
         return leads_to(self.one_is_left, self.all_have_committed)
 
     def one_is_left(self, s: State) -> bool:
-        """All transactions but one are over."""
+        """True if all transactions but one have committed."""
         return len(self.committed(s)) == self.transactions - 1
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def a_transaction_is_too_late(self, s: State) -> bool:
-        """Somebody has to begin again."""
+        """Some transaction is too late, and has to restart."""
         return any(self.is_too_late(s, t) for t in s.local)
 
     @sometimes
     def a_transaction_waits(self, s: State) -> bool:
-        """Somebody is not too late, and has to wait for a commit."""
+        """Some transaction is not too late, but has to wait for a commit."""
         return any(self.waits_for(s, t, u) and not self.is_too_late(s, t) for t in s.local for u in s.local)
 
     @sometimes
@@ -297,10 +297,10 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
             for t, local in s.local.items()
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """What a transaction wants, with its timestamp, and what comes of it."""
+        """Describe a transaction's request, with its timestamp, or the scheduler's response."""
         t = arguments["t"]
         match action:
             case "transaction_requests":
@@ -315,15 +315,15 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
         return (f"timestamp {s.local[lane].timestamp}",)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class TimestampOrderingTies(TimestampOrdering):
     """Broken: two transactions may have the same timestamp, having begun at the same time.
 
-    Where two times are the same, Leslie Lamport, "Time, Clocks, and the Ordering of Events in a Distributed System",
-    CACM 21(7), 1978, lets the names of the processes decide.
+    When two times are equal, Leslie Lamport, "Time, Clocks, and the Ordering of Events in a Distributed
+    System", CACM 21(7), 1978, breaks the tie by process name.
     """
 
     ties: bool = True
@@ -333,7 +333,7 @@ class TimestampOrderingTies(TimestampOrdering):
 class TimestampOrderingIgnoresReads(TimestampOrdering):
     """Broken: items remember when they were written, and not when they were read: the last write wins.
 
-    Apache Cassandra resolves conflicts so (its documentation, on the architecture, "Dynamo").  That is enough for
+    Apache Cassandra resolves conflicts so (its documentation, on the architecture, "Dynamo"). That is enough for
     replicas to agree, and not for a transaction that writes because of what it has read.
     """
 
@@ -343,9 +343,10 @@ class TimestampOrderingIgnoresReads(TimestampOrdering):
 
 @frozen
 class TimestampOrderingNotStrict(TimestampOrdering):
-    """Broken: nobody waits for a commit, and what a transaction has read may be undone after it has committed.
+    """Broken: transactions do not wait for commits, so one may commit after reading data that is then undone.
 
-    Basic timestamp ordering is so; Bernstein, Hadzilacos and Goodman 1987, section 4.2, make it strict.
+    Basic timestamp ordering works like this; Bernstein, Hadzilacos and Goodman 1987, section 4.2, make it
+    strict.
     """
 
     def waits_for(self, s: State, t: Transaction, other: Transaction) -> bool:
@@ -354,10 +355,10 @@ class TimestampOrderingNotStrict(TimestampOrdering):
 
 @frozen
 class TimestampOrderingKeepsTimestamps(TimestampOrdering):
-    """Broken: a transaction begins again with its old timestamp, and is too late again, for ever.
+    """Broken: a transaction restarts with its old timestamp, and is too late again, forever.
 
-    What lets a victim get on in two-phase locking, to keep its age, is the wrong thing here: Bernstein, Hadzilacos and
-    Goodman 1987, section 4.2, give it a larger timestamp.
+    Keeping its age helps a victim in two-phase locking, but is wrong here: Bernstein, Hadzilacos and Goodman
+    1987, section 4.2, give the transaction a larger timestamp.
     """
 
     def next_timestamp(self, s: State, t: Transaction) -> Timestamp:
@@ -366,13 +367,13 @@ class TimestampOrderingKeepsTimestamps(TimestampOrdering):
 
 @frozen
 class TimestampOrderingGetsOn(TimestampOrdering):
-    """Broken: somebody is taken to get on, but two transactions can make each other begin again for ever.
+    """Broken: claims that some transaction commits, but two can make each other restart forever.
 
-    Abraham Silberschatz, Henry Korth and S. Sudarshan, "Database System Concepts", on timestamp-based protocols,
-    would therefore hold the others up for a while.
+    Abraham Silberschatz, Henry Korth and S. Sudarshan, "Database System Concepts", on timestamp-based
+    protocols, would therefore block the conflicting transactions temporarily.
     """
 
     @temporal
     def somebody_commits(self) -> Formula[State]:
-        """Some transaction is over in the end."""
+        """Some transaction eventually commits."""
         return eventually(lambda s: len(self.committed(s)) > 0)

@@ -1,36 +1,36 @@
-"""Two-phase locking: who needs what another one is using waits, and nobody locks again after unlocking.
+"""Two-phase locking: a transaction waits for conflicting locks, and takes none after releasing one.
 
 Sources: Kapali Eswaran, Jim Gray, Raymond Lorie and Irving Traiger, "The Notions of Consistency and Predicate
 Locks in a Database System", CACM 19(11), 1976 (two phases make transactions consistent); Philip Bernstein, Vassos
 Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database Systems", 1987, chapter 3 (the
 scheduler, the waits-for graph, victims).
 
-A transaction locks each item before it uses it: shared to read it, exclusively to write it.  Shared locks go
-together, an exclusive one goes with no other.  A transaction waits if it cannot have a lock.  Once it has released a
-lock, it takes no more: its locks grow in number, and then shrink.  Those that wait for each other in a circle would
-do so for ever.  So the scheduler chooses one of them as a victim, undoes what it has done, and lets it begin again.
+A transaction locks each item before using it: shared to read it, exclusive to write it. Shared locks are
+compatible with each other; an exclusive lock is compatible with none. A transaction waits if it cannot get a
+lock. Once it has released a lock it takes no more, so it has a growing phase and then a shrinking phase.
+Transactions in a waits-for cycle are deadlocked, so the scheduler chooses one as a victim, aborts it, and
+lets it restart.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- What is committed is serialisable, as if it had happened one after the other; so no update is lost.  This rests
-  on the two phases.
-- Nobody uses what a transaction has written and not committed, so that a victim can be undone by itself.  This
-  rests on exclusive locks that are kept until the commit: then the locking is called strict.  (Bernstein, Hadzilacos and
-  Goodman call it so if shared ones are kept as well.)
-- Everybody commits in the end.  This rests on transactions that do not hold their locks for ever, on a scheduler
-  that looks for deadlocks, and on age: the youngest in the circle is the victim, it keeps its age as it begins
-  again, and nobody overtakes an older one that waits for the same item.  So the oldest always gets on.
+- Committed transactions are serializable, so no update is lost. This depends on the two phases.
+- No transaction uses uncommitted data, so a victim can be aborted without cascading. This depends on keeping
+  exclusive locks until the commit, which is called strict locking. (Bernstein, Hadzilacos and Goodman use the
+  term if shared locks are kept as well.)
+- Every transaction eventually commits. This depends on transactions not holding locks forever, on deadlock
+  detection, and on age: the youngest in a cycle is the victim, it keeps its age when it restarts, and no
+  transaction overtakes an older one that waits for the same item. So the oldest always makes progress.
 
-What goes wrong where one of these is missing is in `specs.locks.two_phase_locking_mistakes`.
+`specs.locks.two_phase_locking_mistakes` shows what goes wrong when one of these is missing.
 
 Modelling decisions.
 
-- A transaction commits once, and does what it likes before: it reads and writes items, in any order.
-- What an item holds does not matter, only who uses it and when.  That is kept in a history, for properties.
-- To be granted a lock, and to use the item, is one step.
-- A transaction aborts only as a victim.  One that fails by itself would give its locks back in the same way.
-- Lock managers mostly keep a queue for each item.  That older ones go first needs none, and does what a queue is
-  for: without either, those who read one after the other keep a writer waiting for ever.
+- A transaction commits once, after any reads and writes in any order.
+- Values do not matter, only which transaction uses an item and when. A history variable records that.
+- Acquiring a lock and using the item are one step.
+- A transaction aborts only as a victim. One that fails by itself would give its locks back in the same way.
+- Most lock managers keep a queue for each item. Serving older transactions first needs no queue and has the
+  same purpose: without either, a succession of readers starves a writer.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ from specs.locks.serialisation import History, Item, Operation, Transaction, Use
 
 
 class Phase(Enum):
-    """How far a transaction has come."""
+    """The phase of a transaction."""
 
     GROWING = "growing"  # it takes locks
     SHRINKING = "shrinking"  # it has released one
@@ -80,12 +80,12 @@ class Local:
     done: frozenset[Operation]
     locks: frozenset[Operation]
     request: Operation | None
-    age: Age  # the higher, the earlier it has begun; it stays when the transaction begins again
+    age: Age  # higher for transactions that began earlier; kept across restarts
 
 
 @frozen
 class State:
-    """The transactions, and for properties what they have done."""
+    """The transactions, and the history of their operations."""
 
     local: Map[Transaction, Local]
     history: History
@@ -116,19 +116,19 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
 
     @action
     def transaction_requests(self, s: State, t: Transaction, operation: Operation) -> State | None:
-        """Ask for a lock, to read an item or to write it, which the transaction has not done yet."""
+        """A transaction requests the lock for an operation that it has not done yet."""
         local = s.local[t]
         if not self.may_lock(local) or local.request is not None or operation.is_settled(local.done):
             return None
         return evolve(s, local=s.local.set(t, evolve(local, request=operation)))
 
     def may_lock(self, local: Local) -> bool:
-        """Whether a transaction has released no lock."""
+        """True if a transaction has released no lock."""
         return local.phase is Phase.GROWING
 
     @action
     def transaction_releases(self, s: State, t: Transaction, lock: Operation) -> State | None:
-        """Give a lock back before the end."""
+        """A transaction releases a lock before it commits."""
         local = s.local[t]
         if lock not in local.locks or local.request is not None or not self.may_release(lock):
             return None
@@ -136,12 +136,12 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         return evolve(s, local=s.local.set(t, released))
 
     def may_release(self, lock: Operation) -> bool:
-        """Whether a lock need not be kept until the commit: it is one to read."""
+        """True if the lock may be released before the commit: it is a shared lock."""
         return lock.use is Use.READ
 
     @action
     def transaction_commits(self, s: State, t: Transaction) -> State | None:
-        """End, and give all locks back."""
+        """A transaction commits and releases all its locks."""
         local = s.local[t]
         if local.request is not None:
             return None
@@ -159,7 +159,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         return State(local=s.local.set(t, granted), history=s.history.after(t, request))
 
     def waits_for(self, s: State, t: Transaction, other: Transaction) -> bool:
-        """Whether a transaction cannot have its lock yet because of another one's lock, or of its older request."""
+        """True if t is blocked by a lock of `other`, or by an older conflicting request of `other`."""
         request, wanted = s.local[t].request, s.local[other].request
         if t == other or request is None:
             return False
@@ -168,38 +168,38 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         )
 
     def is_locked_out(self, s: State, t: Transaction, other: Transaction) -> bool:
-        """Whether another transaction's lock conflicts with what a transaction asks for."""
+        """True if `other` holds a lock that conflicts with t's request."""
         request = s.local[t].request
         return request is not None and any(request.conflicts_with(lock) for lock in s.local[other].locks)
 
     def goes_first(self, s: State, t: Transaction, other: Transaction) -> bool:
-        """Whether a request is granted before another one: the older one, unless it waits for the other's lock."""
+        """True if t's request is served before `other`'s: t is older, and not blocked by a lock of `other`."""
         return self.is_older(s, t, other) and not self.is_locked_out(s, t, other)
 
     def is_older(self, s: State, t: Transaction, other: Transaction) -> bool:
-        """Whether a transaction has begun before another one."""
+        """True if a transaction has begun before another one."""
         return s.local[t].age > s.local[other].age
 
     @action
     def scheduler_aborts(self, s: State, t: Transaction) -> State | None:
-        """Undo what a victim has done, and give its locks back; it begins again."""
+        """The scheduler aborts a deadlock victim, which releases its locks and restarts."""
         if not self.is_deadlocked(s, t) or not self.is_victim(s, t):
             return None
         begun = self.begun(s.local[t].age)
         return State(local=s.local.set(t, begun), history=s.history.without(t))
 
     def is_deadlocked(self, s: State, t: Transaction) -> bool:
-        """Whether a transaction waits for others that wait for it."""
+        """True if the transaction is on a cycle of the waits-for graph."""
         return t in self.awaited(s, t)
 
     def is_victim(self, s: State, t: Transaction) -> bool:
-        """Whether a transaction is the youngest of those in a circle with it: it waits for them, and they for it."""
+        """True if the transaction is the youngest of those on a waits-for cycle with it."""
         return not any(
             self.is_older(s, t, other) for other in self.awaited(s, t) if t in self.awaited(s, other)
         )
 
     def awaited(self, s: State, t: Transaction) -> frozenset[Transaction]:
-        """Those for whom a transaction waits, and for whom they wait, and so on."""
+        """The transactions that t waits for, directly or transitively."""
         found = frozenset(other for other in s.local if self.waits_for(s, t, other))
         for _ in s.local:
             found = found | frozenset(b for b in s.local if any(self.waits_for(s, a, b) for a in found))
@@ -208,7 +208,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
     def committed(self, s: State) -> frozenset[Transaction]:
         return frozenset(t for t in s.local if s.local[t].phase is Phase.COMMITTED)
 
-    # -- what is guaranteed, besides what holds for all `StrictConcurrencyControl` --
+    # -- safety, in addition to that of `StrictConcurrencyControl` --
 
     @always
     def locks_are_compatible(self, s: State) -> bool:
@@ -223,7 +223,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
 
     @always
     def a_deadlock_needs_a_victim(self, before: State, after: State) -> bool:
-        """A transaction that waits in a circle does nothing, unless it is the victim."""
+        """A deadlocked transaction takes no step, unless it is aborted as the victim."""
         return all(
             after.local[t] in {before.local[t], self.begun(before.local[t].age)}
             for t in before.local
@@ -232,7 +232,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
 
     @always
     def a_victim_needs_a_deadlock(self, before: State, after: State) -> bool:
-        """Nobody is undone who does not wait in a circle."""
+        """Only a deadlocked transaction is aborted."""
         return all(
             after.local[t] != self.begun(before.local[t].age)
             or before.local[t] == self.begun(before.local[t].age)
@@ -242,16 +242,16 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
 
     @always
     def a_deadlock_has_a_victim(self, s: State) -> bool:
-        """Where some wait in a circle, one of them can be undone at once, whatever others do."""
+        """Whenever there is a deadlock, some deadlocked transaction can be aborted at once."""
         waiting = [t for t in s.local if self.is_deadlocked(s, t)]
         return len(waiting) == 0 or any(self.is_victim(s, t) for t in waiting)
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def only_who_grows_asks(self, s: State) -> bool:
         """A transaction that waits for a lock has released none, and has not committed."""
-        # The scheduler does not look at the phase when it grants a lock.
+        # The scheduler does not check the phase when it grants a lock.
         return all(local.request is None or local.phase is Phase.GROWING for local in s.local.values())
 
     @lemma
@@ -262,7 +262,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
 
     @lemma
     def what_is_done_stays_locked(self, s: State) -> bool:
-        """A transaction has the lock of each operation while it grows, and of each write until it commits."""
+        """A transaction holds all its locks while growing, and its write locks until it commits."""
         # So an operation that conflicts with it has to wait.
         return all(
             operation in local.locks
@@ -274,7 +274,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
     @lemma
     def whoever_comes_first_grows_no_more(self, s: State) -> bool:
         """Of two transactions in a conflict, the first has released a lock."""
-        # Only a transaction that grows comes after others anew, and none comes after it: it closes no circle.
+        # Only a growing transaction gains predecessors, and it has no successors, so it closes no cycle.
         return all(
             s.local[first].phase is not Phase.GROWING
             for pairs in s.history.order.values()
@@ -283,11 +283,11 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
 
     @lemma
     def all_transactions_are_serialisable(self, s: State) -> bool:
-        """There is no circle of conflicts, also with transactions that have not committed."""
+        """The conflicts form no cycle, even counting uncommitted transactions."""
         # A commit checks nothing.
         return s.history.is_serialisable(self.every(Transaction))
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def everybody_goes_on(self) -> Formula[State]:
@@ -302,15 +302,15 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         return weakly_fair(self.scheduler_grants)
 
     def deadlocks_are_looked_for(self) -> Formula[State]:
-        """As long as there are victims, one is undone."""
+        """While there is a deadlock victim, some victim is eventually aborted."""
         return weakly_fair(self.scheduler_aborts)
 
     @temporal
     def everybody_commits(self) -> Formula[State]:
-        """Every transaction is over in the end, however often it begins again."""
+        """Every transaction eventually commits, however often it restarts."""
         return eventually(self.all_have_committed)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def two_read_at_once(self, s: State) -> bool:
@@ -342,7 +342,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
 
     @sometimes
     def an_older_one_waits(self, s: State) -> bool:
-        """A transaction waits for a younger one, which gets what it asks for."""
+        """A transaction waits for a younger one whose own request can be granted."""
         return any(
             self.waits_for(s, a, b)
             and self.is_older(s, a, b)
@@ -352,10 +352,10 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
             for b in s.local
         )
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """What a transaction wants, and all the locks that it has once it has got one."""
+        """Describe a transaction's step, and after a grant all the locks that it holds."""
         t = arguments["t"]
         match action:
             case "transaction_requests":
@@ -367,6 +367,6 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         return t, "commits" if action == "transaction_commits" else "is the victim, and begins again"
 
     def lane_state(self, lane: Transaction, s: State) -> tuple[object, ...]:
-        """How far a transaction is, and the locks that it has."""
+        """The phase of a transaction, and the locks that it holds."""
         local = s.local[lane]
         return local.phase.value, tuple(sorted(local.locks, key=repr))

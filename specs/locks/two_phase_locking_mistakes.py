@@ -1,14 +1,14 @@
-"""What goes wrong in two-phase locking where a rule is left out.
+"""What goes wrong in two-phase locking when one rule is dropped.
 
-Each variant of `specs.locks.two_phase_locking` leaves out one rule, except for the sketch, which knows none:
+Each variant of `specs.locks.two_phase_locking` drops one rule, except for the sketch, which has none of them:
 
     Sketch            no phases, and nothing is kept until the commit    updates are lost
     ReadCommitted     shared locks do not count for the two phases       updates are lost
     NotStrict         exclusive locks are not kept until the commit      what is read may be undone
     Upgrades          readers need not wait for other readers to write   locks are not compatible
-    WithoutDetection  there are no victims                               a deadlock is for ever
-    AnyVictim         the victim need not be the youngest                somebody is the victim for ever
-    Overtakes         older requests do not go first                     somebody waits for ever
+    WithoutDetection  there are no victims                               a deadlock lasts forever
+    AnyVictim         the victim need not be the youngest                a victim starves
+    Overtakes         older requests do not go first                     a writer starves
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from specs.locks.two_phase_locking import Local, Phase, State, TwoPhaseLocking
 
 @frozen
 class TwoPhaseLockingSketch(TwoPhaseLocking):
-    """Broken: the sketch of introductory texts: lock an item, use it, unlock it.
+    """Broken: the textbook sketch: lock an item, use it, unlock it.
 
     Every single access is protected, and the transaction as a whole is not: Eswaran and others 1976 call it
     well-formed, and show that it must have two phases too.
@@ -49,8 +49,8 @@ class TwoPhaseLockingReadCommitted(TwoPhaseLocking):
 class TwoPhaseLockingNotStrict(TwoPhaseLocking):
     """Broken: exclusive locks are released before the commit, once no more are needed.
 
-    That is still serialisable.  But a transaction that has read the item by then has to be undone as well if the
-    writer is, or has committed something that never was (Bernstein and others 1987, section 1.2).
+    That is still serializable. But a transaction that has read the item must be aborted if the writer is, or
+    else has committed on data that never existed (Bernstein and others 1987, section 1.2).
     """
 
     def may_release(self, lock: Operation) -> bool:
@@ -59,9 +59,9 @@ class TwoPhaseLockingNotStrict(TwoPhaseLocking):
 
 @frozen
 class TwoPhaseLockingUpgrades(TwoPhaseLocking):
-    """Broken: who has an item shared gets it exclusively without waiting for other readers.
+    """Broken: a shared lock is upgraded to an exclusive one without waiting for other readers.
 
-    NebulaGraph wrote under a lock on the way from shared to exclusive, which lets those who read go on
+    NebulaGraph wrote under a lock on the way from shared to exclusive, which does not block readers
     (github.com/vesoft-inc/nebula, pull request 622, 2019).
     """
 
@@ -73,9 +73,10 @@ class TwoPhaseLockingUpgrades(TwoPhaseLocking):
 
 @frozen
 class TwoPhaseLockingWithoutDetection(TwoPhaseLocking):
-    """Broken: nobody looks for deadlocks, and those that wait for each other do so for ever.
+    """Broken: there is no deadlock detection, so deadlocked transactions wait forever.
 
-    So it is in MySQL with `innodb_deadlock_detect` switched off; then only `innodb_lock_wait_timeout` helps.
+    MySQL behaves like this with `innodb_deadlock_detect` switched off; then only `innodb_lock_wait_timeout`
+    helps.
     """
 
     def is_victim(self, s: State, t: Transaction) -> bool:
@@ -84,10 +85,11 @@ class TwoPhaseLockingWithoutDetection(TwoPhaseLocking):
 
 @frozen
 class TwoPhaseLockingAnyVictim(TwoPhaseLocking):
-    """Broken: any transaction in the circle may be the victim, and may be so for ever.
+    """Broken: any transaction in the cycle may be the victim, so one may be chosen forever.
 
-    Daniel Rosenkrantz, Richard Stearns and Philip Lewis, "System Level Concurrency Control for Distributed Database
-    Systems", ACM TODS 3(2), 1978, choose by age, which transactions keep, against this.
+    Daniel Rosenkrantz, Richard Stearns and Philip Lewis, "System Level Concurrency Control for Distributed
+    Database Systems", ACM TODS 3(2), 1978, prevent this by choosing by age, which a transaction keeps across
+    restarts.
     """
 
     def is_victim(self, s: State, t: Transaction) -> bool:
@@ -96,10 +98,10 @@ class TwoPhaseLockingAnyVictim(TwoPhaseLocking):
 
 @frozen
 class TwoPhaseLockingOvertakes(TwoPhaseLocking):
-    """Broken: who can share a lock gets it at once, and one who waits to write is passed over for ever.
+    """Broken: shared locks are granted at once, so a waiting writer starves.
 
-    Such is the first of the two solutions in Pierre-Jacques Courtois, Frans Heymans and David Parnas, "Concurrent
-    Control with 'Readers' and 'Writers'", CACM 1971.
+    This is the first of the two solutions in Pierre-Jacques Courtois, Frans Heymans and David Parnas,
+    "Concurrent Control with 'Readers' and 'Writers'", CACM 1971.
     """
 
     def goes_first(self, s: State, t: Transaction, other: Transaction) -> bool:
