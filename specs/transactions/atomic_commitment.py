@@ -3,9 +3,9 @@
 Source: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database
 Systems", 1987, section 7.3 (atomic commitment, AC1 to AC5).
 
-A site has a log, and its last record says how far the site has come: nothing before it has voted, a record of the
-protocol until there is a decision, and then the decision.  AC1 to AC3 are about these logs alone.  AC4 and AC5 are about what
-happens in the end, and each protocol says on which assumptions it promises them.
+The last record of a site's log gives its state: none before it has voted, a record of the protocol until
+there is a decision, and then the decision. AC1 to AC3 are safety properties of these logs alone. AC4 and AC5
+are liveness properties, and each protocol states the assumptions under which they hold.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ Site = RM
 
 @frozen
 class Decision:
-    """Commit, or abort: from the coordinator, or from a site that was asked and knows the decision."""
+    """The decision to commit or abort, from the coordinator or from a site that was asked for it."""
 
     outcome: Outcome
 
 
 @frozen
 class DecisionReq:
-    """From a site that does not know the decision, to all others."""
+    """A request for the decision, from an uncertain site to all others."""
 
 
 class Logging(Protocol):
@@ -47,12 +47,12 @@ C = TypeVar("C")
 
 @frozen(slots=False)
 class AtomicCommitment(Cluster[Site, L, M, T, C], Generic[L, M, T, C]):
-    """Sites in a world: all commit, or all abort.  Type parameters: a site's state, messages, timers, and requests."""
+    """A cluster of sites that all commit or all abort; generic in site state, messages, timers and requests."""
 
     def with_message(
         self, w: World[Site, L, M, T, Never, None], packet: Packet[Site, M]
     ) -> World[Site, L, M, T, Never, None]:
-        """What is under way already is not sent twice, and nothing reaches a site that is down."""
+        """Add a message to the network, unless it is already in flight or its receiver is down."""
         return w if packet in w.in_flight or packet.to in w.down else super().with_message(w, packet)
 
     @always
@@ -65,24 +65,24 @@ class AtomicCommitment(Cluster[Site, L, M, T, C], Generic[L, M, T, C]):
     def ac2_decisions_are_kept(
         self, before: World[Site, L, M, T, Never, None], after: World[Site, L, M, T, Never, None]
     ) -> bool:
-        """AC2: no site reverses its decision, crash or not."""
+        """AC2: no site reverses its decision, even across a crash."""
         return all(
             after.nodes[n].log is before.nodes[n].log for n in before.nodes if self.has_decided(before, n)
         )
 
     @always
     def ac3_a_commit_needs_every_yes(self, w: World[Site, L, M, T, Never, None]) -> bool:
-        """AC3: no site commits before all have voted.  (One that has voted no has aborted: AC1 excludes that.)"""
+        """AC3: no site commits before all have voted. (One that has voted no has aborted: AC1 excludes that.)"""
         logs = frozenset(w.nodes[n].log for n in w.nodes)
         return Outcome.COMMIT not in logs or None not in logs
 
     @refines(TransactionCommit, rms="sites")
     def as_transaction_commit(self, w: World[Site, L, M, T, Never, None]) -> TransactionState:
-        """A site is prepared as soon as its log has a record, whatever the protocol then still needs."""
+        """Map the logs to phases: a site counts as prepared as soon as its log has a record."""
         return TransactionState(phase=Map({n: self.phase(w.nodes[n]) for n in w.nodes}))
 
     def phase(self, local: L) -> Phase:
-        """How far a site has come, as the transaction sees it."""
+        """The phase of `transaction_commit` that corresponds to a site's log."""
         match local.log:
             case None:
                 return Phase.WORKING
@@ -94,9 +94,9 @@ class AtomicCommitment(Cluster[Site, L, M, T, C], Generic[L, M, T, C]):
                 return Phase.PREPARED
 
     def has_decided(self, w: World[Site, L, M, T, Never, None], n: Site) -> bool:
-        """Whether a site has committed or aborted."""
+        """True if a site has committed or aborted."""
         return isinstance(w.nodes[n].log, Outcome)
 
     def sites_come_back(self) -> Formula[World[Site, L, M, T, Never, None]]:
-        """As long as somebody is down, some site will restart."""
+        """While a site is down, some site eventually restarts."""
         return weakly_fair(self.node_restarts)

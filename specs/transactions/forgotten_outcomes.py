@@ -1,29 +1,31 @@
-"""When the outcome of a transaction may be forgotten, so that logs do not grow for ever.
+"""When the outcome of a transaction may be forgotten, so that logs do not grow forever.
 
 Source: C. Mohan, Bruce Lindsay and Ron Obermarck, "Transaction Management in the R* Distributed Database Management
 System", ACM TODS 11(4), 1986 (presumed abort).
 
-Two- or three-phase commit has decided a transaction, and each site has the outcome in its log.  A site that was down may
-still ask for it.  A client that got no answer may send its request again, to any site.  So a site waits until every site
-has acknowledged that it has decided.  Only then may a site forget, and it says so to all others.
+Two- or three-phase commit has decided a transaction, and each site has the outcome in its log. A site that
+was down may still ask for it. A client that got no answer may send its request again, to any site. So a site
+waits until every site has acknowledged that it has decided. Only then may a site forget, and it tells all
+others.
 
-The acknowledgements are votes: to end the transaction is a transaction itself, on which every site votes yes once it has
-decided.  One such vote can end thousands of transactions.  No site commits it without a yes of all (AC3), and AC3 rests
-on the logs alone.
+The acknowledgements are votes: ending the transaction is itself a transaction, the end transaction, in which
+a site votes yes once it has decided. One such vote can end thousands of transactions. No site commits it
+unless all have voted yes (AC3), and AC3 depends on the logs alone.
 
 A site that has forgotten still knows that the transaction is old, since the numbers of transactions are in order.
 
-- A site that asks for an old transaction is told that it was aborted: no site is left that has to ask.
-- An old transaction that a site does not know never begins again.  A site refuses it from its acknowledgement on.
+- A site that asks about an old transaction is told that it aborted: no site still needs the real outcome.
+- An old transaction that a site has no record of never starts again. A site refuses it once it has
+  acknowledged.
 
 Modelling decisions.
 
 - One transaction, which a client may begin at any site, at several, and again when it is over.
-- Messages are never removed: each may arrive late, repeatedly, or never.  The question for votes is not modelled: a site
-  votes of its own accord, also when a late question reaches it.
-- Everything is on disk.  So a crash is a pause, and a coordinator that has lost its votes aborts, as it may at any time.
-- The transaction that ends the first is `specs.transactions.transaction_commit`, which two- and three-phase commit refine.
-  A step of it looks at all sites at once.  It is tried once.
+- Messages are never removed: each may arrive late, repeatedly, or never. The vote request is not modelled: a
+  site votes of its own accord, which also covers late requests.
+- Everything is on disk. So a crash is a pause, and a coordinator that has lost its votes aborts, as it may at any time.
+- The end transaction is `specs.transactions.transaction_commit`, which two- and three-phase commit refine.
+  Its steps read all sites at once. It is attempted once.
 """
 
 from __future__ import annotations
@@ -59,15 +61,15 @@ class State:
 
     log: Map[
         Site, Record | Outcome | None
-    ]  # the last record; None if a site knows nothing, or nothing any more
-    end: Map[Site, Phase]  # how far each site is in the transaction that ends the first
+    ]  # the last record; None if the site has no record, or has deleted it
+    end: Map[Site, Phase]  # each site's phase in the end transaction
     sent: frozenset[Message]  # every message ever sent
     moved: Map[Site, Annotated[int, Between(0, 2)]]  # how often each site has moved its money
 
 
 @frozen
 class ForgottenOutcomes(Model[State]):
-    """Sites forget a transaction once all have decided it, and never take it for a new one."""
+    """Sites forget a transaction once all have decided it, and never mistake it for a new one."""
 
     sites: Size[Site] = 3
 
@@ -97,7 +99,7 @@ class ForgottenOutcomes(Model[State]):
 
     @action
     def coordinator_commits(self, s: State, n: Site) -> State | None:
-        """Every other site has voted yes."""
+        """The coordinator commits once every other site has voted yes."""
         if s.log[n] is not Record.START or not all(Prepared(m) in s.sent for m in s.log if m != n):
             return None
         return self.decide(s, n, Outcome.COMMIT)
@@ -111,7 +113,7 @@ class ForgottenOutcomes(Model[State]):
 
     @action
     def site_learns(self, s: State, n: Site, outcome: Outcome) -> State | None:
-        """A site that has voted yes hears the decision, or the answer to its question."""
+        """A site that has voted yes learns the decision."""
         if s.log[n] is not Record.YES or Decision(outcome) not in s.sent:
             return None
         return self.decide(s, n, outcome)
@@ -123,58 +125,58 @@ class ForgottenOutcomes(Model[State]):
             s, log=s.log.set(n, outcome), moved=s.moved.set(n, moved), sent=s.sent | {Decision(outcome)}
         )
 
-    # -- its end --
+    # -- the end transaction --
 
     @action
     def site_acknowledges(self, s: State, n: Site) -> State | None:
-        """A site that waits for no decision votes for the end, and will not begin the transaction any more."""
+        """A site that awaits no decision votes for the end, and refuses the transaction from then on."""
         if s.end[n] is not Phase.WORKING or isinstance(s.log[n], Record):
             return None
         return evolve(s, end=s.end.set(n, Phase.PREPARED))
 
     @action
     def site_forgets(self, s: State, n: Site) -> State | None:
-        """The end is committed, and the record deleted in the same write."""
+        """A site commits the end transaction, and deletes its record in the same write."""
         if not self.may_forget(s, n):
             return None
         return evolve(s, end=s.end.set(n, Phase.COMMITTED), log=s.log.set(n, None))
 
     @action
     def site_gives_up_the_end(self, s: State, n: Site) -> State | None:
-        """The end is aborted, since a site is down or still waits for a decision."""
+        """A site aborts the end transaction, because a site is down or still awaits a decision."""
         if any(self.is_over(s, m) for m in s.end):
             return None
         return evolve(s, end=s.end.set(n, Phase.ABORTED))
 
     @action
     def site_presumes_abort(self, s: State, n: Site) -> State | None:
-        """A late question reaches a site that has forgotten."""
+        """A site that has forgotten the transaction answers a late inquiry with abort."""
         if not self.is_over(s, n):
             return None
         return evolve(s, sent=s.sent | {Decision(Outcome.ABORT)})
 
     def may_forget(self, s: State, n: Site) -> bool:
-        """Whether every site has acknowledged."""
+        """True if every site has acknowledged."""
         return all(s.end[m] in {Phase.PREPARED, Phase.COMMITTED} for m in s.end)
 
     def is_over(self, s: State, n: Site) -> bool:
-        """Whether a site has forgotten the transaction."""
+        """True if a site has forgotten the transaction."""
         return s.end[n] is Phase.COMMITTED
 
     def refuses(self, s: State, n: Site) -> bool:
-        """Whether a site takes the transaction for an old one, if it has no record of it."""
+        """True if the site treats the transaction as old when it has no record of it."""
         return s.end[n] in {Phase.PREPARED, Phase.COMMITTED}
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def money_moves_once(self, s: State) -> bool:
-        """However often and wherever a client asks."""
+        """Each site moves its money at most once, however often and wherever a client asks."""
         return all(s.moved[n] <= 1 for n in s.moved)
 
     @always
     def money_moves_at_all_sites_or_at_none(self, s: State) -> bool:
-        """Nobody has aborted, or forgotten without a commit, what another site has committed."""
+        """If one site has committed, no site has aborted, or forgotten without committing."""
         return all(s.moved[n] == 0 for n in s.moved) or not any(
             s.moved[n] == 0 and (s.log[n] is Outcome.ABORT or self.is_over(s, n)) for n in s.moved
         )
@@ -188,10 +190,10 @@ class ForgottenOutcomes(Model[State]):
 
     @always
     def what_is_forgotten_stays_so(self, s: State) -> bool:
-        """Whatever arrives late, no record comes back."""
+        """A forgotten transaction never gets a record again, whatever arrives late."""
         return all(s.log[n] is None for n in s.log if self.is_over(s, n))
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def whoever_acknowledges_waits_for_nothing(self, s: State) -> bool:
@@ -202,11 +204,11 @@ class ForgottenOutcomes(Model[State]):
     @lemma
     def all_have_acknowledged_what_one_forgets(self, s: State) -> bool:
         """Once a site has forgotten, all have acknowledged the end."""
-        # So nobody begins the transaction again, and nobody believes an abort that is only presumed.
+        # So no site restarts the transaction, and no site acts on a presumed abort.
         return not self.is_forgotten(s) or all(self.refuses(s, n) for n in s.end)
 
     def is_forgotten(self, s: State) -> bool:
-        """Whether some site has forgotten the transaction."""
+        """True if some site has forgotten the transaction."""
         return any(self.is_over(s, n) for n in s.end)
 
     @lemma
@@ -238,20 +240,20 @@ class ForgottenOutcomes(Model[State]):
         )
 
     def has_learnt(self, s: State, n: Site) -> bool:
-        """Whether the log of a site has a decision that was announced."""
+        """True if the log of a site has a decision that was announced."""
         return any(s.log[n] is outcome and Decision(outcome) in s.sent for outcome in self.every(Outcome))
 
     @lemma
     def an_abort_begins_without_a_yes(self, s: State) -> bool:
-        """Until a site forgets, an abort goes back to a site that has not voted yes."""
-        # That vote is missing for ever, so nobody commits.
+        """Until a site forgets, every abort originates at a site that has not voted yes."""
+        # That vote never comes, so no site commits.
         return (
             Decision(Outcome.ABORT) not in s.sent
             or self.is_forgotten(s)
             or any(s.log[n] is Outcome.ABORT and Prepared(n) not in s.sent for n in s.log)
         )
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def all_forget_a_commit(self, s: State) -> bool:
@@ -267,16 +269,16 @@ class ForgottenOutcomes(Model[State]):
 
     @final
     def nothing_is_left_to_do(self, s: State) -> bool:
-        """All have decided, and have forgotten or will not."""
+        """Every site has committed or aborted the end transaction."""
         return all(s.end[n] in {Phase.COMMITTED, Phase.ABORTED} for n in s.end)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Site, ...]:
         return tuple(s.log)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent:
-        """What a site does, or hears."""
+        """Describe a site's step."""
         n: Site = arguments["n"]
         match action:
             case "client_asks":
@@ -304,14 +306,14 @@ class ForgottenOutcomes(Model[State]):
         return (f"log: {'empty' if log is None else log.value}", f"moved: {s.moved[lane]}")
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class ForgottenOutcomesTooEarly(ForgottenOutcomes):
     """Broken: a site forgets as soon as it has decided, and does not wait for the others.
 
-    One that has voted yes and has not heard the decision asks, and is told that the transaction was aborted.
+    An uncertain site then asks for the decision, and is told that the transaction aborted.
     """
 
     def may_forget(self, s: State, n: Site) -> bool:
@@ -320,7 +322,7 @@ class ForgottenOutcomesTooEarly(ForgottenOutcomes):
 
 @frozen
 class ForgottenOutcomesTakenForNew(ForgottenOutcomes):
-    """Broken: a site that has forgotten a transaction takes it for a new one.
+    """Broken: a site that has forgotten a transaction mistakes it for a new one.
 
     A client that had no answer asks again, and the money moves twice.
     """

@@ -3,32 +3,33 @@
 Sources: Jim Gray and Leslie Lamport, "Consensus on Transaction Commit", ACM TODS 31(1), 2006, section 4, and
 Lamport's TLA+ module PaxosCommit.
 
-For each resource manager (RM) there is one instance of Paxos, which chooses whether that RM is prepared or has
-aborted.  All instances have the same acceptors.  The RM itself proposes in ballot 0 of its instance, without
-phase 1.  If it says nothing for too long, a leader starts a higher ballot, learns what may have been chosen, and
-otherwise proposes that the RM has aborted.  The transaction commits if "prepared" is chosen in every instance, and
-aborts if "aborted" is chosen in one.
+For each resource manager (RM) there is one instance of Paxos, which chooses whether that RM is prepared or
+has aborted. All instances have the same acceptors. The RM itself proposes in ballot 0 of its instance,
+without phase 1. If it stays silent for too long, a leader starts a higher ballot, learns what may have been
+chosen, and otherwise proposes that the RM has aborted. The transaction commits if "prepared" is chosen in
+every instance, and aborts if "aborted" is chosen in one.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- No RM commits while another aborts.  This rests on what acceptors remember, and on nothing else: any message may be
-  late or lost, anybody may fail, and several may take themselves for the leader.
-- Every RM commits or aborts, even if some never say a word.  This rests on a majority of acceptors that answer, and
-  on a leader that nobody overtakes.  With one acceptor it is two-phase commit (section 5), and blocks if that fails.
+- No RM commits while another aborts. This depends only on the acceptors' durable state: any message may be
+  late or lost, any node may fail, and several nodes may believe that they are the leader.
+- Every RM commits or aborts, even if some never send a message. This depends on a majority of acceptors that
+  answer, and on a leader that is not pre-empted. With one acceptor it is two-phase commit (section 5), and
+  blocks if that fails.
 
 Modelling decisions.
 
-- As in Lamport's module: messages are never removed, so that they may arrive late, twice or never, in any order;
-  the request to prepare is not modelled; and it is not said who leads.
-- Any number of leaders may share a ballot above 0; `leader_sends_2a` sees to it that only one value is proposed in it,
-  by looking at the messages.  A real system gives each ballot to one leader.
-- A step of an acceptor is atomic: what it promises or votes is on its disk before its message is out.
-- A failed node takes no more steps, so failures need no action.  That at most `failures` acceptors fail is said by
-  fairness: each message is answered by all but so many.
-- With one ballot above 0, nobody overtakes its leader: so `max_ballot` = 1 stands for a leader that is elected
-  once and for all, and with more ballots nothing is said of how long it takes.
+- As in Lamport's module: messages are never removed, so that they may arrive late, twice or never, in any
+  order; the request to prepare is not modelled; and leaders have no identity.
+- Any number of leaders may share a ballot above 0; `leader_sends_2a` ensures that only one value is proposed
+  in it, by inspecting the messages. A real system gives each ballot to one leader.
+- An acceptor's step is atomic: it persists a promise or vote before sending the message.
+- A failed node takes no more steps, so failures need no action. Fairness expresses that at most `failures`
+  acceptors fail: all the others answer each message.
+- With one ballot above 0, its leader is never pre-empted. So `max_ballot` = 1 represents a stable leader;
+  with more ballots nothing is claimed about how long a decision takes.
 
-Its messages are in `specs.transactions.paxos_commit_messages`, and why its promises hold in
+Its messages are in `specs.transactions.paxos_commit_messages`, and the proof of its properties in
 `specs.transactions.paxos_commit_lemmas`.
 """
 
@@ -89,7 +90,7 @@ __all__ = [
 
 @frozen
 class Leader:
-    """Any leader, as traces show it: nodes in this role have no names, and there may be several."""
+    """The lane for all leaders in a trace: they have no names, and there may be several."""
 
     shown_as: ClassVar[str] = "leader"
 
@@ -119,7 +120,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
 
     @action
     def rm_prepares(self, s: State, rm: RM) -> State | None:
-        """Propose in ballot 0 of its own instance that it is prepared."""
+        """An RM prepares, and proposes "prepared" in ballot 0 of its own instance."""
         if s.phase[rm] is not Phase.WORKING:
             return None
         return evolve(
@@ -130,7 +131,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
 
     @action
     def rm_chooses_to_abort(self, s: State, rm: RM) -> State | None:
-        """Abort of its own accord, which it may do until it is prepared, and propose that it has."""
+        """An RM that is not yet prepared aborts, and proposes "aborted" in ballot 0."""
         if not self.may_choose_to_abort(s, rm):
             return None
         return evolve(s, phase=s.phase.set(rm, Phase.ABORTED), msgs=s.msgs | {Phase2a(rm, 0, Value.ABORTED)})
@@ -161,7 +162,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
     def leader_sends_2a(
         self, s: State, rm: RM, b: LeadersBallot, quorum: Quorum = one_of(PaxosCommitLemmas.majorities)
     ) -> State | None:
-        """It proposes what may have been chosen already, and otherwise that the RM has aborted."""
+        """A leader proposes the value that may have been chosen already, or else "aborted"."""
         if any(isinstance(m, Phase2a) and m.ins == rm and m.bal == b for m in s.msgs):
             return None
         heard = frozenset(
@@ -172,7 +173,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
         return evolve(s, msgs=s.msgs | {Phase2a(rm, b, self.proposal(heard))})
 
     def proposal(self, heard: frozenset[Phase1b]) -> Value:
-        """The value of the highest vote that the promises report; without any, that the RM has aborted."""
+        """The value of the highest vote that the promises report, or "aborted" if there is none."""
         highest = max(m.bal for m in heard)
         if any(m.bal == highest and m.val is Value.PREPARED for m in heard):
             return Value.PREPARED
@@ -180,25 +181,25 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
 
     @action
     def leader_decides(self, s: State, outcome: Outcome) -> State | None:
-        """Tell all resource managers, once enough is chosen."""
+        """A leader announces the outcome, once the chosen values determine it."""
         enough = self.may_commit(s) if outcome is Outcome.COMMIT else self.may_abort(s)
         if not enough:
             return None
         return evolve(s, msgs=s.msgs | {Decided(outcome)})
 
     def may_commit(self, s: State) -> bool:
-        """Whether it is chosen of every RM that it is prepared."""
+        """True if "prepared" is chosen for every RM."""
         return all(self.is_chosen(s, rm, Value.PREPARED) for rm in s.phase)
 
     def may_abort(self, s: State) -> bool:
-        """Whether it is chosen of some RM that it has aborted."""
+        """True if "aborted" is chosen for some RM."""
         return any(self.is_chosen(s, rm, Value.ABORTED) for rm in s.phase)
 
     # -- the acceptors --
 
     @action
     def acceptor_sends_1b(self, s: State, a: Acceptor, rm: RM, b: Ballot) -> State | None:
-        """An acceptor that is asked to join a higher ballot promises to, and reports its last vote."""
+        """An acceptor promises a higher ballot, and reports its last vote."""
         cast = s.cast[a][rm]
         if Phase1a(rm, b) not in s.msgs or b <= cast.mbal:
             return None
@@ -222,10 +223,10 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
         )
 
     def may_vote(self, cast: Cast, b: Ballot) -> bool:
-        """Whether a ballot is none that the acceptor has promised to leave alone."""
+        """True if the acceptor has not promised a ballot above b."""
         return b >= cast.mbal
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def no_disagreement(self, s: State) -> bool:
@@ -236,14 +237,14 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
 
     @always
     def one_value_is_chosen(self, s: State) -> bool:
-        """Of no RM is it chosen both that it is prepared and that it has aborted."""
+        """At most one value is chosen for each RM."""
         return not any(
             self.is_chosen(s, rm, Value.PREPARED) and self.is_chosen(s, rm, Value.ABORTED) for rm in s.phase
         )
 
     @always
     def one_decision(self, s: State) -> bool:
-        """Not both are decided, to commit and to abort."""
+        """Commit and abort are never both decided."""
         return not (Decided(Outcome.COMMIT) in s.msgs and Decided(Outcome.ABORT) in s.msgs)
 
     @always
@@ -255,17 +256,17 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
 
     @refines(TransactionCommit)
     def as_transaction_commit(self, s: State) -> TransactionState:
-        """A resource manager is as far as it is; all the rest is how it comes to know what it may do."""
+        """Keep only the phases of the resource managers."""
         return TransactionState(phase=s.phase)
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def those_that_work_go_on(self) -> Formula[State]:
         return all_of(self.acceptors_answer(), self.a_leader_works(), self.decisions_arrive())
 
     def acceptors_answer(self) -> Formula[State]:
-        """Every message to the acceptors is answered by all that work: by all but as many as may fail."""
+        """Every message to the acceptors is answered by all but at most `failures` of them."""
         enough = self.acceptors - self.failures
         return all_of(
             weakly_fair(
@@ -296,13 +297,13 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
 
     @temporal
     def everybody_decides(self) -> Formula[State]:
-        """Every resource manager commits or aborts, even if some never said a word."""
+        """Every resource manager eventually commits or aborts, even if some never send a message."""
         return eventually(self.all_have_decided)
 
     def all_have_decided(self, s: State) -> bool:
         return all(s.phase[rm] in {Phase.COMMITTED, Phase.ABORTED} for rm in s.phase)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def all_commit(self, s: State) -> bool:
@@ -310,12 +311,12 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
 
     @sometimes
     def all_commit_without_one_acceptor(self, s: State) -> bool:
-        """One has never voted."""
+        """All commit although one acceptor has never voted."""
         return self.all_commit(s) and any(all(c.bal == -1 for c in s.cast[a].values()) for a in s.cast)
 
     @sometimes
     def a_prepared_rm_is_declared_aborted(self, s: State) -> bool:
-        """An RM was prepared, and so slow that a leader has had it aborted."""
+        """An RM is prepared, but was so slow that "aborted" was chosen for it."""
         return any(s.phase[rm] is Phase.PREPARED and self.is_chosen(s, rm, Value.ABORTED) for rm in s.phase)
 
     @sometimes
@@ -327,13 +328,13 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
     def nothing_is_left_to_do(self, s: State) -> bool:
         return self.all_have_decided(s)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[RM | Leader | Acceptor, ...]:
         return (*s.phase, Leader(), *s.cast)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
-        """What is proposed, promised, voted and decided, and of which resource manager."""
+        """Describe a proposal, promise, vote or decision, and the RM that it concerns."""
         a, rm, b = (arguments.get(name) for name in ("a", "rm", "b"))
         match action:
             case "leader_sends_1a":
@@ -342,7 +343,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
                 last = after.cast[arguments["a"]][arguments["rm"]].val
                 return a, (rm, ": joins ballot ", b, ", has voted ", last or "nothing"), Leader()
             case "leader_sends_2a":
-                # one value, unless a variant leaves out the rule that sees to it
+                # one value, unless a variant drops the rule that ensures it
                 values = [v.name for v in Value if Phase2a(arguments["rm"], arguments["b"], v) in after.msgs]
                 return Leader(), (rm, ": proposes ", " and ".join(values), " in ballot ", b)
             case "acceptor_sends_2b":
@@ -355,7 +356,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
                 return rm, f"{after.phase[arguments['rm']].value}, and proposes this"
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
@@ -370,9 +371,9 @@ class PaxosCommitOneAcceptor(PaxosCommit):
 
 @frozen
 class PaxosCommitHalfIsEnough(PaxosCommit):
-    """Broken: half of the acceptors count as a majority, as where it is computed as n / 2.
+    """Broken: half of the acceptors count as a majority, as when its size is computed as n / 2.
 
-    Two halves may have nobody in common, so that a leader misses what was chosen.
+    Two halves may be disjoint, so a leader may miss a chosen value.
     """
 
     rms: Size[RM] = 1
@@ -397,7 +398,7 @@ class PaxosCommitLeaderAborts(PaxosCommit):
 
 @frozen
 class PaxosCommitIgnoresPromise(PaxosCommit):
-    """Broken: an acceptor votes in a ballot below one that it has joined."""
+    """Broken: an acceptor votes in a ballot below one that it has promised."""
 
     rms: Size[RM] = 1
 
@@ -407,7 +408,7 @@ class PaxosCommitIgnoresPromise(PaxosCommit):
 
 @frozen
 class PaxosCommitUnilateralAbort(PaxosCommit):
-    """Broken: a resource manager that is prepared loses patience and aborts."""
+    """Broken: a prepared resource manager times out and aborts."""
 
     def may_choose_to_abort(self, s: State, rm: RM) -> bool:
         return s.phase[rm] in {Phase.WORKING, Phase.PREPARED}

@@ -1,4 +1,4 @@
-"""What is sent and remembered in Paxos Commit, whose protocol is in `specs.transactions.paxos_commit`."""
+"""The messages and the state of Paxos Commit; the protocol is in `specs.transactions.paxos_commit`."""
 
 from __future__ import annotations
 
@@ -10,11 +10,11 @@ from specs.transactions.transaction_commit import RM, Outcome, Phase
 
 
 class Acceptor(Sort):
-    """A node that votes, and remembers how."""
+    """A node that votes, and remembers its votes."""
 
 
 class Value(Enum):
-    """What is chosen about a resource manager."""
+    """The value that a resource manager's instance of Paxos chooses."""
 
     PREPARED = "prepared"
     ABORTED = "aborted"
@@ -31,7 +31,7 @@ Quorum = frozenset[Acceptor]
 
 @frozen
 class Phase1a:
-    """From a leader to all acceptors: join this ballot in the instance of this RM."""
+    """From a leader to all acceptors: a request for promises in a ballot of an RM's instance."""
 
     ins: RM
     bal: Ballot
@@ -59,7 +59,7 @@ class Phase2a:
 
 @frozen
 class Phase2b:
-    """A vote."""
+    """An acceptor's vote in a ballot of an RM's instance."""
 
     acc: Acceptor
     ins: RM

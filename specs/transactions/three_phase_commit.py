@@ -1,4 +1,4 @@
-"""Three-phase commit: nobody waits for a site that has failed, as long as failure can be told from silence.
+"""Three-phase commit: non-blocking, provided that failures are detected reliably.
 
 Sources: Dale Skeen, "Nonblocking Commit Protocols", SIGMOD 1981 (the protocol, and why two phases block); Dale
 Skeen and Michael Stonebraker, "A Formal Model of Crash Recovery in a Distributed System", IEEE TSE SE-9(3), 1983
@@ -6,32 +6,35 @@ Skeen and Michael Stonebraker, "A Formal Model of Crash Recovery in a Distribute
 Systems", 1987, section 7.5 (the termination protocol).
 
 Two-phase commit blocks because a site that has voted yes is uncertain: the coordinator may have committed or
-aborted, and then failed.  Three-phase commit puts a state in between.  Once all have voted yes the coordinator
-says PRE-COMMIT, and a site that hears it is committable.  No site commits until all that are up are committable.
-If the coordinator fails, the others elect a new one, which asks them how far they are.  If all are uncertain, nobody
-can have committed, and it aborts.  If one is committable, nobody can have aborted: it makes all others committable
-too, and then commits.
+aborted, and then failed. Three-phase commit adds a state in between. Once all have voted yes the coordinator
+sends PRE-COMMIT, and a site that receives it is committable. No site commits until all operational sites are
+committable. If the coordinator fails, the others elect a new one, which asks for their states. If all are
+uncertain, no site can have committed, and it aborts. If one is committable, no site can have aborted: it
+makes all others committable too, and then commits.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- AC1, AC2 (see `specs.transactions.two_phase_commit_sites`): one decision, for good.  They rest on the network: it is
-  never divided, and no message takes so long that its sender is taken for failed.
-- AC3: no commit without every yes, whatever the network does.
-- AC4: if nobody fails, or is taken for failed, and all vote yes, all commit.
-- Nobody is blocked: every site that is up decides, even if it is the last one, and the others never come back.
-- AC5: every site decides.  For those that have failed, this rests on their coming back.
+- AC1, AC2 (see `specs.transactions.two_phase_commit_sites`): there is one decision, and it is final. This
+  assumes that the network is never partitioned, and that no message is so late that its sender is presumed to
+  have failed.
+- AC3: no site commits unless all have voted yes, whatever the network does.
+- AC4: if no site fails or is suspected, and all vote yes, all commit.
+- Non-blocking: every operational site decides, even if it is the last one and the others never recover.
+- AC5: every site decides, provided that failed sites recover.
 
 Modelling decisions.
 
-- Nothing is said of how sites notice failures, and of logs: `specs.transactions.three_phase_commit_sites` does that.
-- A coordinator says one thing at a time, to itself as to the others, and goes on when all that are up have answered.
-  What a site answers is how far it is.  That does not change until it hears more, so the answer has no content.
-- An election is one step: all that are up agree on any one of them, and hear no more of the old coordinator.  What
-  that one has said and a site has not heard is as good as not said, so it may fail in the middle of sending.
-- If a site fails before PRE-COMMIT is said, the coordinator aborts, though it may have that site's yes.
-- The last site that is up does not fail.  After a total failure the sites would have to find out who failed last.
-- A site that has failed takes no more part.  When it comes back it asks for the decision.
-- A partition, or a wrong suspicion, is an election in which only some take part while their coordinator may be up.
+- Failure detection and logs are not modelled here; see `specs.transactions.three_phase_commit_sites`.
+- A coordinator sends one message at a time, to itself as well as to the others, and continues when all
+  operational sites have replied. A reply reports the site's state. That does not change until the site
+  receives another message, so the reply needs no content.
+- An election is one step: all operational sites agree on any one of them, and ignore the old coordinator from
+  then on. Its undelivered messages are dropped, so it may fail in the middle of sending.
+- If a site fails before PRE-COMMIT is sent, the coordinator aborts, though it may have that site's yes.
+- The last operational site does not fail. After a total failure the sites would have to find out which failed
+  last.
+- A site that has failed takes no more part. When it comes back it asks for the decision.
+- A partition, or a false suspicion, is an election among only some sites, whose coordinator may still be up.
 """
 
 from __future__ import annotations
@@ -71,7 +74,7 @@ Site = RM  # as `specs.transactions.transaction_commit` calls it
 
 
 class Message(Enum):
-    """What a coordinator says.  All but the decisions are answered."""
+    """A coordinator's message. Sites reply to all but the decisions."""
 
     VOTE_REQ = "can you commit?"
     STATE_REQ = "how far are you?"
@@ -82,18 +85,18 @@ class Message(Enum):
 
 @frozen
 class State:
-    """The sites, and what is under way between them."""
+    """The sites, and the messages in flight between them."""
 
     phase: Map[Site, Phase]
-    committable: frozenset[Site]  # who knows that all have voted yes; others that are prepared are uncertain
-    coordinator: Map[Site, Site | None]  # whom each site listens to; none, once it has failed
-    told: Map[Site, Message | None]  # what is under way to each site
-    answered: frozenset[Site]  # who has answered the last message
+    committable: frozenset[Site]  # the sites that know that all voted yes; other prepared sites are uncertain
+    coordinator: Map[Site, Site | None]  # each site's coordinator; None once the site has failed
+    told: Map[Site, Message | None]  # the message in flight to each site
+    answered: frozenset[Site]  # the sites that have replied to the last message
 
 
 @frozen
 class ThreePhaseCommit(Model[State]):
-    """Sites of which all but one may fail: all commit, or all abort, and nobody waits for ever."""
+    """Sites of which all but one may fail: all commit or all abort, and no site blocks."""
 
     sites: Size[Site] = 3
     partitions: Annotated[bool, Relaxed(True, "some take others for failed that are not")] = False
@@ -121,7 +124,7 @@ class ThreePhaseCommit(Model[State]):
 
     @action
     def site_hears(self, s: State, n: Site) -> State | None:
-        """A site does as its coordinator says, and answers, unless that was a decision."""
+        """A site handles its coordinator's message, and replies unless it was a decision."""
         heard = evolve(s, told=s.told.set(n, None))
         answers = evolve(heard, answered=s.answered | {n})
         match s.told[n]:
@@ -142,7 +145,7 @@ class ThreePhaseCommit(Model[State]):
 
     @action
     def coordinator_goes_on(self, s: State, c: Site) -> State | None:
-        """All that are up have answered.  Nobody waits for the others."""
+        """A coordinator sends its next message once all operational sites have replied."""
         if s.coordinator[c] != c or not self.has_heard_enough(s, c):
             return None
         return self.tells(s, c, self.next_message(s, self.listeners(s, c) & s.answered))
@@ -151,7 +154,7 @@ class ThreePhaseCommit(Model[State]):
         return self.listeners(s, c) <= s.answered
 
     def next_message(self, s: State, heard: frozenset[Site]) -> Message:
-        """What follows from the answers, whether this is the first coordinator or a later one."""
+        """The message that follows from the replies, for the first coordinator or a later one."""
         if any(s.phase[n] in {Phase.WORKING, Phase.ABORTED} for n in heard):
             return Message.ABORT
         if heard <= s.committable:
@@ -161,11 +164,11 @@ class ThreePhaseCommit(Model[State]):
         return Message.ABORT
 
     def listeners(self, s: State, c: Site) -> frozenset[Site]:
-        """The sites that are up and listen to a coordinator."""
+        """The operational sites that follow coordinator c."""
         return frozenset(n for n in s.coordinator if s.coordinator[n] == c)
 
     def tells(self, s: State, c: Site, message: Message) -> State:
-        """A coordinator says something to all that listen, and waits for their answers."""
+        """The state after a coordinator sends a message to all its sites."""
         listeners = self.listeners(s, c)
         told = Map({n: message if n in listeners else s.told[n] for n in s.told})
         return evolve(s, told=told, answered=s.answered - listeners)
@@ -177,7 +180,7 @@ class ThreePhaseCommit(Model[State]):
 
     @action(fault=True)
     def site_fails(self, s: State, n: Site = one_of(up)) -> State | None:
-        """Any site but the last."""
+        """A site fails, unless it is the last operational one."""
         if len(self.up(s)) == 1:
             return None
         return evolve(s, coordinator=s.coordinator.set(n, None), told=s.told.set(n, None))
@@ -195,20 +198,20 @@ class ThreePhaseCommit(Model[State]):
         return self.elected(s, c, part | {c})
 
     def elected(self, s: State, c: Site, voters: frozenset[Site]) -> State:
-        """A new coordinator asks how far everybody is."""
+        """The state after the voters elect c, which asks them for their states."""
         coordinator = Map({n: c if n in voters else s.coordinator[n] for n in s.coordinator})
         return self.tells(evolve(s, coordinator=coordinator), c, Message.STATE_REQ)
 
     @action
     def site_comes_back(self, s: State, n: Site, other: Site) -> State | None:
-        """A site that had failed asks one that is up for the decision."""
+        """A failed site recovers, and learns the decision from an operational site."""
         if n in self.up(s) or self.has_decided(s, n):
             return None
         if other not in self.up(s) or not self.has_decided(s, other):
             return None
         return evolve(s, phase=s.phase.set(n, s.phase[other]))
 
-    # -- what is guaranteed --
+    # -- safety --
 
     @always
     def ac1_one_decision(self, s: State) -> bool:
@@ -222,22 +225,22 @@ class ThreePhaseCommit(Model[State]):
 
     @always
     def ac3_a_commit_needs_every_yes(self, s: State) -> bool:
-        """AC3: no site commits before all have voted.  (One that has voted no has aborted: AC1 excludes that.)"""
+        """AC3: no site commits before all have voted. (One that has voted no has aborted: AC1 excludes that.)"""
         return Phase.COMMITTED not in s.phase.values() or Phase.WORKING not in s.phase.values()
 
     @always
     def nobody_commits_while_one_is_uncertain(self, s: State) -> bool:
-        """So sites that are all uncertain may abort.  This is what two-phase commit lacks."""
+        """No site commits while an operational site is uncertain; two-phase commit lacks this property."""
         return Phase.COMMITTED not in s.phase.values() or self.up(s) <= s.committable
 
     @always
     def nobody_aborts_while_one_is_committable(self, s: State) -> bool:
-        """So sites of which one is committable may commit."""
+        """No site aborts while an operational site is committable."""
         return Phase.ABORTED not in s.phase.values() or len(s.committable & self.up(s)) == 0
 
     @always
     def only_who_is_up_speaks(self, before: State, after: State) -> bool:
-        """No site is told anything new by a coordinator that has failed."""
+        """A failed coordinator sends no new messages."""
         return all(
             after.told[n] in {None, before.told[n]} or after.coordinator[n] in self.up(after)
             for n in after.told
@@ -245,7 +248,7 @@ class ThreePhaseCommit(Model[State]):
 
     @always
     def only_who_is_up_hears(self, s: State) -> bool:
-        """Nothing is under way to a site that has failed."""
+        """No message is in flight to a failed site."""
         return all(s.told[n] is None or n in self.up(s) for n in s.told)
 
     def has_decided(self, s: State, n: Site) -> bool:
@@ -253,12 +256,12 @@ class ThreePhaseCommit(Model[State]):
 
     @refines(TransactionCommit, rms="sites")
     def as_transaction_commit(self, s: State) -> TransactionState:
-        """A third phase is of no interest to the transaction."""
+        """Keep only the sites' phases; being committable is invisible to the transaction."""
         return TransactionState(phase=s.phase)
 
-    # Why this holds.  All that are up hear the same coordinator, which says one thing at a time (the first two lemmas).  It
-    # says PRE-COMMIT once all have voted yes, COMMIT once all that are up are committable, and ABORT while none of them is
-    # (the next four).  The last two are why no state is a dead end.
+    # Proof outline. All operational sites follow the same coordinator, which sends one message at a time (the
+    # first two lemmas). It sends PRE-COMMIT once all have voted yes, COMMIT once all operational sites are
+    # committable, and ABORT while none of them is (the next four). The last two lemmas rule out deadlock.
 
     @lemma
     def all_that_are_up_have_one_coordinator(self, s: State) -> bool:
@@ -268,13 +271,13 @@ class ThreePhaseCommit(Model[State]):
 
     @lemma
     def one_thing_is_said_at_a_time(self, s: State) -> bool:
-        """What is under way to one site is also what is under way to others."""
-        # So nobody hears of an abort while others hear that all can commit.
+        """All messages in flight are the same."""
+        # So no site receives ABORT while others receive PRE-COMMIT.
         return all(s.told[a] is s.told[b] or None in {s.told[a], s.told[b]} for a in s.told for b in s.told)
 
     @lemma
     def pre_commit_follows_every_yes(self, s: State) -> bool:
-        """PRE-COMMIT is said only where every site has voted yes, and none has aborted."""
+        """PRE-COMMIT is sent only if every site has voted yes, and none has aborted."""
         # A site that hears it is committable.
         return Message.PRE_COMMIT not in s.told.values() or all(
             s.phase[n] in {Phase.PREPARED, Phase.COMMITTED} for n in s.phase
@@ -282,52 +285,52 @@ class ThreePhaseCommit(Model[State]):
 
     @lemma
     def the_committable_know_of_every_yes(self, s: State) -> bool:
-        """While a site is committable, nobody is still to vote."""
+        """Once a site is committable, all sites have voted."""
         # A site that has not voted may abort by itself.
         return len(s.committable) == 0 or Phase.WORKING not in s.phase.values()
 
     @lemma
     def only_the_committable_are_told_to_commit(self, s: State) -> bool:
-        """COMMIT is said only when every site that is up is committable."""
+        """COMMIT is sent only when every site that is up is committable."""
         # A site that hears it commits.
         return Message.COMMIT not in s.told.values() or self.up(s) <= s.committable
 
     @lemma
     def only_the_uncertain_are_told_to_abort(self, s: State) -> bool:
-        """ABORT is said only when no site that is up is committable."""
+        """ABORT is sent only when no site that is up is committable."""
         # A site that hears it aborts.
         return Message.ABORT not in s.told.values() or len(s.committable & self.up(s)) == 0
 
     @lemma
     def somebody_is_up(self, s: State) -> bool:
         """Not all sites have failed."""
-        # Otherwise there is nobody to elect, or to ask for the decision.
+        # Otherwise there is no site to elect, or to ask for the decision.
         return len(self.up(s)) > 0
 
     @lemma
     def all_are_asked_or_all_are_told(self, s: State) -> bool:
-        """Either all that are up answer what they are asked, or all of them hear of the decision."""
-        # So a coordinator that has no answer from a site waits for it, or has nothing left to say.
+        """Either all operational sites have a request or have replied, or all are being told the decision."""
+        # So a coordinator that lacks a site's reply either will get it, or has nothing left to send.
         return all(n in s.answered or self.is_asked(s, n) for n in self.up(s)) or all(
             n not in s.answered and self.knows_decision(s, n) for n in self.up(s)
         )
 
     def is_asked(self, s: State, n: Site) -> bool:
-        """Whether something is under way to a site that it will answer."""
+        """True if a message that needs a reply is in flight to the site."""
         return s.told[n] in {Message.VOTE_REQ, Message.STATE_REQ, Message.PRE_COMMIT}
 
     def knows_decision(self, s: State, n: Site) -> bool:
-        """Whether the decision is under way to a site, or it has heard it."""
+        """True if the decision is in flight to the site, or has been received."""
         return s.told[n] in {Message.COMMIT, Message.ABORT} or (s.told[n] is None and self.has_decided(s, n))
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def whoever_can_act_acts(self) -> Formula[State]:
         return all_of(self.sites_go_on(), self.failures_are_noticed(), self.sites_come_back())
 
     def sites_go_on(self) -> Formula[State]:
-        """What is said is heard, and a coordinator that has its answers goes on."""
+        """Messages are delivered, and a coordinator that has its replies continues."""
         return weakly_fair(self.site_hears) & weakly_fair(self.coordinator_goes_on)
 
     def failures_are_noticed(self) -> Formula[State]:
@@ -335,12 +338,12 @@ class ThreePhaseCommit(Model[State]):
         return weakly_fair(self.sites_elect)
 
     def sites_come_back(self) -> Formula[State]:
-        """A failed site comes back, some time."""
+        """A failed site eventually recovers."""
         return weakly_fair(self.site_comes_back)
 
     @temporal
     def ac4_a_yes_of_all_commits(self) -> Formula[State]:
-        """AC4: if nobody fails and all vote yes, all commit."""
+        """AC4: if no site fails and all vote yes, all commit."""
         failure_or_no = taken(self.site_fails) | taken(self.site_chooses_to_abort)
         return implies(~eventually(failure_or_no), eventually(self.all_commit))
 
@@ -351,14 +354,14 @@ class ThreePhaseCommit(Model[State]):
 
     @temporal
     def ac5_everyone_decides(self) -> Formula[State]:
-        """AC5: in the end every site has decided."""
+        """AC5: every site eventually decides."""
         return eventually(self.all_have_decided)
 
     @final
     def all_have_decided(self, s: State) -> bool:
         return all(self.has_decided(s, n) for n in s.phase)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def all_commit(self, s: State) -> bool:
@@ -366,27 +369,27 @@ class ThreePhaseCommit(Model[State]):
 
     @sometimes
     def the_last_one_commits(self, s: State) -> bool:
-        """All others have failed before they could."""
+        """The last operational site commits, after all others failed before committing."""
         up = self.up(s)
         return len(up) == 1 and all((s.phase[n] is Phase.COMMITTED) == (n in up) for n in s.phase)
 
     @sometimes
     def a_no_aborts_all(self, s: State) -> bool:
-        """Nobody has failed, and one has voted no."""
+        """No site has failed, and all abort because one voted no."""
         return all(s.phase[n] is Phase.ABORTED and n in self.up(s) for n in s.phase)
 
     @sometimes
     def they_abort_though_all_voted_yes(self, s: State) -> bool:
-        """Every site that knew that all could commit has failed before it could tell."""
+        """All voted yes, but the committable sites failed before telling the others, which abort."""
         return len(s.committable) > 0 and Phase.ABORTED in s.phase.values()
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lanes(self, s: State) -> tuple[Site, ...]:
         return tuple(s.phase)
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent:
-        """What a coordinator says, and who hears it."""
+        """Describe a coordinator's message, its delivery, an election or a failure."""
         n: Site = arguments["n"] if "n" in arguments else arguments["c"]
         match action:
             case "site_hears":
@@ -404,20 +407,20 @@ class ThreePhaseCommit(Model[State]):
         return (self.how_far(s, lane),)
 
     def how_far(self, s: State, n: Site) -> str:
-        """What a site answers, if it is asked."""
+        """The state that a site reports when asked."""
         if s.phase[n] is Phase.PREPARED:
             return "committable" if n in s.committable else "uncertain"
         return s.phase[n].value
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class ThreePhaseCommitSketch(ThreePhaseCommit):
-    """Broken: the sketch of introductory texts, which describes three phases and means the same two.
+    """Broken: the textbook sketch, which names three phases but is really two-phase commit.
 
-    There is no PRE-COMMIT, and nobody takes over: if the coordinator fails, all wait for it.
+    There is no PRE-COMMIT and no termination protocol: if the coordinator fails, all sites wait for it.
     """
 
     def next_message(self, s: State, heard: frozenset[Site]) -> Message:
@@ -430,9 +433,9 @@ class ThreePhaseCommitSketch(ThreePhaseCommit):
 
 @frozen
 class ThreePhaseCommitPartitioned(ThreePhaseCommit):
-    """Broken: the network is divided; one part commits, and the other aborts.
+    """Broken: the network is partitioned; one side commits, and the other aborts.
 
-    Skeen and Stonebraker 1983: where messages are lost, no protocol lets both parts decide.
+    Skeen and Stonebraker 1983: where messages are lost, no protocol lets both sides decide.
     """
 
     partitions: bool = True
@@ -440,9 +443,9 @@ class ThreePhaseCommitPartitioned(ThreePhaseCommit):
 
 @frozen
 class ThreePhaseCommitEachForItself(ThreePhaseCommit):
-    """Broken: if the coordinator fails, each site decides by itself: the committable commit, the uncertain abort.
+    """Broken: if the coordinator fails, each site decides alone: it commits if committable, else aborts.
 
-    This is how three-phase commit is often told, with timeouts in place of the termination protocol.
+    This is how three-phase commit is often presented, with timeouts in place of the termination protocol.
     """
 
     def sites_elect(self, s: State, c: Site = one_of(ThreePhaseCommit.up)) -> State | None:
@@ -452,7 +455,7 @@ class ThreePhaseCommitEachForItself(ThreePhaseCommit):
 
 @frozen
 class ThreePhaseCommitWithoutAcks(ThreePhaseCommit):
-    """Broken: the coordinator commits as soon as it has said PRE-COMMIT, and does not wait for the answers."""
+    """Broken: the coordinator commits right after sending PRE-COMMIT, without waiting for the replies."""
 
     def has_heard_enough(self, s: State, c: Site) -> bool:
         return c in s.committable & s.answered or super().has_heard_enough(s, c)
@@ -462,7 +465,7 @@ class ThreePhaseCommitWithoutAcks(ThreePhaseCommit):
 class ThreePhaseCommitCommitsAtOnce(ThreePhaseCommit):
     """Broken: a new coordinator that finds a committable site commits, and leaves the others uncertain.
 
-    If it fails as well, they abort: it takes two failures to see why it must say PRE-COMMIT first.
+    If it fails as well, they abort: it takes two failures to see why it must send PRE-COMMIT first.
     """
 
     def next_message(self, s: State, heard: frozenset[Site]) -> Message:

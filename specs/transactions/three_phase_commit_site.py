@@ -1,11 +1,11 @@
-"""Three-phase commit, one site: what it does on a message, a timeout, or after a crash.
+"""Three-phase commit, one site: the handlers for messages, timeouts and recovery.
 
 Sources: Dale Skeen, "Nonblocking Commit Protocols", SIGMOD 1981; Philip Bernstein, Vassos Hadzilacos and Nathan
 Goodman, "Concurrency Control and Recovery in Database Systems", 1987, section 7.5: the protocol, its timeouts, the
 termination protocol, and total failures.
 
-The idea, what it guarantees and the modelling decisions are in `specs.transactions.three_phase_commit_sites`,
-where sites meet a network.  Nothing here knows of other sites but by their messages.
+See `specs.transactions.three_phase_commit_sites` for the idea, the guarantees and the modelling decisions. A
+site learns about other sites only through messages.
 """
 
 from __future__ import annotations
@@ -33,14 +33,14 @@ Line = Annotated[tuple[Site, ...], MaxLen("sites")]
 """The line of succession: the coordinator, and those that take over after it, one after another."""
 
 Successors = Annotated[tuple[Site, ...], MaxLen("sites - 1")]
-"""What a client says: in which order the other sites take over, should the one that it asks fail."""
+"""A client's request: the order in which the other sites take over if the coordinator fails."""
 
 
 class Timer(Enum):
-    """What a site can wait for.  PATIENCE must last longer than ANSWERS and a message to and fro."""
+    """The timers of a site. PATIENCE must be longer than ANSWERS plus a round trip."""
 
-    ANSWERS = "answers"  # of a coordinator: every site that is up has answered by then
-    PATIENCE = "patience"  # of all others: a coordinator that is up has said more by then
+    ANSWERS = "answers"  # for a coordinator: every operational site has replied by then
+    PATIENCE = "patience"  # for the others: an operational coordinator has sent more by then
 
 
 class Record(Enum):
@@ -67,21 +67,22 @@ class PreCommit:
 
 @frozen
 class StateReq:
-    """From a new coordinator, to those after it in the line: how far are you?"""
+    """From a new coordinator to its successors: a request for their states."""
 
     shown_as: ClassVar[str] = "StateReq()"
     line: Line
 
 
 class HowFar(Enum):
-    """The answer to all of these, from a site that has voted yes and has not decided."""
+    """A site's state, as reported by a site that has voted yes and has not decided."""
 
     UNCERTAIN = "uncertain"  # it knows no more; as an answer to VoteReq, this is a yes
     COMMITTABLE = "committable"  # it knows that all have voted yes
     CRASHED = "crashed"  # it has crashed since it voted, and takes no more part
 
 
-# A `Decision` comes from a coordinator, and from a site that has decided and is asked.  To VoteReq, ABORT is a no.
+# A `Decision` comes from a coordinator, or from a site that has decided and is asked. In reply to VoteReq,
+# ABORT is a no vote.
 Message = VoteReq | PreCommit | StateReq | HowFar | Decision | DecisionReq
 
 
@@ -90,12 +91,12 @@ Message = VoteReq | PreCommit | StateReq | HowFar | Decision | DecisionReq
 
 @frozen
 class Local:
-    """What a site holds."""
+    """The state of a site."""
 
     log: Durable[Record | Outcome | None]  # the last record of its log
-    line: Volatile[Line]  # whom it listens to, and who takes over then; empty for those that take no part
-    committable: Volatile[frozenset[Site]]  # who knows that all have voted yes, as far as this site knows
-    heard: Volatile[frozenset[Site]]  # who has answered its last question
+    line: Volatile[Line]  # its coordinator and the successors; empty if it takes no part
+    committable: Volatile[frozenset[Site]]  # the sites that it knows to be committable
+    heard: Volatile[frozenset[Site]]  # the sites that have replied to its last request
 
 
 Next = Step[Local, Site, Message, Timer]
@@ -103,7 +104,7 @@ Next = Step[Local, Site, Message, Timer]
 
 @frozen
 class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]):
-    """What one site does.  The coordinator is a site like the others, which a client has asked."""
+    """The protocol of one site. The coordinator is whichever site a client has asked."""
 
     sites: Size[Site] = 3
 
@@ -111,7 +112,7 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
         return Local(log=None, line=(), committable=frozenset(), heard=frozenset())
 
     def start(self, me: Site, local: Local) -> Next:
-        """The first start, or recovery: a site that has not decided waits, but not for ever."""
+        """On the first start or on recovery, an undecided site sets its timeout."""
         return local, (() if isinstance(local.log, Outcome) else (SetTimer(Timer.PATIENCE),))
 
     def request(self, me: Site, local: Local, command: Successors) -> Next | None:
@@ -122,7 +123,7 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
         return self.ask(evolve(local, log=Record.YES, line=line), VoteReq(line))
 
     def timeout(self, me: Site, local: Local, timer: Timer) -> Next:
-        """A site that has not voted aborts.  Other sites go on without the sites they waited for: these have failed."""
+        """A site that has not voted aborts; any other continues without the sites that it waited for."""
         if timer is Timer.ANSWERS:
             return self.go_on(me, evolve(local, line=tuple(n for n in local.line if n in local.heard | {me})))
         if local.log is None:
@@ -132,7 +133,7 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
         return self.next_takes_over(me, evolve(local, line=local.line[1:]))
 
     def receive(self, me: Site, local: Local, sender: Site, message: Message) -> Next:
-        """Do as the coordinator says.  Nobody listens to one that it has taken for failed."""
+        """Handle a message, ignoring the orders of a coordinator that is presumed to have failed."""
         match message:
             case VoteReq(line) if local.log is None:
                 return self.heed(me, evolve(local, log=Record.YES, line=line), sender)
@@ -149,14 +150,14 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
             case _:
                 return self.answer(me, local, sender)
 
-    # -- a site that is asked --
+    # -- participants --
 
     def heed(self, me: Site, local: Local, coordinator: Site) -> Next:
-        """Answer the coordinator, and wait for what it says next."""
+        """Reply to the coordinator, and wait for its next message."""
         return local, (SetTimer(Timer.PATIENCE), Send(coordinator, self.how_far(me, local)))
 
     def answer(self, me: Site, local: Local, sender: Site) -> Next:
-        """Answer a site that this site does not listen to.  A site that has not voted yet aborts first."""
+        """Answer a site that this site does not listen to. A site that has not voted yet aborts first."""
         match local.log:
             case None:
                 aborted, effects = self.decide(me, local, Outcome.ABORT)
@@ -167,29 +168,29 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
                 return local, (Send(sender, self.how_far(me, local)),)
 
     def has_promised(self, local: Local, coordinator: Site) -> bool:
-        """Whether a site's vote belongs to another coordinator, or to itself as one.
+        """True if the site has already voted for another coordinator, possibly itself.
 
-        Clients may have asked two sites.  If both got all votes, one could abort, and fail before anybody else knows,
-        while the other commits.
+        Clients may have asked two sites. If both got all votes, one could abort, and fail before any other
+        site knows, while the other commits.
         """
         return len(local.line) > 0 and local.line[0] != coordinator
 
     def how_far(self, me: Site, local: Local) -> HowFar:
-        """How far a site is that has voted yes and has not decided."""
+        """The state that a site reports when it has voted yes and has not decided."""
         if self.has_crashed(local):
             return HowFar.CRASHED
         return HowFar.COMMITTABLE if me in local.committable else HowFar.UNCERTAIN
 
-    # -- the coordinator, be it the first or a later one --
+    # -- the coordinator, first or later --
 
     def ask(self, local: Local, question: Message) -> Next:
-        """Say something to all that are left in the line, and wait for their answers."""
+        """Send a request to all remaining successors, and wait for their replies."""
         sends = tuple(Send(peer, question) for peer in local.line[1:])
         timers = (CancelTimer(Timer.PATIENCE), SetTimer(Timer.ANSWERS))
         return evolve(local, heard=frozenset()), (*timers, *sends)
 
     def on_answer(self, me: Site, local: Local, sender: Site, how_far: HowFar) -> Next:
-        """Go on once all that are left in the line have answered."""
+        """Count a reply, and continue once all remaining successors have replied."""
         if how_far is HowFar.CRASHED:
             return self.on_crashed(me, local, sender)
         if not self.coordinates(me, local):
@@ -199,7 +200,7 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
         return self.go_on(me, told) if frozenset(local.line[1:]) <= told.heard else (told, ())
 
     def go_on(self, me: Site, local: Local) -> Next:
-        """What follows from how far those are that are up."""
+        """Commit, send PRE-COMMIT or abort, according to the states of the operational sites."""
         if self.may_commit(local):
             return self.decide(me, local, Outcome.COMMIT)
         if len(local.committable) > 0 or frozenset(local.line) == self.every(Site):
@@ -207,23 +208,23 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
         return self.decide(me, local, Outcome.ABORT)
 
     def may_commit(self, local: Local) -> bool:
-        """Whether nobody that is up is uncertain."""
+        """True if no operational site is uncertain."""
         return frozenset(local.line) <= local.committable
 
     def next_takes_over(self, me: Site, local: Local) -> Next:
-        """The termination protocol: the next in the line asks how far the others are, which wait for it."""
+        """The termination protocol: the next site in line asks for the others' states, and they wait for it."""
         if not self.coordinates(me, local):
             return local, (SetTimer(Timer.PATIENCE),)
         return self.go_on(me, local) if local.line == (me,) else self.ask(local, StateReq(local.line))
 
-    # -- those that have crashed --
+    # -- recovered sites --
 
     def has_crashed(self, local: Local) -> bool:
-        """Whether a site has voted yes and crashed since.  What is decided without it, it can only ask for."""
+        """True if the site has voted yes and crashed since, so that it can only ask for the decision."""
         return local.log is Record.YES and local.line == ()
 
     def on_crashed(self, me: Site, local: Local, sender: Site) -> Next:
-        """A total failure: if all have crashed before they decided, nobody has decided, and all abort."""
+        """Handle a total failure: if all sites crashed before deciding, all abort."""
         if not self.has_crashed(local):
             return local, ()
         told = evolve(local, heard=local.heard | {sender})
@@ -232,7 +233,7 @@ class ThreePhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Successors]
     # helpers
 
     def decide(self, me: Site, local: Local, outcome: Outcome) -> Next:
-        """Write the decision to the log, for good; a coordinator then tells all others."""
+        """Write the final decision to the log; a coordinator then sends it to all others."""
         if isinstance(local.log, Outcome):
             return local, ()
         tell = self.to_others(me, Decision(outcome)) if self.coordinates(me, local) else ()

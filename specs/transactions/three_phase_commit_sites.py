@@ -1,36 +1,40 @@
-"""Three-phase commit among sites that crash: messages, timeouts, and who takes over.
+"""Three-phase commit among sites that crash: messages, timeouts, and the termination protocol.
 
-Sources: Dale Skeen, "Nonblocking Commit Protocols", SIGMOD 1981; Philip Bernstein, Vassos Hadzilacos and Nathan
-Goodman, "Concurrency Control and Recovery in Database Systems", 1987, section 7.5.  What the third phase is for is told
-in `specs.transactions.three_phase_commit`, where a step looks at all sites at once.
+Sources: Dale Skeen, "Nonblocking Commit Protocols", SIGMOD 1981; Philip Bernstein, Vassos Hadzilacos and
+Nathan Goodman, "Concurrency Control and Recovery in Database Systems", 1987, section 7.5. The purpose of the
+third phase is explained in `specs.transactions.three_phase_commit`, where a step looks at all sites at once.
 
-A client asks one site to commit, and says in which order the others take over.  That site coordinates: it asks for
-votes, then tells all that all have voted yes, then commits.  It waits for the live sites to answer.  A site that waits
-for the coordinator in vain waits for the next in the line, and the next is the new coordinator.  So nobody needs to be
-elected, and no two sites take over at the same time.
+A client asks one site to commit, and gives the order in which the others take over. That site coordinates: it
+requests votes, then sends PRE-COMMIT, then commits, each time waiting for the live sites to reply. A site
+that times out on the coordinator turns to the next in line, which becomes the new coordinator. So no election
+is needed, and no two sites take over at the same time.
 
-A site that crashes takes no more part.  When it comes back it asks the others.  If all have crashed, nobody has gone on
-without them: once all are back and nobody has decided, they abort.
+A site that crashes takes no further part, and asks the others when it recovers. If all have crashed, no site
+has continued without them: once all have recovered and none has decided, they abort.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- AC1: one decision.  It rests on timers: nobody is taken for failed that is not, and so no message may be lost.
-- AC2, AC3: no decision is reversed, and no commit without every yes.  They rest on the logs alone.
-- AC4: if nobody crashes and all vote yes, all commit.  This rests on timers as well, and on clients that ask one site:
-  of two that coordinate neither gets all votes, and both abort.
-- Nobody is blocked: every site that does not crash decides, even if the others never come back.
-- AC5: every site decides.  For those that have crashed, this rests on the others: that they come back, if need be.
+- AC1: there is one decision. This depends on timers: no live site is presumed to have failed, and so no
+  message may be lost.
+- AC2, AC3: no decision is reversed, and no site commits unless all have voted yes. These depend on the logs
+  alone.
+- AC4: if no site crashes and all vote yes, all commit. This depends on timers as well, and on clients that
+  ask one site: of two that coordinate neither gets all votes, and both abort.
+- Non-blocking: every site that does not crash decides, even if the others never recover.
+- AC5: every site decides. For a site that has crashed, this may require the others to recover.
 
     three_phase_commit_site.py   the protocol of one site
-    three_phase_commit_sites.py  the sites in a world, what they guarantee, and broken variants
+    three_phase_commit_sites.py  the cluster model, its properties, and broken variants
 
 Modelling decisions.
 
-- A timer carries no time.  Instead it fires only when what its site waits for cannot come any more: the site to send
-  it has crashed or decided, and nothing from there is under way.  That is what a real timer must come to.
-- A site that has not voted may lose patience at any moment.  This is how it comes to vote no.
-- No message is lost but those to a site that is down.  (With `lossy` others are, and a timer then takes that for a crash.)
-- A site that has crashed asks only when somebody can tell it more.  Questions in vain would change nothing.
+- Timers have no duration. Instead, a timer fires only when the awaited message can no longer arrive: its
+  sender has crashed or decided, and nothing from it is in flight. A real timeout must be long enough to
+  ensure this.
+- A site that has not voted may time out at any moment. This models voting no.
+- Only messages to a site that is down are lost. (With `lossy` others are too, and a timeout then mistakes
+  that for a crash.)
+- A recovered site asks only when some site can tell it something new. Other requests would change nothing.
 - One transaction, on which every site has done its work when the model begins; a crash does not undo that.
 """
 
@@ -75,25 +79,25 @@ State = World[Site, Local, Message, Timer, Never, None]
 
 @frozen
 class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Message, Timer, Successors]):
-    """Sites that crash and come back: all commit, or all abort, and nobody waits for those that are down."""
+    """Sites that crash and recover: all commit or all abort, and none waits for a crashed site."""
 
     crashes: Annotated[int, Between(0, 9)] = 3
     max_in_flight: Annotated[int, Between(1, 64)] = 8
     suspicions: Annotated[bool, Relaxed(True, "some are taken for failed that are not")] = False
 
-    # -- a network and timers that can be relied on --
+    # -- a reliable network and accurate timeouts --
 
     def crashed(self, w: State, me: Site, node: Local) -> State:
-        """What is under way to a site that crashes is lost."""
+        """Crash a site, and drop the messages in flight to it."""
         left = Bag(packet for packet in w.in_flight if packet.to != me)
         return super().crashed(evolve(w, in_flight=left), me, node)
 
     def may_fire(self, w: State, node: Site, timer: Timer) -> bool:
-        """Whether what a site waits for cannot come any more.  A site that has not voted waits for nothing."""
+        """True if the awaited message can no longer arrive; a site that has not voted awaits none."""
         return self.suspicions or not self.can_still_come(w, node, w.nodes[node])
 
     def can_still_come(self, w: State, me: Site, local: Local) -> bool:
-        """Whether a question or an answer is under way, or will be."""
+        """True if a request or a reply that the site awaits is in flight, or will be."""
         awaited = self.awaited(me, local)
         if any({p.sender, p.to} == {me, other} for p in w.in_flight for other in awaited):
             return True
@@ -102,30 +106,30 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
         return not self.coordinates(me, local) and any(self.takes_part(w, n) for n in awaited)
 
     def awaited(self, me: Site, local: Local) -> frozenset[Site]:
-        """Whose word a site waits for: a coordinator for answers, a participant for its coordinator."""
+        """The sites that this one awaits: successors for a coordinator, the coordinator for a participant."""
         if self.coordinates(me, local):
             return frozenset(local.line[1:]) - local.heard
         return self.others(me) if self.has_crashed(local) else frozenset(local.line[:1])
 
     def takes_part(self, w: State, n: Site) -> bool:
-        """Whether a site has voted yes, has not crashed since, and has not decided yet."""
+        """True if a site has voted yes, has not crashed since, and has not decided yet."""
         return w.nodes[n].line != ()
 
     def has_news(self, w: State, n: Site, asking: Local) -> bool:
-        """Whether a site that is up would tell something new to one that has crashed."""
+        """True if a site that is up would tell something new to one that has crashed."""
         knows_no_more = self.takes_part(w, n) or n in asking.heard
         return n not in w.down and (self.has_decided(w, n) or not knows_no_more)
 
-    # -- what is guaranteed, besides what holds for all `AtomicCommitment` --
+    # -- properties, in addition to those of `AtomicCommitment` --
 
     @always
     def nobody_commits_while_one_is_uncertain(self, w: State) -> bool:
-        """So sites that are all uncertain may abort.  This is what two-phase commit lacks."""
+        """No site commits while an operational site is uncertain; two-phase commit lacks this property."""
         return Outcome.COMMIT not in self.logs(w) or not self.somebody_is(w, HowFar.UNCERTAIN)
 
     @always
     def nobody_aborts_while_one_is_committable(self, w: State) -> bool:
-        """So sites of which one is committable may commit."""
+        """No site aborts while an operational site is committable."""
         return Outcome.ABORT not in self.logs(w) or not self.somebody_is(w, HowFar.COMMITTABLE)
 
     @always
@@ -139,7 +143,7 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
 
     @temporal
     def ac4_a_yes_of_all_commits(self) -> Formula[State]:
-        """AC4: if nobody crashes, one site is asked, and all vote yes, all commit."""
+        """AC4: if no site crashes, one site is asked, and all vote yes, all commit."""
         nothing_happens = always(lambda w: w.crashes == 0 and w.requests <= 1)
         return implies(nothing_happens & eventually(self.all_vote_yes), eventually(self.all_commit))
 
@@ -150,11 +154,11 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
 
     @temporal
     def ac5_everyone_decides(self) -> Formula[State]:
-        """AC5: in the end every site has decided."""
+        """AC5: every site eventually decides."""
         return eventually(lambda w: all(self.has_decided(w, n) for n in w.nodes))
 
     def logs(self, w: State) -> frozenset[Record | Outcome | None]:
-        """What the logs end with."""
+        """The last records of all logs."""
         return frozenset(w.nodes[n].log for n in w.nodes)
 
     def somebody_is(self, w: State, how_far: HowFar) -> bool:
@@ -166,21 +170,21 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
     def only_the_crashed_are_undecided(self, w: State) -> bool:
         return all(n in w.down or self.has_decided(w, n) or self.has_crashed(w.nodes[n]) for n in w.nodes)
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def whoever_can_act_acts(self) -> Formula[State]:
         return all_of(self.messages_arrive(), self.timers_end(), self.sites_come_back())
 
     def messages_arrive(self) -> Formula[State]:
-        """While messages are under way, one arrives some time."""
+        """While messages are in flight, one is eventually delivered."""
         return weakly_fair(self.network_delivers)
 
     def timers_end(self) -> Formula[State]:
-        """Nobody waits for ever for what cannot come."""
+        """A site eventually times out on a message that cannot arrive."""
         return weakly_fair(self.timer_fires)
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def all_commit(self, w: State) -> bool:
@@ -188,54 +192,54 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
 
     @sometimes
     def the_last_one_commits(self, w: State) -> bool:
-        """All others have crashed before they could."""
+        """The last operational site commits, after all others crashed before committing."""
         last = w.nodes.keys() - w.down
         return len(last) == 1 and all((w.nodes[n].log is Outcome.COMMIT) == (n in last) for n in w.nodes)
 
     @sometimes
     def a_no_aborts_all(self, w: State) -> bool:
-        """Nobody has crashed, and one has voted no."""
+        """No site has crashed, and all abort because one voted no."""
         return w.crashes == 0 and w.requests == 1 and self.logs(w) == {Outcome.ABORT}
 
     @sometimes
     def they_will_abort_though_all_voted_yes(self, w: State) -> bool:
-        """Every site that knew of all the votes has crashed before it could tell."""
+        """All voted yes, but the only site that knew this crashed before telling the others."""
         nobody_knows = len(w.in_flight) == 0 and not self.somebody_is(w, HowFar.COMMITTABLE)
         return self.all_vote_yes(w) and nobody_knows and len(w.down) == 1
 
     @sometimes
     def all_have_crashed(self, w: State) -> bool:
-        """All have voted yes, and nobody is left who takes part."""
+        """All sites have voted yes and crashed since."""
         return self.crashes < self.sites or all(self.has_crashed(w.nodes[n]) for n in w.nodes)
 
     @final
     def nothing_is_left_to_do(self, w: State) -> bool:
         return all(n in w.down or self.has_decided(w, n) for n in w.nodes)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Site, w: State) -> tuple[object, ...]:
-        """How far a site is."""
+        """The state of a site."""
         local = w.nodes[lane]
         how_far = self.how_far(lane, local) if local.log is Record.YES else self.phase(local)
         return (how_far.value,)
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class ThreePhaseCommitSitesFalseSuspicion(ThreePhaseCommitSites):
-    """Broken: a coordinator that is slow, or cut off, is taken for failed."""
+    """Broken: a slow or partitioned coordinator is presumed to have failed."""
 
     suspicions: bool = True
 
 
 @frozen
 class ThreePhaseCommitSitesEachForItself(ThreePhaseCommitSites):
-    """Broken: if the coordinator fails, each site decides by itself: the committable commit, the uncertain abort.
+    """Broken: if the coordinator fails, each site decides alone: it commits if committable, else aborts.
 
-    This is how three-phase commit is often told, with timeouts in place of the termination protocol.
+    This is how three-phase commit is often presented, with timeouts in place of the termination protocol.
     """
 
     def next_takes_over(self, me: Site, local: Local) -> Next:
@@ -257,7 +261,7 @@ class ThreePhaseCommitSitesVoteTwice(ThreePhaseCommitSites):
 
 @frozen
 class ThreePhaseCommitSitesWithoutAcks(ThreePhaseCommitSites):
-    """Broken: a coordinator commits as soon as it knows that all have voted yes, and not only once all know it."""
+    """Broken: a coordinator commits once it knows that all voted yes, before all sites know it."""
 
     def may_commit(self, local: Local) -> bool:
         return len(local.committable) > 0
@@ -265,7 +269,7 @@ class ThreePhaseCommitSitesWithoutAcks(ThreePhaseCommitSites):
 
 @frozen
 class ThreePhaseCommitSitesRecoverAlone(ThreePhaseCommitSites):
-    """Broken: a site that was committable when it crashed commits when it is back, and asks nobody.
+    """Broken: a site that was committable when it crashed commits on recovery, without asking.
 
     All have voted yes, but those that were left may not have known it (Skeen and Stonebraker 1983).
     """
@@ -279,7 +283,7 @@ class ThreePhaseCommitSitesRecoverAlone(ThreePhaseCommitSites):
 
 @frozen
 class ThreePhaseCommitSitesRejoin(ThreePhaseCommitSites):
-    """Broken: a site that comes back goes on where it was, as if it had never been away."""
+    """Broken: a site that recovers resumes where it was, as if it had never crashed."""
 
     def recover(self, me: Site, node: Local) -> Local:
         return evolve(super().recover(me, node), line=node.line)

@@ -1,19 +1,19 @@
-"""Transaction commit: what it is for all to commit, or all to abort.
+"""Transaction commit: the specification of all committing or all aborting.
 
 Source: Jim Gray and Leslie Lamport, "Consensus on Transaction Commit", ACM TODS 31(1), 2006,
 section 2, and Lamport's TLA+ module TCommit.
 
-Each resource manager (RM) prepares or aborts; in the end all have committed or all have aborted.
-How an RM comes to know what the others have done is left to protocols that implement this one:
+Each resource manager (RM) prepares or aborts; eventually all have committed or all have aborted. How an RM
+learns what the others have done is left to protocols that implement this one:
 `specs.transactions.two_phase_commit` does, and says so with a refinement mapping.
 
 Modelling decisions.
 
-- A step looks at all resource managers at once.  No message carries what it sees.
+- A step reads all resource managers at once; there are no messages.
 - Deciding is two actions, to commit and to abort, where the paper has one with two cases.
-- An RM may abort of its own accord until it is prepared; once it is prepared, it may still abort as
-  long as nobody has committed.
-- Behaviours are fair to decisions: while somebody can decide, it is not put off for ever.
+- An RM may abort of its own accord until it is prepared; once it is prepared, it may still abort as long as
+  no RM has committed.
+- Decisions are weakly fair: an RM that can decide does not put it off forever.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ class RM(Sort):
 
 
 class Phase(Enum):
-    """How far a resource manager has come."""
+    """The phase of a resource manager."""
 
     WORKING = "working"
     PREPARED = "prepared"
@@ -37,7 +37,7 @@ class Phase(Enum):
 
 
 class Outcome(Enum):
-    """What can be decided about the transaction, in protocols that send or write down decisions."""
+    """The outcome of the transaction, for protocols that send or log decisions."""
 
     COMMIT = "commit"
     ABORT = "abort"
@@ -45,7 +45,7 @@ class Outcome(Enum):
 
 @frozen
 class TransactionState:
-    """Nothing but how far each has come."""
+    """The phase of each resource manager."""
 
     phase: Map[RM, Phase]
 
@@ -79,11 +79,11 @@ class TransactionCommit(Model[TransactionState]):
         return evolve(s, phase=s.phase.set(rm, Phase.ABORTED))
 
     def may_commit(self, s: TransactionState) -> bool:
-        """Whether all are prepared, or have committed already."""
+        """True if every resource manager is prepared or has committed."""
         return all(s.phase[rm] in {Phase.PREPARED, Phase.COMMITTED} for rm in s.phase)
 
     def may_abort(self, s: TransactionState) -> bool:
-        """Whether nobody has committed."""
+        """True if no resource manager has committed."""
         return all(s.phase[rm] is not Phase.COMMITTED for rm in s.phase)
 
     @always
@@ -112,7 +112,7 @@ class TransactionCommit(Model[TransactionState]):
 
     @sometimes
     def the_prepared_abort(self, s: TransactionState) -> bool:
-        """Some have aborted while others are still prepared: to be prepared is no guarantee that all will commit."""
+        """One resource manager has aborted while another is prepared: preparing does not guarantee a commit."""
         phases = frozenset(s.phase[rm] for rm in s.phase)
         return Phase.PREPARED in phases and Phase.ABORTED in phases
 

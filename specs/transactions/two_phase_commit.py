@@ -3,19 +3,19 @@
 Source: Jim Gray and Leslie Lamport, "Consensus on Transaction Commit", ACM TODS 31(1), 2006,
 section 3, and Lamport's TLA+ module TwoPhase.
 
-A transaction manager (TM) asks each resource manager (RM) whether it can commit.  It commits once
-every RM has said that it is prepared, and it may abort at any time before.  What this is for is
-TransactionCommit, in `specs.transactions.transaction_commit`.
+A transaction manager (TM) asks each resource manager (RM) whether it can commit. It commits once every RM has
+said that it is prepared, and it may abort at any time before. It implements TransactionCommit, in
+`specs.transactions.transaction_commit`.
 
 Modelling decisions.
 
-- Messages are never removed: `sent` holds every message that was ever sent.  A message may then be
+- Messages are never removed: `sent` holds every message that was ever sent. A message may then be
   received late, or twice, or never, and losing one needs no action of its own.
 - The request to prepare is not modelled: an RM prepares of its own accord, however late.
-- Fair behaviours are those in which a TM that does not commit aborts in the end, and in which RMs learn
-  what they can.  Nobody has to prepare, and the TM never has to commit: it may always abort.
-- Nobody crashes.  A TM that stops is a behaviour in which it takes no more steps, and safety must
-  hold in that one too.  What goes wrong then is availability: see the protocol's page.
+- In a fair behaviour, a TM that does not commit eventually aborts, and RMs learn the decision. No RM has to
+  prepare, and the TM never has to commit: it may always abort.
+- No node crashes. A TM that stops is a behaviour in which it takes no more steps, and safety must hold in
+  that one too. What goes wrong then is availability: see the protocol's page.
 """
 
 from __future__ import annotations
@@ -50,14 +50,14 @@ __all__ = [
 
 @frozen
 class Prepared:
-    """From a resource manager: I can commit, and shall if you say so."""
+    """From a resource manager: it is prepared, and will commit if told to."""
 
     rm: RM
 
 
 @frozen
 class Decided:
-    """From the transaction manager, to all."""
+    """The transaction manager's decision, sent to all resource managers."""
 
     outcome: Outcome
 
@@ -71,7 +71,7 @@ class State:
 
     phase: Map[RM, Phase]  # what each resource manager has done
     decision: Outcome | None  # what the transaction manager has decided, once it has
-    heard: frozenset[RM]  # who the transaction manager knows to be prepared
+    heard: frozenset[RM]  # the resource managers that the transaction manager knows to be prepared
     sent: frozenset[Message]  # every message ever sent
 
 
@@ -103,7 +103,7 @@ class TwoPhaseCommit(Model[State]):
         return evolve(s, decision=Outcome.COMMIT, sent=s.sent | {Decided(Outcome.COMMIT)})
 
     def may_commit(self, s: State) -> bool:
-        """Whether the transaction manager has heard from every resource manager."""
+        """True if the transaction manager has heard from every resource manager."""
         return all(rm in s.heard for rm in self.every(RM))
 
     @action
@@ -150,7 +150,7 @@ class TwoPhaseCommit(Model[State]):
 
     @fairness
     def whoever_can_end_it_does(self) -> Formula[State]:
-        """The transaction manager does not wait for ever, and what it has decided is learned."""
+        """The transaction manager eventually decides, and the resource managers learn the decision."""
         return all_of(
             weakly_fair(self.tm_aborts),
             weakly_fair(self.rm_learns_commit),
@@ -159,16 +159,16 @@ class TwoPhaseCommit(Model[State]):
 
     @temporal
     def everyone_decides(self) -> Formula[State]:
-        """In the end every resource manager has committed or aborted."""
+        """Every resource manager eventually commits or aborts."""
         return eventually(self.all_have_decided)
 
     @final
     def all_have_decided(self, s: State) -> bool:
         return all(s.phase[rm] in {Phase.COMMITTED, Phase.ABORTED} for rm in s.phase)
 
-    # Why this holds.  A committed resource manager was told to, so that is the decision (the first two lemmas),
-    # and all said that they were prepared (the property above, by the third).  A resource manager that said so aborts
-    # only if told to (the last two), and there is one decision.
+    # Proof outline. A committed resource manager was told to commit, so that is the decision (the first two
+    # lemmas), and all said that they were prepared (the property above, by the third). A resource manager
+    # that said so aborts only if told to (the last two), and there is one decision.
 
     @lemma
     def what_is_sent_is_the_decision(self, s: State) -> bool:
@@ -178,14 +178,14 @@ class TwoPhaseCommit(Model[State]):
 
     @lemma
     def only_the_decision_commits(self, s: State) -> bool:
-        """Nobody has committed unless the transaction manager has decided so."""
-        # Otherwise somebody might have committed whom nobody told to, and others might still abort.
+        """No resource manager has committed unless the transaction manager has decided to commit."""
+        # Otherwise one might have committed without being told to, while others might still abort.
         return s.decision is Outcome.COMMIT or all(s.phase[rm] is not Phase.COMMITTED for rm in s.phase)
 
     @lemma
     def only_the_prepared_are_heard(self, s: State) -> bool:
-        """The transaction manager has heard from nobody who has not said that it is prepared."""
-        # It commits by whom it has heard from.
+        """Every resource manager that the transaction manager has heard from has sent Prepared."""
+        # The transaction manager commits on the basis of `heard`.
         return all(Prepared(rm) in s.sent for rm in s.heard)
 
     @lemma
@@ -212,7 +212,7 @@ class TwoPhaseCommit(Model[State]):
 
     @refines(TransactionCommit)
     def as_transaction_commit(self, s: State) -> TransactionState:
-        """What the resource managers do, without how they come to know."""
+        """Keep only the phases of the resource managers."""
         return TransactionState(phase=s.phase)
 
 

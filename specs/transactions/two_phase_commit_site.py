@@ -1,10 +1,10 @@
-"""Two-phase commit, one site: what it does on a message, a timeout, or after a crash.
+"""Two-phase commit, one site: the handlers for messages, timeouts and recovery.
 
 Source: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Control and Recovery in Database
 Systems", 1987, section 7.4: the protocol, its timeouts, cooperative termination, and recovery.
 
-The idea, what it guarantees and the modelling decisions are in `specs.transactions.two_phase_commit_sites`,
-where sites meet a network.  Nothing here knows of other sites but by their messages.
+See `specs.transactions.two_phase_commit_sites` for the idea, the guarantees and the modelling decisions. A
+site learns about other sites only through messages.
 """
 
 from __future__ import annotations
@@ -29,11 +29,11 @@ from specs.transactions.transaction_commit import Outcome
 
 
 class Transaction(Sort, label="t"):
-    """What a client asks to be committed."""
+    """A transaction that a client asks to have committed."""
 
 
 class Timer(Enum):
-    """What a site can wait for."""
+    """The timers of a site."""
 
     PATIENCE = "patience"
 
@@ -55,7 +55,7 @@ class VoteReq:
 
 @frozen
 class Vote:
-    """The answer.  A site that says yes has promised to do as it is told."""
+    """The reply to VoteReq. A site that votes yes is bound to follow the decision."""
 
     yes: bool
 
@@ -68,10 +68,10 @@ Message = VoteReq | Vote | Decision | DecisionReq
 
 @frozen
 class Local:
-    """What a site holds."""
+    """The state of a site."""
 
     log: Durable[Record | Outcome | None]  # the last record of its log
-    yes: Volatile[frozenset[Site]]  # of the coordinator: who has voted yes
+    yes: Volatile[frozenset[Site]]  # coordinator only: the sites that have voted yes
 
 
 Next = Step[Local, Site, Message, Timer]
@@ -79,7 +79,7 @@ Next = Step[Local, Site, Message, Timer]
 
 @frozen
 class TwoPhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Transaction]):
-    """What one site does.  The coordinator is a site like the others, which a client has asked."""
+    """The protocol of one site. The coordinator is whichever site a client has asked."""
 
     sites: Size[Site] = 3
     transactions: Size[Transaction] = 1
@@ -88,7 +88,7 @@ class TwoPhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Transaction])
         return Local(log=None, yes=frozenset())
 
     def start(self, me: Site, local: Local) -> Next:
-        """The first start, or recovery: a site that has not decided waits, but not for ever."""
+        """On the first start or on recovery, an undecided site sets its timeout."""
         return local, (() if isinstance(local.log, Outcome) else (SetTimer(Timer.PATIENCE),))
 
     def request(self, me: Site, local: Local, command: Transaction) -> Next | None:
@@ -98,7 +98,7 @@ class TwoPhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Transaction])
         return evolve(local, log=Record.START), self.to_others(me, VoteReq())
 
     def timeout(self, me: Site, local: Local, timer: Timer) -> Next:
-        """A site that has waited too long aborts, unless it has voted yes.  Then it is uncertain, and asks."""
+        """A site that times out aborts, unless it has voted yes; then it asks the others for the decision."""
         if local.log is Record.YES:
             return local, (SetTimer(Timer.PATIENCE), *self.to_others(me, DecisionReq()))
         return self.decide(local, Outcome.ABORT)
@@ -115,7 +115,7 @@ class TwoPhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Transaction])
                 return self.on_decision_req(local, sender)
 
     def on_vote_req(self, local: Local, sender: Site) -> Next:
-        """Vote yes, unless something else is in the log; who is asked again says the same again."""
+        """Vote yes if the log is empty or already has a yes, and no otherwise."""
         if local.log not in {None, Record.YES}:
             return local, (Send(sender, Vote(yes=False)),)
         return evolve(local, log=Record.YES), (Send(sender, Vote(yes=True)),)
@@ -132,14 +132,14 @@ class TwoPhaseCommitSite(NodeProtocol[Site, Local, Message, Timer, Transaction])
         return counted, ()
 
     def may_commit(self, me: Site, local: Local) -> bool:
-        """Whether every other site has voted yes."""
+        """True if every other site has voted yes."""
         return local.yes == self.others(me)
 
     def on_decision_req(self, local: Local, sender: Site) -> Next:
         """Cooperative termination: a site that knows the decision, or can still make it, answers."""
         match local.log:
             case Record():
-                return local, ()  # it is no wiser
+                return local, ()  # it is uncertain too
             case None:
                 aborted, effects = self.decide(local, Outcome.ABORT)
                 return aborted, (*effects, Send(sender, Decision(Outcome.ABORT)))

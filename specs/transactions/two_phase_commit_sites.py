@@ -4,34 +4,35 @@ Sources: Philip Bernstein, Vassos Hadzilacos and Nathan Goodman, "Concurrency Co
 Systems", 1987, sections 7.3 (atomic commitment, AC1 to AC5) and 7.4 (the protocol); Dale Skeen, "Nonblocking
 Commit Protocols", SIGMOD 1981 (blocking).
 
-A client asks one site to commit a transaction on which every site has worked.  That site coordinates: it asks
-the others for their votes, commits once all have said yes, and aborts if one says no or nothing for too long.
+A client asks one site to commit a transaction on which every site has worked. That site coordinates: it asks
+the others for their votes, commits once all have said yes, and aborts if one votes no or times out.
 
-A site that has not voted yes may abort by itself.  One that has is uncertain until it hears the decision.  If it
-has to wait too long it asks all others (cooperative termination).  A site that knows the decision says it.  A site that has
-not voted yet aborts, and says that.  Only where all that are up are uncertain, nobody can help: they are blocked
-until the coordinator comes back.
+A site that has not voted yes may abort by itself. One that has is uncertain until it learns the decision. If
+it times out, it asks all others (cooperative termination). A site that knows the decision replies with it; a
+site that has not voted yet aborts, and replies with that. Only if all operational sites are uncertain can
+none help: they are blocked until the coordinator recovers.
 
-Guaranteed, each with what it rests on:
+Guarantees and their assumptions:
 
-- AC1, AC2, AC3: one decision, for good, and no commit without every yes.  They rest on the logs alone.
+- AC1, AC2, AC3: there is one decision, it is final, and no site commits unless all have voted yes. These
+  depend on the logs alone.
 - AC4: if nothing fails and all vote yes, all commit.
-- AC5: every site decides.  It rests on messages that arrive if they are sent again and again, and on every site
-  coming back.
-- A site waits for ever only if all live sites are uncertain.  This does not need crashed sites to come back.
+- AC5: every site decides. This assumes that a message sent repeatedly is delivered, and that every site
+  recovers.
+- A site waits forever only if all live sites are uncertain. This does not need crashed sites to come back.
 
     two_phase_commit_site.py   the protocol of one site
     two_phase_commit_sites.py  the sites in a world, what they guarantee, and broken variants
 
 Modelling decisions.
 
-- One transaction.  Every site has done its work when the model begins, and a crash does not undo it: so a site
-  that comes back before it has voted may still vote yes.  It may also abort, as a database would.
-- A record is in the log before a message tells of it.  The coordinator's first record is not needed for safety.
-- A timer carries no time: a site may lose patience at any moment.  This is also how it comes to vote no.
-- Any message may be lost.  One that is sent again while it is still under way is taken for one message, and what
-  is sent to a site that is down is lost: so the network never holds more than finitely many.
-- Nobody forgets a decision.  When that is safe is told in `specs.transactions.forgotten_outcomes`.
+- One transaction. Every site has done its work when the model begins, and a crash does not undo it: so a site
+  that comes back before it has voted may still vote yes. It may also abort, as a database would.
+- A record is in the log before a message reports it. The coordinator's first record is not needed for safety.
+- Timers have no duration: a site may time out at any moment. This also models voting no.
+- Any message may be lost. A message that is resent while still in flight is merged with the first copy, and a
+  message to a site that is down is lost, so the network stays finite.
+- No site forgets a decision. `specs.transactions.forgotten_outcomes` shows when that is safe.
 """
 
 from __future__ import annotations
@@ -84,7 +85,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
     crashes: Annotated[int, Between(0, 9)] = 1
     max_in_flight: Annotated[int, Between(1, 64)] = 8
 
-    # -- what is guaranteed, besides what holds for all `AtomicCommitment` --
+    # -- properties, in addition to those of `AtomicCommitment` --
 
     @temporal
     def ac4_a_yes_of_all_commits(self) -> Formula[State]:
@@ -93,23 +94,23 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     @temporal
     def a_commit_needs_no_questions(self) -> Formula[State]:
-        """If nothing fails and all vote yes, the coordinator tells everybody, and nobody has to ask."""
+        """If nothing fails and all vote yes, no site has to ask for the decision."""
         return implies(self.nothing_fails() & eventually(self.all_vote_yes), ~eventually(self.somebody_asks))
 
     @temporal
     def ac5_everyone_decides(self) -> Formula[State]:
-        """AC5: in the end every site has decided, but for those that stay down."""
+        """AC5: eventually every site has decided, except those that stay down."""
         return eventually_always(self.all_that_are_up_decide)
 
     @temporal
     def only_the_uncertain_are_blocked(self) -> Formula[State]:
-        """In the end all that are up have decided, or none of them could: who is blocked has nobody to ask."""
+        """Eventually all operational sites have decided, or all are uncertain."""
         return eventually_always(
             lambda w: self.all_that_are_up_decide(w) or self.all_that_are_up_are_uncertain(w)
         )
 
     def all_vote_yes(self, w: State) -> bool:
-        """The coordinator waits, and every other site has voted yes."""
+        """True if the coordinator is waiting, and every other site has voted yes."""
         logs = tuple(w.nodes[n].log for n in w.nodes)
         return logs.count(Record.START) == 1 and logs.count(Record.YES) == self.sites - 1
 
@@ -122,11 +123,11 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
     def all_that_are_up_are_uncertain(self, w: State) -> bool:
         return all(n in w.down or w.nodes[n].log is Record.YES for n in w.nodes)
 
-    # -- why it is guaranteed --
+    # -- lemmas --
 
     @lemma
     def one_request_makes_one_coordinator(self, w: State) -> bool:
-        """There are no more coordinators than requests, and before the first request nobody is asked or votes."""
+        """There are no more coordinators than requests, and no voting before the first request."""
         # So all votes are about the one transaction.
         return len([n for n in w.nodes if w.nodes[n].log is Record.START]) <= w.requests and (
             w.requests > 0 or not any(isinstance(p.message, VoteReq | Vote) for p in w.in_flight)
@@ -144,12 +145,12 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     @lemma
     def a_yes_is_in_the_log(self, w: State) -> bool:
-        """A site whose yes is counted or under way is uncertain, or has decided."""
-        # So it does not abort by itself.  It rests on a log that is forced before the vote is sent.
+        """A site whose yes is counted or in flight is uncertain, or has decided."""
+        # So it does not abort by itself. This depends on a log that is forced before the vote is sent.
         return all(w.nodes[n].log not in {None, Record.START} for n in w.nodes if self.says_yes(w, n))
 
     def says_yes(self, w: State, n: Site) -> bool:
-        """Whether the yes of a site is counted, or under way."""
+        """True if the yes of a site is counted, or in flight."""
         return any(n in local.yes for local in w.nodes.values()) or any(
             p.sender == n and p.message == Vote(yes=True) for p in w.in_flight
         )
@@ -164,8 +165,8 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     @lemma
     def the_coordinator_decides_first_or_lacks_a_yes(self, w: State) -> bool:
-        """While the coordinator is undecided, nobody has committed, and an abort goes back to a site without a yes."""
-        # That vote is missing for ever, so the coordinator does not commit.
+        """While the coordinator is undecided, no site has committed, and any abort began at a site without a yes."""
+        # That vote never comes, so the coordinator does not commit.
         logs = frozenset(w.nodes[n].log for n in w.nodes)
         return Record.START not in logs or (
             Outcome.COMMIT not in logs
@@ -175,23 +176,23 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
             )
         )
 
-    # -- what happens in the end --
+    # -- liveness --
 
     @fairness
     def whoever_can_act_acts(self) -> Formula[State]:
         return all_of(self.messages_arrive(), self.patience_ends(), self.sites_come_back())
 
     def messages_arrive(self) -> Formula[State]:
-        """A message that is sent again and again arrives, and what it makes its receiver send is not lost."""
+        """A message that is sent repeatedly is delivered, and the messages that it triggers are not lost."""
         packets = self.every(Packet[Site, Message])
         return all_of(*(strongly_fair(self.network_delivers, packet) for packet in packets))
 
     def patience_ends(self) -> Formula[State]:
-        """A site that waits for ever loses patience, and what it then sends is not lost each time."""
+        """A waiting site eventually times out, and the messages that it then sends are not always lost."""
         return all_of(*(strongly_fair(self.timer_fires, site) for site in self.every(Site)))
 
     def nothing_fails(self) -> Formula[State]:
-        """Nobody crashes, nothing is lost, and nobody loses patience while a message is under way."""
+        """No site crashes, no message is lost, and no site times out while a message is in flight."""
         too_early = taken(self.timer_fires, where=lambda w: w.in_flight.total() > 0)
         return all_of(
             always(lambda w: w.crashes == 0),
@@ -199,7 +200,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
             ~eventually(too_early),
         )
 
-    # -- what can happen --
+    # -- reachability --
 
     @sometimes
     def all_commit(self, w: State) -> bool:
@@ -207,12 +208,12 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     @sometimes
     def all_are_blocked(self, w: State) -> bool:
-        """The coordinator is down, and the others are uncertain: they can ask each other, and nobody knows."""
+        """The coordinator is down, and all other sites are uncertain, so they are blocked."""
         return len(w.down) == 1 and self.all_that_are_up_are_uncertain(w) and len(w.in_flight) == 0
 
     @sometimes
     def a_participant_helps(self, w: State) -> bool:
-        """A site that voted yes has aborted before the coordinator has its vote: another one told it."""
+        """A site that voted yes learns of an abort from a peer, before the coordinator has its vote."""
         return self.sites < 3 or any(
             packet.message == Vote(yes=True)
             and w.nodes[packet.sender].log is Outcome.ABORT
@@ -222,13 +223,13 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     @final
     def all_are_done(self, w: State) -> bool:
-        """Every site has decided that ever will: one that stays down does nothing more."""
+        """Every site has decided, except those that stay down."""
         return all(self.has_decided(w, n) or (n in w.down and not self.restarts) for n in w.nodes)
 
-    # -- how traces show it --
+    # -- trace display --
 
     def lane_state(self, lane: Site, w: State) -> tuple[object, ...]:
-        """What is in the log of a site."""
+        """The last record in a site's log."""
         log = w.nodes[lane].log
         return (f"log: {'empty' if log is None else log.value}",)
 
@@ -236,14 +237,14 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
         return f"Vote {'yes' if value.yes else 'no'}" if isinstance(value, Vote) else None
 
 
-# -- what goes wrong ------------------------------------------------------------------------------
+# -- broken variants ------------------------------------------------------------------------------
 
 
 @frozen
 class TwoPhaseCommitSitesSketch(TwoPhaseCommitSites):
-    """Broken: the sketch of introductory texts: prepare, commit and rollback are all the same vote.
+    """Broken: the textbook sketch: prepare, commit and rollback are all the same vote.
 
-    Each collects the votes and does what the majority wants.  So one no does not stop the others, and a rollback
+    Each collects the votes and does what the majority wants. So one no does not stop the others, and a rollback
     commits.
     """
 
@@ -256,7 +257,7 @@ class TwoPhaseCommitSitesSketch(TwoPhaseCommitSites):
 
 @frozen
 class TwoPhaseCommitSitesStayDown(TwoPhaseCommitSites):
-    """Broken: a site that has crashed stays down, and those that it leaves uncertain wait for ever.
+    """Broken: a site that has crashed stays down, and those that it leaves uncertain wait forever.
 
     This is how two-phase commit blocks (Skeen 1981); no termination protocol could help.
     """
@@ -266,9 +267,10 @@ class TwoPhaseCommitSitesStayDown(TwoPhaseCommitSites):
 
 @frozen
 class TwoPhaseCommitSitesAskNobody(TwoPhaseCommitSites):
-    """Broken: a site that is uncertain waits for the coordinator to tell it, and does not ask.
+    """Broken: an uncertain site waits for the coordinator's decision, and never asks for it.
 
-    The coordinator tells once.  If that message is lost, the site waits for ever for what all others know.
+    The coordinator sends the decision once. If that message is lost, the site waits forever for a decision
+    that all others know.
     """
 
     def timeout(self, me: Site, local: Local, timer: Timer) -> Next:
