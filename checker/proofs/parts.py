@@ -33,10 +33,10 @@ def _parts(c: Circuit, type_: FiniteType, value: Value, baseline: Any) -> Iterat
             map_type = cast(MapType, type_)
             for key, component in zip(members(map_type.key), values, strict=True):
                 yield from _parts(c, map_type.value, component, baseline[key])
-        case SetOf(known, loose):
+        case SetOf(known, symbolic):
             for member, lit in known.items():
                 yield -lit if member in baseline else lit
-            yield from (lit for lit, _ in loose)
+            yield from (lit for lit, _ in symbolic)
             yield from (TRUE for member in baseline if member not in known)
         case BagOf():
             yield from _copies(c, cast(BagType, type_), value, baseline)
@@ -59,9 +59,9 @@ def _held(type_: FiniteType, baseline: Any) -> list[Any]:
 
 def _copies(c: Circuit, type_: BagType, value: BagOf, baseline: Bag[Any]) -> Iterator[Lit]:
     zero = integers.constant(0)
-    for member, copies in value.known.items():
+    for member, copies in value.concrete.items():
         yield -integers.equal(c, copies, integers.constant(baseline[member]))
-    for _, copies in value.loose:
+    for _, copies in value.symbolic:
         yield -integers.equal(c, copies, zero)
 
 

@@ -53,7 +53,7 @@ def ways_of(m: Machine, collection: Value) -> Sequence[Way]:
         case Items(items=items):
             return [Way((), TRUE, item) for item in items]
         case Many():
-            return collection.ways()
+            return collection.generators()
         case Table(key=key):
             return every(m, key)
     raise Outside("a loop over this collection")
@@ -78,21 +78,22 @@ def listed(m: Machine, items: Sequence[Value]) -> Many:
     )
 
 
-def gathered(m: Machine, ways: Callable[[], Sequence[Way]], counted: Many | None = None) -> Many:
+def gathered(m: Machine, generators: Callable[[], Sequence[Way]], counted: Many | None = None) -> Many:
     """Return the set of values that the generators produce, or the sequence of them if `counted` is given."""
 
     def has(value: Value) -> Formula:
         return disj(
-            exists(way.variables, conj((way.condition, equal(m, way.value, value)))) for way in ways()
+            exists(generator.variables, conj((generator.condition, equal(m, generator.value, value))))
+            for generator in generators()
         )
 
-    return Many(has, ways, counted=counted)
+    return Many(has, generators, counted=counted)
 
 
 def members_of(sort: Sort) -> Many:
     """Return the set of all members of a sort."""
 
-    def ways() -> list[Way]:
+    def generators() -> list[Way]:
         variable = fresh(sort)
         return [Way((variable,), TRUE, member(variable))]
 
@@ -100,7 +101,7 @@ def members_of(sort: Sort) -> Many:
         """Test membership. A union value may have another type, such as None."""
         return disj(condition for condition, _ in tagged(value, sort.of))
 
-    return Many(has, ways, all_of=sort)
+    return Many(has, generators, all_of=sort)
 
 
 def every_value(m: Machine, type_: FiniteType) -> Many:
@@ -180,11 +181,11 @@ def _range(m: Machine, node: nodes.Range, env: Environment) -> Value:
     def has(value: Value) -> Formula:
         return disj(conj((condition, between(as_number(inner)))) for condition, inner in tagged(value, int))
 
-    def ways() -> list[Way]:
+    def generators() -> list[Way]:
         n = fresh(INTEGER)
         return [Way((n,), between(number(n)), number(n))]
 
-    return Many(has, ways, counted=Many(has, ways))
+    return Many(has, generators, counted=Many(has, generators))
 
 
 def _zip(m: Machine, node: nodes.Zip, env: Environment) -> Value:
@@ -213,10 +214,13 @@ def _make_set(m: Machine, node: nodes.MakeSet, env: Environment) -> Value:
 def _narrowed(left: Many, keep: Any) -> Many:
     """Return the subset of a set whose members satisfy `keep`."""
 
-    def ways() -> list[Way]:
-        return [Way(way.variables, conj((way.condition, keep(way.value))), way.value) for way in left.ways()]
+    def generators() -> list[Way]:
+        return [
+            Way(generator.variables, conj((generator.condition, keep(generator.value))), generator.value)
+            for generator in left.generators()
+        ]
 
-    return Many(lambda value: conj((left.has(value), keep(value))), ways)
+    return Many(lambda value: conj((left.has(value), keep(value))), generators)
 
 
 def _set_operation(m: Machine, node: nodes.SetOperation, env: Environment) -> Value:
@@ -229,7 +233,8 @@ def _set_operation(m: Machine, node: nodes.SetOperation, env: Environment) -> Va
     second = right if node.operator == "|" else _narrowed(right, lambda value: neg(left.has(value)))
     first = left if node.operator == "|" else without
     return Many(
-        lambda value: disj((first.has(value), second.has(value))), lambda: [*first.ways(), *second.ways()]
+        lambda value: disj((first.has(value), second.has(value))),
+        lambda: [*first.generators(), *second.generators()],
     )
 
 
@@ -255,7 +260,7 @@ def _quorums(m: Machine, sort: Sort) -> Many:
     quorums, membership = m.signature.quorum(sort)
 
     def members_in(quorum: Any) -> Many:
-        def ways() -> list[Way]:
+        def generators() -> list[Way]:
             variable = fresh(sort)
             return [Way((variable,), holds(membership, variable, quorum), member(variable))]
 
@@ -266,13 +271,13 @@ def _quorums(m: Machine, sort: Sort) -> Many:
                 for condition, term in expect(Member, inner).cases
             )
 
-        return Many(has, ways)
+        return Many(has, generators)
 
-    def ways() -> list[Way]:
+    def generators() -> list[Way]:
         quorum = fresh(quorums)
         return [Way((quorum,), TRUE, members_in(quorum))]
 
-    return gathered(m, ways)
+    return gathered(m, generators)
 
 
 # -- maps -------------------------------------------------------------------------------------------------

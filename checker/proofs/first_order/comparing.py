@@ -77,9 +77,12 @@ def equal(m: Machine, left: Value, right: Value) -> Formula:
             require_same_keys(m, key, right.key)
             return conj(
                 forall(
-                    way.variables, implies(way.condition, equal(m, left.at(way.value), right.at(way.value)))
+                    generator.variables,
+                    implies(
+                        generator.condition, equal(m, left.at(generator.value), right.at(generator.value))
+                    ),
                 )
-                for way in every(m, key)
+                for generator in every(m, key)
             )
         case (Size(), _) | (_, Size()):
             raise Outside("comparing a value that contains a set's size")
@@ -90,7 +93,10 @@ def included(left: Many, right: Many) -> Formula:
     """Return the formula that the left set is a subset of the right set."""
     if left is right:
         return TRUE
-    return conj(forall(way.variables, implies(way.condition, right.has(way.value))) for way in left.ways())
+    return conj(
+        forall(generator.variables, implies(generator.condition, right.has(generator.value)))
+        for generator in left.generators()
+    )
 
 
 def chosen(m: Machine, choices: Sequence[Choice]) -> Value:
@@ -190,17 +196,18 @@ def _items(m: Machine, choices: Sequence[Choice]) -> Value:
 def _many(_: Machine, choices: Sequence[Choice]) -> Value:
     sets = [(condition, cast(Many, value)) for condition, value in choices]
 
-    def ways() -> list[Way]:
-        generators = []
+    def generators() -> list[Way]:
+        result = []
         for condition, collection in sets:
-            for way in collection.ways():
-                both = conj((condition, way.condition))
+            for generator in collection.generators():
+                both = conj((condition, generator.condition))
                 if both != FALSE:
-                    generators.append(Way(way.variables, both, way.value))
-        return generators
+                    result.append(Way(generator.variables, both, generator.value))
+        return result
 
     return Many(
-        lambda value: disj(conj((condition, collection.has(value))) for condition, collection in sets), ways
+        lambda value: disj(conj((condition, collection.has(value))) for condition, collection in sets),
+        generators,
     )
 
 

@@ -138,7 +138,7 @@ def _different(m: Machine, members: Many, count: int) -> Formula:
     """Return the formula that a set has at least `count` distinct members."""
     if count == 0:
         return TRUE
-    generator_count = len(members.ways())
+    generator_count = len(members.generators())
     return disj(
         _chosen(m, members, indices)
         for indices in combinations_with_replacement(range(generator_count), count)
@@ -147,10 +147,10 @@ def _different(m: Machine, members: Many, count: int) -> Formula:
 
 def _chosen(m: Machine, members: Many, indices: Sequence[int]) -> Formula:
     """Return the formula that the generators at the given indices produce distinct members."""
-    ways: list[Way] = [members.ways()[index] for index in indices]
-    distinct = [neg(equal(m, one.value, other.value)) for one, other in combinations(ways, 2)]
-    variables = [variable for way in ways for variable in way.variables]
-    return exists(variables, conj([*(way.condition for way in ways), *distinct]))
+    generators: list[Way] = [members.generators()[index] for index in indices]
+    distinct = [neg(equal(m, one.value, other.value)) for one, other in combinations(generators, 2)]
+    variables = [variable for generator in generators for variable in generator.variables]
+    return exists(variables, conj([*(generator.condition for generator in generators), *distinct]))
 
 
 def _as_many_as(m: Machine, members: Many, name: str) -> Formula:
@@ -181,16 +181,18 @@ def _others(members: Many, sort: Sort) -> Many:
     """Return the complement of a set within a sort."""
     _require_members(members, sort)
 
-    def ways() -> Iterator[Way]:
+    def generators() -> Iterator[Way]:
         variable = fresh(sort)
         yield Way((variable,), neg(members.has(member(variable))), member(variable))
 
-    return Many(lambda value: neg(members.has(value)), lambda: list(ways()))
+    return Many(lambda value: neg(members.has(value)), lambda: list(generators()))
 
 
 def _require_members(members: Many, sort: Sort) -> None:
-    for way in members.ways():
-        if not isinstance(way.value, Member) or any(term.sort != sort for _, term in way.value.cases):
+    for generator in members.generators():
+        if not isinstance(generator.value, Member) or any(
+            term.sort != sort for _, term in generator.value.cases
+        ):
             raise Outside(f"comparing a count of other values with the size of `{sort.name}`", INSTEAD)
 
 

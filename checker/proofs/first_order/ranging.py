@@ -92,7 +92,9 @@ def _apart(
     before: tuple[Value, ...] | None, domain: Value, index: int, item: Value
 ) -> tuple[Value, ...] | None:
     if before is None or (
-        isinstance(domain, Many) and domain.counted is not None and domain.counted.ways is not domain.ways
+        isinstance(domain, Many)
+        and domain.counted is not None
+        and domain.counted.generators is not domain.generators
     ):
         return None
     return (*before, number(None, index) if isinstance(domain, Items) else item)
@@ -114,7 +116,7 @@ def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> V
         raise Outside("a bag")
     elements = _elements(m, node, env)  # evaluated now to record stuck conditions, and again on each use
 
-    def ways() -> list[Way]:
+    def generators() -> list[Way]:
         with m.again():
             return [
                 Way(binding.variables, binding.condition, element)
@@ -126,12 +128,12 @@ def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> V
             return [_one_choice(binding) for binding, _ in _elements(m, node, env)]
 
     if isinstance(node.type, SetType):
-        return gathered(m, ways)
+        return gathered(m, generators)
     # A set has no known order, and two of its generators may produce the same member.
     unconditional = all(not binding.variables and binding.condition == TRUE for binding, _ in elements)
     if unconditional and (len(elements) < 2 or all(all(binding.ordered) for binding, _ in elements)):
         return Items(tuple(element for _, element in elements))
-    return gathered(m, ways, counted=gathered(m, choices))
+    return gathered(m, generators, counted=gathered(m, choices))
 
 
 def _elements(m: Machine, node: nodes.Comprehension, env: Environment) -> list[tuple[Chosen, Value]]:
@@ -161,17 +163,21 @@ def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environmen
             raise Outside(
                 "a map whose keys are computed", "Write Map({key: ... for key in self.every(Node)})."
             )
-    for way in ways_of(m, keys):
-        m.fail(exists(way.variables, conj((way.condition, neg(within(m, type_.key, way.value))))))
-    for way in every(m, type_.key):
+    for generator in ways_of(m, keys):
+        m.fail(
+            exists(
+                generator.variables, conj((generator.condition, neg(within(m, type_.key, generator.value))))
+            )
+        )
+    for generator in every(m, type_.key):
         missing = neg(
             disj(
-                exists(w.variables, conj((w.condition, equal(m, w.value, way.value))))
+                exists(w.variables, conj((w.condition, equal(m, w.value, generator.value))))
                 for w in ways_of(m, keys)
             )
         )
-        m.fail(exists(way.variables, conj((way.condition, missing))))
-        m.under(way.condition, node.value, {**env, name: way.value}, way.variables)
+        m.fail(exists(generator.variables, conj((generator.condition, missing))))
+        m.under(generator.condition, node.value, {**env, name: generator.value}, generator.variables)
 
     def at(key: Value) -> Value:
         try:

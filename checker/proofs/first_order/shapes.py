@@ -92,26 +92,29 @@ def every(m: Machine, type_: FiniteType) -> list[Way]:
         case EnumType(cls=cls):
             return [Way((), TRUE, Named(cls, ((element, TRUE),))) for element in cls]
         case UnionType(options=parts):
-            return [way for part in parts for way in every(m, part)]
+            return [generator for part in parts for generator in every(m, part)]
         case RecordType(cls=cls, fields=fields):
             names = [name for name, _ in fields]
             return [
                 _together(
-                    generators, Record(cls, tuple(zip(names, [way.value for way in generators], strict=True)))
+                    generators,
+                    Record(
+                        cls, tuple(zip(names, [generator.value for generator in generators], strict=True))
+                    ),
                 )
                 for generators in product(*(every(m, part) for _, part in fields))
             ]
         case TupleType(items=parts):
             return [
-                _together(generators, Items(tuple(way.value for way in generators)))
+                _together(generators, Items(tuple(generator.value for generator in generators)))
                 for generators in product(*(every(m, part) for part in parts))
             ]
     raise Outside(f"enumerating the values of type `{type_}`")
 
 
-def _together(ways: tuple[Way, ...], value: Value) -> Way:
-    variables = tuple(variable for way in ways for variable in way.variables)
-    return Way(variables, conj(way.condition for way in ways), value)
+def _together(generators: tuple[Way, ...], value: Value) -> Way:
+    variables = tuple(variable for generator in generators for variable in generator.variables)
+    return Way(variables, conj(generator.condition for generator in generators), value)
 
 
 # -- type and bounds checks -------- -----------------------------------------------------------------
@@ -168,13 +171,17 @@ def _within(m: Machine, type_: FiniteType, value: Value, ignored: Container[str]
             return conj(map(inside, parts, items)) if len(parts) == len(items) else FALSE
         case SetType(item=item, capacity=None), Many():
             return conj(
-                forall(way.variables, implies(way.condition, inside(item, way.value))) for way in value.ways()
+                forall(generator.variables, implies(generator.condition, inside(item, generator.value)))
+                for generator in value.generators()
             )
         case MapType(), Table():
             require_same_keys(m, type_.key, value.key)
             return conj(
-                forall(way.variables, implies(way.condition, inside(type_.value, value.at(way.value))))
-                for way in every(m, type_.key)
+                forall(
+                    generator.variables,
+                    implies(generator.condition, inside(type_.value, value.at(generator.value))),
+                )
+                for generator in every(m, type_.key)
             )
     raise Outside(f"checking a value against the bounds of `{type_}`")
 
@@ -219,8 +226,8 @@ def require_keys(m: Machine, type_: FiniteType, value: Value) -> None:
             match option, inner:
                 case MapType(), Table():
                     require_same_keys(m, option.key, inner.key)
-                    for way in every(m, option.key) if contains(option.value, MapType) else ():
-                        require_keys(m, option.value, inner.at(way.value))
+                    for generator in every(m, option.key) if contains(option.value, MapType) else ():
+                        require_keys(m, option.value, inner.at(generator.value))
                 case RecordType(fields=fields), Record():
                     for name, part in fields:
                         require_keys(m, part, inner[name])

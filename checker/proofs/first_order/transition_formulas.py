@@ -120,10 +120,10 @@ class FormulaModel:
         self, transition: Transition, choice: Choice, path: Formula, env: Environment
     ) -> list[tuple[Formula, Environment]]:
         paths = []
-        for way in self._options(transition, choice, path, env):
-            condition = conj((path, way.condition))
+        for generator in self._options(transition, choice, path, env):
+            condition = conj((path, generator.condition))
             if condition != FALSE:
-                paths.append((condition, {**env, choice.name: way.value}))
+                paths.append((condition, {**env, choice.name: generator.value}))
         return paths
 
     def _options(
@@ -138,12 +138,12 @@ class FormulaModel:
         domain = m.under(path, choice.domain, env)
         if domain is None:
             return []
-        ways = ways_of(m, domain)
+        generators = ways_of(m, domain)
         item = cast(SetType, choice.type).item if choice.subsets else choice.type
-        for way in ways:
-            m.fail(conj((path, way.condition, may_exceed(m, item, way.value))))
+        for generator in generators:
+            m.fail(conj((path, generator.condition, may_exceed(m, item, generator.value))))
         if not choice.subsets:
-            return ways
+            return generators
         value = unknown(m, choice.type, name)
         members = domain if isinstance(domain, Many) else gathered(m, lambda: ways_of(m, domain))
         return [Way((), included(value, members), value)]

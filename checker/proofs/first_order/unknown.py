@@ -185,7 +185,9 @@ class Unknown:
         @cache
         def shapes() -> dict[Shape, Way]:
             return {
-                _shape(case): way for way in every(self.m, item) for case in taken_apart(self.m, way.value)
+                _shape(case): generator
+                for generator in every(self.m, item)
+                for case in taken_apart(self.m, generator.value)
             }
 
         def has(value: Value) -> Formula:
@@ -201,15 +203,15 @@ class Unknown:
                 if _shape(case) in shapes()
             )
 
-        def ways() -> list[Way]:
-            generators = []
-            for way in every(self.m, item):
-                is_member = has(way.value)
+        def generators() -> list[Way]:
+            result = []
+            for generator in every(self.m, item):
+                is_member = has(generator.value)
                 if is_member != FALSE:  # the relation's axiom implies the integer bounds
-                    generators.append(Way(way.variables, is_member, way.value))
-            return generators
+                    result.append(Way(generator.variables, is_member, generator.value))
+            return result
 
-        return Many(has, ways)
+        return Many(has, generators)
 
     def _relation(self, case: Taken, members: Way) -> Symbol:
         """Return the relation for set members of one shape, with an axiom that they are among the values of

@@ -102,7 +102,7 @@ class Many:
     """
 
     has: Callable[[Value], Formula]
-    ways: Callable[[], Sequence[Way]]
+    generators: Callable[[], Sequence[Way]]
     all_of: Sort | None = None
     counted: Many | None = None
 

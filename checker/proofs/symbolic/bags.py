@@ -27,11 +27,11 @@ def total(c: Circuit, bag: BagOf) -> Number:
 
 def support(c: Circuit, bag: BagOf) -> SetOf:
     """Return the set of a bag's distinct members."""
-    known = {item: -integers.equal(c, copies, ZERO) for item, copies in bag.known.items()}
-    loose = [(-integers.equal(c, copies, ZERO), member) for member, copies in bag.loose]
+    known = {item: -integers.equal(c, copies, ZERO) for item, copies in bag.concrete.items()}
+    symbolic = [(-integers.equal(c, copies, ZERO), member) for member, copies in bag.symbolic]
     return SetOf(
         {item: lit for item, lit in known.items() if lit != FALSE},
-        tuple(entry for entry in loose if entry[0] != FALSE),
+        tuple(entry for entry in symbolic if entry[0] != FALSE),
     )
 
 
@@ -42,7 +42,7 @@ def number_of_different(c: Circuit, item: FiniteType, bag: BagOf) -> Number:
 
 def added(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
     """Return the bag with `copies` more copies of an item."""
-    limit = 1 if bag.loose or countable(type_) > MAX_UNIVERSE // 4 else MAX_EXPANSION
+    limit = 1 if bag.symbolic or countable(type_) > MAX_UNIVERSE // 4 else MAX_EXPANSION
     expanded = expand(c, type_, item, limit)
     if expanded is None:
         return _combined(c, bag, BagOf({}, ((item, copies),)))
@@ -56,17 +56,17 @@ def sum_of(c: Circuit, _: FiniteType, left: BagOf, right: BagOf) -> BagOf:
 
 
 def _combined(c: Circuit, left: BagOf, right: BagOf) -> BagOf:
-    known = dict(left.known)
-    for item, copies in right.known.items():
+    known = dict(left.concrete)
+    for item, copies in right.concrete.items():
         known[item] = integers.add(c, known[item], copies) if item in known else copies
-    loose = loose_counts(c, BagOf({}, left.loose + right.loose))
-    return _some(known, loose)
+    symbolic = loose_counts(c, BagOf({}, left.symbolic + right.symbolic))
+    return _some(known, symbolic)
 
 
-def _some(known: dict[Any, Number], loose: dict[Value, Number]) -> BagOf:
+def _some(known: dict[Any, Number], symbolic: dict[Value, Number]) -> BagOf:
     return BagOf(
         {item: copies for item, copies in known.items() if copies != ZERO},
-        tuple((member, copies) for member, copies in loose.items() if copies != ZERO),
+        tuple((member, copies) for member, copies in symbolic.items() if copies != ZERO),
     )
 
 
@@ -74,15 +74,15 @@ def without(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Numb
     """Return the bag with `copies` fewer copies of an item, taking them from each matching entry in turn."""
     wanted = copies
     known: dict[Any, Number] = {}
-    loose: list[tuple[Value, Number]] = []
-    for value, count in bag.known.items():
+    symbolic: list[tuple[Value, Number]] = []
+    for value, count in bag.concrete.items():
         known[value], wanted = _taken(c, equal(c, type_, item, lift(type_, value)), count, wanted)
-    for value, count in bag.loose:
+    for value, count in bag.symbolic:
         remaining, wanted = _taken(c, equal(c, type_, item, value), count, wanted)
-        loose.append((value, remaining))
+        symbolic.append((value, remaining))
     return BagOf(
         {value: count for value, count in known.items() if count != ZERO},
-        tuple((value, count) for value, count in loose if count != ZERO),
+        tuple((value, count) for value, count in symbolic if count != ZERO),
     )
 
 
@@ -104,7 +104,7 @@ def _taken(c: Circuit, matches: Lit, available: Number, wanted: Number) -> tuple
 def difference(c: Circuit, type_: FiniteType, left: BagOf, right: BagOf) -> BagOf:
     """Return the multiset difference of two bags."""
     result = left
-    for item, copies in [*((lift(type_, known), n) for known, n in right.known.items()), *right.loose]:
+    for item, copies in [*((lift(type_, known), n) for known, n in right.concrete.items()), *right.symbolic]:
         removed = integers.extreme(c, "min", [copies_of(c, type_, item, result), copies])
         result = without(c, type_, result, item, removed)
     return result

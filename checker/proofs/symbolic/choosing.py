@@ -123,43 +123,43 @@ def _sequences(c: Circuit, options: Options) -> Value:
 
 
 def _sets(c: Circuit, options: Options) -> Value:
-    known = _tables(c, [(lit, value.known) for lit, value in options])
+    known = _tables(c, [(lit, value.concrete) for lit, value in options])
     merged = [(lit, loose_members(c, value)) for lit, value in options]
-    loose = _tables(c, merged)
-    return SetOf(known, tuple((lit, value) for value, lit in loose.items()))
+    symbolic = _tables(c, merged)
+    return SetOf(known, tuple((lit, value) for value, lit in symbolic.items()))
 
 
 def loose_members(c: Circuit, value: SetOf) -> dict[Value, Lit]:
     """Return the symbolic members of a set, merging duplicates."""
     members: dict[Value, Lit] = {}
-    for lit, member in value.loose:
+    for lit, member in value.symbolic:
         members[member] = c.either(members.get(member, FALSE), lit)
     return members
 
 
 def _bags(c: Circuit, options: Options) -> Value:
-    if all(value.tidy for _, value in options):
+    if all(value.normalised for _, value in options):
         return _tidy_bags(c, options)
-    known = _counts(c, [(lit, value.known) for lit, value in options])
-    loose = _counts(c, [(lit, loose_counts(c, value)) for lit, value in options])
-    return BagOf(known, tuple(loose.items()))
+    known = _counts(c, [(lit, value.concrete) for lit, value in options])
+    symbolic = _counts(c, [(lit, loose_counts(c, value)) for lit, value in options])
+    return BagOf(known, tuple(symbolic.items()))
 
 
 def _tidy_bags(c: Circuit, options: Options) -> Value:
     """Select between normalised bags slot by slot."""
     zero, slots = integers.constant(0), []
-    for index in range(max(len(value.loose) for _, value in options)):
-        alternatives = [(lit, value.loose[index]) for lit, value in options if index < len(value.loose)]
-        missing = [(lit, zero) for lit, value in options if index >= len(value.loose)]
+    for index in range(max(len(value.symbolic) for _, value in options)):
+        alternatives = [(lit, value.symbolic[index]) for lit, value in options if index < len(value.symbolic)]
+        missing = [(lit, zero) for lit, value in options if index >= len(value.symbolic)]
         copies = integers.select(c, [*((lit, copies) for lit, (_, copies) in alternatives), *missing])
         slots.append((select(c, [(lit, inner) for lit, (inner, _) in alternatives]), copies))
-    return BagOf({}, tuple(slots), tidy=True)
+    return BagOf({}, tuple(slots), normalised=True)
 
 
 def loose_counts(c: Circuit, value: BagOf) -> dict[Value, Number]:
     """Return the symbolic members of a bag with their counts, merging duplicates."""
     counts: dict[Value, Number] = {}
-    for member, copies in value.loose:
+    for member, copies in value.symbolic:
         counts[member] = integers.add(c, counts[member], copies) if member in counts else copies
     return counts
 

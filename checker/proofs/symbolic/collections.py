@@ -176,29 +176,29 @@ def _make_set(m: Machine, node: nodes.MakeSet, *items: Value) -> Value:
 def _set_operation(m: Machine, node: nodes.SetOperation, left: SetOf, right: SetOf) -> Value:
     c, item = m.circuit, item_of(node.type)
     if node.operator == "|":
-        return gather(c, item, left.loose + right.loose, [left.known, right.known])
+        return gather(c, item, left.symbolic + right.symbolic, [left.concrete, right.concrete])
     if node.operator == "&":
         return kept(m, item, left, right, inside=True)
     if node.operator == "-":
         return kept(m, item, left, right, inside=False)
     one, other = kept(m, item, left, right, inside=False), kept(m, item, right, left, inside=False)
-    return gather(c, item, one.loose + other.loose, [one.known, other.known])
+    return gather(c, item, one.symbolic + other.symbolic, [one.concrete, other.concrete])
 
 
 def kept(m: Machine, item: FiniteType, left: SetOf, right: SetOf, *, inside: bool) -> SetOf:
     """Return the members of `left` that are in `right` (if `inside`) or not in `right` (otherwise)."""
     c = m.circuit
     known = {}
-    for value, lit in left.known.items():
+    for value, lit in left.concrete.items():
         in_right = member(c, item, lift(item, value), right)
         known[value] = c.both(lit, in_right if inside else -in_right)
-    loose = []
-    for lit, inner in left.loose:
+    symbolic = []
+    for lit, inner in left.symbolic:
         in_right = member(c, item, inner, right)
-        loose.append((c.both(lit, in_right if inside else -in_right), inner))
+        symbolic.append((c.both(lit, in_right if inside else -in_right), inner))
     return SetOf(
         {value: lit for value, lit in known.items() if lit != FALSE},
-        tuple(entry for entry in loose if entry[0] != FALSE),
+        tuple(entry for entry in symbolic if entry[0] != FALSE),
     )
 
 
@@ -214,16 +214,16 @@ def _subsets(m: Machine, node: nodes.Subsets, base: SetOf, size: Number | None) 
     c, inner = m.circuit, cast(SetType, node.type).item
     if size is not None:
         m.fail(integers.less(c, size, integers.constant(0), strict=True))
-    if base.loose or 1 << len(base.known) > SUBSETS:
+    if base.symbolic or 1 << len(base.concrete) > SUBSETS:
         return _loose_subsets(m, inner, base, size)
     subsets: dict[Any, Lit] = {}
-    names = list(base.known)
+    names = list(base.concrete)
     for count in range(len(names) + 1):
         wanted = TRUE if size is None else integers.equal(c, size, integers.constant(count))
         if wanted == FALSE:
             continue
         for chosen in combinations(names, count):
-            lit = c.all((wanted, *(base.known[name] for name in chosen)))
+            lit = c.all((wanted, *(base.concrete[name] for name in chosen)))
             if lit != FALSE:
                 subsets[frozenset(chosen)] = lit
     return SetOf(subsets)
@@ -235,7 +235,7 @@ def _loose_subsets(m: Machine, inner: FiniteType, base: SetOf, size: Number | No
     entries = entries_of(item, base)
     if 1 << len(entries) > SUBSETS:
         raise TooLarge(f"a set of up to {len(entries)} members has too many subsets")
-    loose = []
+    symbolic = []
     for count in range(len(entries) + 1):
         for chosen in combinations(entries, count):
             subset = gather(c, item, [(TRUE, nested) for _, nested in chosen])
@@ -243,8 +243,8 @@ def _loose_subsets(m: Machine, inner: FiniteType, base: SetOf, size: Number | No
             if size is not None:
                 lit = c.both(lit, integers.equal(c, size, integers.count(c, different(c, item, subset))))
             if lit != FALSE:
-                loose.append((lit, cast(Value, subset)))
-    return SetOf({}, tuple(loose))
+                symbolic.append((lit, cast(Value, subset)))
+    return SetOf({}, tuple(symbolic))
 
 
 # -- maps -----------------------------------------------------------------------------------------

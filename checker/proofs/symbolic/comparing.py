@@ -106,9 +106,9 @@ def _same_map(c: Circuit, type_: MapType, left: Table, right: Table) -> Lit:
 
 
 def _same_set(c: Circuit, type_: SetType, left: SetOf, right: SetOf) -> Lit:
-    if not left.loose and not right.loose:
-        keys = dict.fromkeys((*left.known, *right.known))
-        return c.all(c.same(left.known.get(key, FALSE), right.known.get(key, FALSE)) for key in keys)
+    if not left.symbolic and not right.symbolic:
+        keys = dict.fromkeys((*left.concrete, *right.concrete))
+        return c.all(c.same(left.concrete.get(key, FALSE), right.concrete.get(key, FALSE)) for key in keys)
     return c.both(included(c, type_.item, left, right), included(c, type_.item, right, left))
 
 
@@ -119,7 +119,7 @@ def included(c: Circuit, item: FiniteType, left: SetOf, right: SetOf) -> Lit:
 
 def entries_of(item: FiniteType, collection: SetOf) -> list[tuple[Lit, Value]]:
     """Return the possible members of a set, each with its presence condition. Members may be equal."""
-    return [*((lit, lift(item, value)) for value, lit in collection.known.items()), *collection.loose]
+    return [*((lit, lift(item, value)) for value, lit in collection.concrete.items()), *collection.symbolic]
 
 
 def _same_bag(c: Circuit, type_: BagType, left: BagOf, right: BagOf) -> Lit:
@@ -128,7 +128,7 @@ def _same_bag(c: Circuit, type_: BagType, left: BagOf, right: BagOf) -> Lit:
 
 def bag_included(c: Circuit, item: FiniteType, left: BagOf, right: BagOf) -> Lit:
     """Return the condition that the left bag is a sub-bag of the right bag."""
-    values = [*(lift(item, value) for value in left.known), *(value for value, _ in left.loose)]
+    values = [*(lift(item, value) for value in left.concrete), *(value for value, _ in left.symbolic)]
     return c.all(
         integers.less(c, copies_of(c, item, value, left), copies_of(c, item, value, right), strict=False)
         for value in values
@@ -137,17 +137,18 @@ def bag_included(c: Circuit, item: FiniteType, left: BagOf, right: BagOf) -> Lit
 
 def copies_of(c: Circuit, item: FiniteType, value: Value, bag: BagOf) -> Number:
     """Return the number of copies of a value in a bag."""
-    parts = [(lit, bag.known[known]) for known, lit in _matching(c, item, value, bag.known)]
-    parts += [(equal(c, item, value, inner), copies) for inner, copies in bag.loose]
+    parts = [(lit, bag.concrete[known]) for known, lit in _matching(c, item, value, bag.concrete)]
+    parts += [(equal(c, item, value, inner), copies) for inner, copies in bag.symbolic]
     return integers.total(c, [part for part in parts if part[0] != FALSE])
 
 
 def member(c: Circuit, item: FiniteType, value: Value, collection: SetOf) -> Lit:
     """Return the condition that a value is a member of a set."""
     matches = [
-        c.both(lit, collection.known[known]) for known, lit in _matching(c, item, value, collection.known)
+        c.both(lit, collection.concrete[known])
+        for known, lit in _matching(c, item, value, collection.concrete)
     ]
-    matches += [c.both(lit, equal(c, item, value, inner)) for lit, inner in collection.loose]
+    matches += [c.both(lit, equal(c, item, value, inner)) for lit, inner in collection.symbolic]
     return c.any(matches)
 
 
@@ -255,25 +256,27 @@ def _map_within(c: Circuit, type_: MapType, value: Table) -> Lit:
 
 
 def _set_within(c: Circuit, type_: SetType, value: SetOf) -> Lit:
-    items = [-lit for member, lit in value.known.items() if type_.item.fault(member) is not None]
-    items += [c.implies(lit, within(c, type_.item, inner)) for lit, inner in value.loose]
-    if type_.capacity is not None and type_.capacity < len(value.known) + len(value.loose):
+    items = [-lit for member, lit in value.concrete.items() if type_.item.fault(member) is not None]
+    items += [c.implies(lit, within(c, type_.item, inner)) for lit, inner in value.symbolic]
+    if type_.capacity is not None and type_.capacity < len(value.concrete) + len(value.symbolic):
         items.append(-c.at_least(type_.capacity + 1, different(c, type_.item, value)))
     return c.all(items)
 
 
 def different(c: Circuit, item: FiniteType, collection: SetOf) -> list[Lit]:
     """Return one literal per distinct possible member of a set, so that the number of true literals is its size."""
-    lits = list(collection.known.values())
-    earlier = SetOf(collection.known)
-    for lit, inner in collection.loose:
+    lits = list(collection.concrete.values())
+    earlier = SetOf(collection.concrete)
+    for lit, inner in collection.symbolic:
         lits.append(c.both(lit, -member(c, item, inner, earlier)))
-        earlier = SetOf(earlier.known, (*earlier.loose, (lit, inner)))
+        earlier = SetOf(earlier.concrete, (*earlier.symbolic, (lit, inner)))
     return [lit for lit in lits if lit != FALSE]
 
 
 def _bag_within(c: Circuit, type_: BagType, value: BagOf) -> Lit:
-    entries = [(lift(type_.item, known), copies) for known, copies in value.known.items()] + list(value.loose)
+    entries = [(lift(type_.item, known), copies) for known, copies in value.concrete.items()] + list(
+        value.symbolic
+    )
     zero = integers.constant(0)
     items = [
         c.implies(-integers.equal(c, copies, zero), within(c, type_.item, inner)) for inner, copies in entries

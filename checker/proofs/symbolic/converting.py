@@ -45,9 +45,11 @@ def converted(c: Circuit, value: Value, source: FiniteType, target: FiniteType) 
         case Table(values), MapType():
             old = cast(MapType, source).value
             return Table(tuple(converted(c, inner, old, target.value) for inner in values))
-        case SetOf(known, loose), SetType():
+        case SetOf(known, symbolic), SetType():
             old = cast(SetType, source).item
-            return SetOf(known, tuple((lit, converted(c, inner, old, target.item)) for lit, inner in loose))
+            return SetOf(
+                known, tuple((lit, converted(c, inner, old, target.item)) for lit, inner in symbolic)
+            )
         case BagOf(counts, copies), BagType():
             old = cast(BagType, source).item
             return BagOf(counts, tuple((converted(c, inner, old, target.item), n) for inner, n in copies))

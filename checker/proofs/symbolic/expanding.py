@@ -116,10 +116,10 @@ def _map(c: Circuit, type_: MapType, value: Table, limit: int) -> Expansion | No
 
 
 def _set(c: Circuit, type_: FiniteType, value: SetOf, limit: int) -> Expansion | None:
-    if value.loose:
+    if value.symbolic:
         return None
     subsets: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
-    for known, lit in value.known.items():
+    for known, lit in value.concrete.items():
         if 2 * len(subsets) > limit and lit != TRUE:
             return None
         subsets = [

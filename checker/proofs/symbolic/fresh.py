@@ -184,12 +184,12 @@ def _fresh_bag(c: Circuit, type_: BagType, name: str) -> tuple[Value, Lit]:
         if type_.capacity is None:
             raise TooLarge(f"{name} may have any of {countable(type_.item):,} members, and has no capacity")
         slots, valid = _slots(c, type_.item, type_.capacity, name)
-        conditions, loose = [valid], []
+        conditions, symbolic = [valid], []
         for index, (present, value) in enumerate(slots):
             copies, valid = integers.fresh(c, 1, max_copies, f"copies of {name}#{index + 1}")
             conditions.append(c.implies(present, valid))
-            loose.append((value, integers.total(c, [(present, copies)])))
-        bag = BagOf({}, tuple(loose), tidy=True)
+            symbolic.append((value, integers.total(c, [(present, copies)])))
+        bag = BagOf({}, tuple(symbolic), normalised=True)
     if type_.capacity is not None:
         copies = integers.total(c, [(TRUE, number) for number in counts_of(bag)])
         conditions.append(integers.between(c, copies, None, type_.capacity))
@@ -198,4 +198,4 @@ def _fresh_bag(c: Circuit, type_: BagType, name: str) -> tuple[Value, Lit]:
 
 def counts_of(bag: BagOf) -> list[Number]:
     """Return the count of each entry in a bag."""
-    return [*bag.known.values(), *(copies for _, copies in bag.loose)]
+    return [*bag.concrete.values(), *(copies for _, copies in bag.symbolic)]

@@ -133,11 +133,11 @@ def decode(values: Mapping[int, bool], type_: FiniteType, value: Value) -> Any:
             return Map(
                 {key: decode(values, map_type.value, each) for key, each in zip(keys, inner, strict=True)}
             )
-        case SetOf(known, loose):
+        case SetOf(known, symbolic):
             item = cast(SetType, type_).item
             present = [member for member, lit in known.items() if holds(values, lit)]
             return frozenset(
-                [*present, *(decode(values, item, inner) for lit, inner in loose if holds(values, lit))]
+                [*present, *(decode(values, item, inner) for lit, inner in symbolic if holds(values, lit))]
             )
         case BagOf():
             return _decode_bag(values, cast(BagType, type_), value)
@@ -163,9 +163,9 @@ def build(record: RecordType, values: Iterable[Any]) -> Any:
 
 def _decode_bag(values: Mapping[int, bool], type_: BagType, bag: BagOf) -> Any:
     counts: dict[Any, int] = {}
-    for item, copies in bag.known.items():
+    for item, copies in bag.concrete.items():
         counts[item] = counts.get(item, 0) + integers.decode(values, copies)
-    for inner, copies in bag.loose:
+    for inner, copies in bag.symbolic:
         number = integers.decode(values, copies)
         if number:
             item = decode(values, type_.item, inner)
@@ -189,9 +189,9 @@ def lits_of(value: Value) -> Iterator[Lit]:
             for lit, inner in pairs:
                 yield lit
                 yield from lits_of(inner)
-        case SetOf(known, loose):
+        case SetOf(known, symbolic):
             yield from known.values()
-            for lit, inner in loose:
+            for lit, inner in symbolic:
                 yield lit
                 yield from lits_of(inner)
         case BagOf(known, loose_copies):

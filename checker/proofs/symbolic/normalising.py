@@ -63,7 +63,11 @@ def _sequence(c: Circuit, type_: SeqType, value: Seq) -> Value:
 
 
 def _set(c: Circuit, type_: SetType, value: SetOf) -> Value:
-    if not value.loose or type_.capacity is None or len(value.loose) + len(value.known) <= type_.capacity:
+    if (
+        not value.symbolic
+        or type_.capacity is None
+        or len(value.symbolic) + len(value.concrete) <= type_.capacity
+    ):
         return value
     lits = different(c, type_.item, value)
     entries = entries_of(type_.item, value)
@@ -82,16 +86,19 @@ def _into_places(
 
 
 def _bag(c: Circuit, type_: BagType, value: BagOf) -> Value:
-    if value.tidy:
+    if value.normalised:
         return value
-    loose = loose_counts(c, value)
+    symbolic = loose_counts(c, value)
     if countable(type_.item) <= MAX_UNIVERSE // 4:
-        return _listed(c, type_, value, loose) if loose else value
+        return _listed(c, type_, value, symbolic) if symbolic else value
     if type_.capacity is None:
         return value
-    entries = [*((lift(type_.item, item), copies) for item, copies in value.known.items()), *loose.items()]
+    entries = [
+        *((lift(type_.item, item), copies) for item, copies in value.concrete.items()),
+        *symbolic.items(),
+    ]
     slots = _merged(c, type_.item, _placed(c, entries)[: type_.capacity])
-    return BagOf({}, tuple(slots), tidy=True)
+    return BagOf({}, tuple(slots), normalised=True)
 
 
 def _placed(c: Circuit, counts: list[Copies]) -> list[Copies]:
@@ -126,10 +133,10 @@ def _merged(c: Circuit, item: FiniteType, slots: list[Copies]) -> list[Copies]:
     return result if moved == FALSE else _placed(c, result)
 
 
-def _listed(c: Circuit, type_: BagType, value: BagOf, loose: dict[Value, Any]) -> Value:
+def _listed(c: Circuit, type_: BagType, value: BagOf, symbolic: dict[Value, Any]) -> Value:
     """Convert a bag over a small universe to one count per concrete member."""
-    parts: dict[Any, list[tuple[Lit, Any]]] = {item: [(1, copies)] for item, copies in value.known.items()}
-    for inner, copies in loose.items():
+    parts: dict[Any, list[tuple[Lit, Any]]] = {item: [(1, copies)] for item, copies in value.concrete.items()}
+    for inner, copies in symbolic.items():
         expanded = expand(c, type_.item, inner, MAX_UNIVERSE)
         if expanded is None:
             return value

@@ -58,12 +58,12 @@ def items(c: Circuit, type_: FiniteType, collection: Value) -> list[tuple[Lit, V
 def once(c: Circuit, item: FiniteType, collection: SetOf) -> list[tuple[Lit, Value]]:
     """Return the members of a set, with conditions that make each distinct value present at most once."""
     entries = entries_of(item, collection)
-    if not collection.loose:
+    if not collection.symbolic:
         return entries
-    known = len(collection.known)
-    distinct, earlier = entries[:known], SetOf(collection.known)
-    for lit, inner in collection.loose:
-        extended = SetOf(earlier.known, (*earlier.loose, (lit, inner)))
+    known = len(collection.concrete)
+    distinct, earlier = entries[:known], SetOf(collection.concrete)
+    for lit, inner in collection.symbolic:
+        extended = SetOf(earlier.concrete, (*earlier.symbolic, (lit, inner)))
         lits = different(c, item, extended)
         distinct.append((lits[-1] if len(lits) > len(different(c, item, earlier)) else FALSE, inner))
         earlier = extended

@@ -22,7 +22,7 @@ def gather(
 ) -> SetOf:
     """Build a set from (condition, symbolic member) entries and from tables of concrete members with conditions."""
     known: dict[Any, list[Lit]] = {}
-    loose: dict[Value, Lit] = {}
+    symbolic: dict[Value, Lit] = {}
     for table in tables:
         for value, lit in table.items():
             known.setdefault(value, []).append(lit)
@@ -31,9 +31,9 @@ def gather(
             continue
         expanded = expand(c, item, member, MAX_EXPANSION)
         if expanded is None:
-            loose[member] = c.either(loose.get(member, FALSE), lit)
+            symbolic[member] = c.either(symbolic.get(member, FALSE), lit)
             continue
         for value, condition in expanded.items():
             known.setdefault(value, []).append(c.both(lit, condition))
     table = {value: present for value, lits in known.items() if (present := c.any(lits)) != FALSE}
-    return SetOf(table, tuple((lit, member) for member, lit in loose.items()))
+    return SetOf(table, tuple((lit, member) for member, lit in symbolic.items()))

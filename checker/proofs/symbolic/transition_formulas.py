@@ -309,8 +309,8 @@ def item_kind(choice: ir.Choice) -> FiniteType:
 
 def labels(type_: FiniteType, domain: Value, count: int) -> list[str]:
     """Return a label for each item of a domain: its value if that is concrete, otherwise an empty string."""
-    if isinstance(domain, SetOf) and not domain.loose:
-        return [shown(value) for value in domain.known]
+    if isinstance(domain, SetOf) and not domain.symbolic:
+        return [shown(value) for value in domain.concrete]
     return [""] * count
 
 

@@ -78,14 +78,14 @@ def _sequence(c: Circuit, type_: SeqType, new: Seq, given: Seq) -> Lit:
 
 
 def _bag(c: Circuit, type_: BagType, new: BagOf, given: BagOf) -> Lit:
-    if not (new.tidy and given.tidy) or len(given.loose) > len(new.loose):
+    if not (new.normalised and given.normalised) or len(given.symbolic) > len(new.symbolic):
         return equal(c, type_, new, given)
     constraints, zero = [], integers.constant(0)
-    for index, (new_item, copies) in enumerate(new.loose):
-        if index >= len(given.loose):
+    for index, (new_item, copies) in enumerate(new.symbolic):
+        if index >= len(given.symbolic):
             constraints.append(integers.equal(c, copies, zero))
             continue
-        given_item, given_copies = given.loose[index]
+        given_item, given_copies = given.symbolic[index]
         constraints.append(integers.equal(c, copies, given_copies))
         constraints.append(
             c.either(integers.equal(c, copies, zero), tied(c, type_.item, new_item, given_item))

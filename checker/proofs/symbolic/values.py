@@ -93,12 +93,12 @@ class SetOf:
     A symbolic member may equal any other member.
     """
 
-    known: dict[Any, Lit] = field(eq=_items, hash=False)
-    loose: tuple[tuple[Lit, Value], ...] = ()
+    concrete: dict[Any, Lit] = field(eq=_items, hash=False)
+    symbolic: tuple[tuple[Lit, Value], ...] = ()
     _key: frozenset[Any] = field(init=False, eq=False, hash=True, repr=False)
 
     def __attrs_post_init__(self) -> None:
-        object.__setattr__(self, "_key", _items(self.known))
+        object.__setattr__(self, "_key", _items(self.concrete))
 
 
 @frozen(cache_hash=True)
@@ -109,13 +109,13 @@ class BagOf:
     members are symbolic and distinct, and those with a non-zero count come first.
     """
 
-    known: dict[Any, Number] = field(eq=_items, hash=False)
-    loose: tuple[tuple[Value, Number], ...] = ()
-    tidy: bool = False
+    concrete: dict[Any, Number] = field(eq=_items, hash=False)
+    symbolic: tuple[tuple[Value, Number], ...] = ()
+    normalised: bool = False
     _key: frozenset[Any] = field(init=False, eq=False, hash=True, repr=False)
 
     def __attrs_post_init__(self) -> None:
-        object.__setattr__(self, "_key", _items(self.known))
+        object.__setattr__(self, "_key", _items(self.concrete))
 
 
 @frozen

@@ -106,16 +106,16 @@ class Pins:
         items = list(wanted if isinstance(value, SetOf) else wanted.support())
         self.random.shuffle(items)
         if isinstance(value, SetOf):
-            for item, lit in value.known.items():
+            for item, lit in value.concrete.items():
                 self.set(lit, item in wanted)
-            slots = [(lit, held) for lit, held in value.loose]
+            slots = [(lit, held) for lit, held in value.symbolic]
             for place, (lit, held) in enumerate(slots):
                 self.set(lit, place < len(items))
                 self._slot(kind.item, held, items[place : place + 1])
             return
-        for item, number in value.known.items():
+        for item, number in value.concrete.items():
             self.pin(IntType(None, None), number, wanted[item])
-        for place, (held, number) in enumerate(value.loose):
+        for place, (held, number) in enumerate(value.symbolic):
             if place < len(items):
                 self.pin(IntType(None, None), number, wanted[items[place]])
             self._slot(kind.item, held, items[place : place + 1])

@@ -307,7 +307,7 @@ def test_symbolic_members_of_a_new_value_differ(kind: SetType | BagType) -> None
     c = Circuit()
     value, valid = fresh(c, kind, "x")
     assert isinstance(value, SetOf | BagOf)
-    first, second = [part for entry in value.loose[:2] for part in entry if isinstance(part, Product)]
+    first, second = [part for entry in value.symbolic[:2] for part in entry if isinstance(part, Product)]
     there = [number for number, name in c.names.items() if name in ("x has #1", "x has #2")]
     with Z3Solver(c) as solver:
         assert solver.check([valid, *there]).status == "sat"
