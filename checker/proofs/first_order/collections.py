@@ -25,7 +25,7 @@ from checker.proofs.first_order.logic import (
     holds,
     neg,
 )
-from checker.proofs.first_order.machine import Environment, Machine, Row, expect
+from checker.proofs.first_order.machine import Environment, Evaluator, Row, expect
 from checker.proofs.first_order.outside import Nowhere, Outside
 from checker.proofs.first_order.shapes import as_number, every, sort_of, within
 from checker.proofs.first_order.signature import INTEGER
@@ -47,7 +47,7 @@ from checker.proofs.first_order.values import (
 # -- all collections --------- -----------------------------------------------------------------------
 
 
-def ways_of(m: Machine, collection: Value) -> Sequence[Way]:
+def ways_of(m: Evaluator, collection: Value) -> Sequence[Way]:
     """Return the generators of the items that a loop over a collection visits."""
     match collection:
         case Items(items=items):
@@ -59,7 +59,7 @@ def ways_of(m: Machine, collection: Value) -> Sequence[Way]:
     raise Outside("a loop over this collection")
 
 
-def _has(m: Machine, collection: Value, item: Value) -> Formula:
+def _has(m: Evaluator, collection: Value, item: Value) -> Formula:
     match collection:
         case Items(items=items):
             return disj(equal(m, item, element) for element in items)
@@ -70,7 +70,7 @@ def _has(m: Machine, collection: Value, item: Value) -> Formula:
     raise Outside("a membership test on this collection")
 
 
-def listed(m: Machine, items: Sequence[Value]) -> Many:
+def listed(m: Evaluator, items: Sequence[Value]) -> Many:
     """Return the set of the given values."""
     return Many(
         lambda value: disj(equal(m, item, value) for item in items),
@@ -78,7 +78,7 @@ def listed(m: Machine, items: Sequence[Value]) -> Many:
     )
 
 
-def gathered(m: Machine, generators: Callable[[], Sequence[Way]], counted: Many | None = None) -> Many:
+def gathered(m: Evaluator, generators: Callable[[], Sequence[Way]], counted: Many | None = None) -> Many:
     """Return the set of values that the generators produce, or the sequence of them if `counted` is given."""
 
     def has(value: Value) -> Formula:
@@ -104,14 +104,14 @@ def members_of(sort: Sort) -> Many:
     return Many(has, generators, all_of=sort)
 
 
-def every_value(m: Machine, type_: FiniteType) -> Many:
+def every_value(m: Evaluator, type_: FiniteType) -> Many:
     """Return the set of all values of a type."""
     if isinstance(type_, SortType):
         return members_of(sort_of(type_))
     return Many(lambda value: within(m, type_, value), lambda: every(m, type_))
 
 
-def _length(m: Machine, node: nodes.Length, env: Environment) -> Value:
+def _length(m: Evaluator, node: nodes.Length, env: Environment) -> Value:
     match m.value(node.collection, env):
         case Items(items=items):
             return number(None, len(items))
@@ -122,7 +122,7 @@ def _length(m: Machine, node: nodes.Length, env: Environment) -> Value:
     raise Outside("the length of this collection")
 
 
-def _member(m: Machine, node: nodes.Member, env: Environment) -> Value:
+def _member(m: Evaluator, node: nodes.Member, env: Environment) -> Value:
     item = m.value(node.item, env)
     return _has(m, m.value(node.collection, env), item)
 
@@ -143,28 +143,28 @@ def _place(value: Value) -> int:
     return index
 
 
-def _make_seq(m: Machine, node: nodes.MakeSeq, env: Environment) -> Value:
+def _make_seq(m: Evaluator, node: nodes.MakeSeq, env: Environment) -> Value:
     return Items(tuple(m.value(item, env) for item in node.items))
 
 
-def _concat(m: Machine, node: nodes.Concat, env: Environment) -> Value:
+def _concat(m: Evaluator, node: nodes.Concat, env: Environment) -> Value:
     return Items(tuple(item for part in node.parts for item in _items(m.value(part, env))))
 
 
-def _index(m: Machine, node: nodes.Index, env: Environment) -> Value:
+def _index(m: Evaluator, node: nodes.Index, env: Environment) -> Value:
     items, index = _items(m.value(node.sequence, env)), _place(m.value(node.index, env))
     if not -len(items) <= index < len(items):
         raise Nowhere
     return items[index]
 
 
-def _slice(m: Machine, node: nodes.Slice, env: Environment) -> Value:
+def _slice(m: Evaluator, node: nodes.Slice, env: Environment) -> Value:
     items = _items(m.value(node.sequence, env))
     low, high = (None if bound is None else _place(m.value(bound, env)) for bound in (node.low, node.high))
     return Items(items[low:high])
 
 
-def _range(m: Machine, node: nodes.Range, env: Environment) -> Value:
+def _range(m: Evaluator, node: nodes.Range, env: Environment) -> Value:
     low, high = as_number(m.value(node.low, env)), as_number(m.value(node.high, env))
     begin, end = known(low), known(high)
     if begin is not None and end is not None:
@@ -188,14 +188,14 @@ def _range(m: Machine, node: nodes.Range, env: Environment) -> Value:
     return Many(has, generators, counted=Many(has, generators))
 
 
-def _zip(m: Machine, node: nodes.Zip, env: Environment) -> Value:
+def _zip(m: Evaluator, node: nodes.Zip, env: Environment) -> Value:
     parts = [_items(m.value(part, env)) for part in node.sequences]
     if node.strict and len(set(map(len, parts))) > 1:
         raise Nowhere
     return Items(tuple(Items(items) for items in zip(*parts, strict=False)))
 
 
-def _enumerate(m: Machine, node: nodes.Enumerate, env: Environment) -> Value:
+def _enumerate(m: Evaluator, node: nodes.Enumerate, env: Environment) -> Value:
     items = _items(m.value(node.sequence, env))
     return Items(tuple(Items((number(None, index), item)) for index, item in enumerate(items, node.start)))
 
@@ -203,11 +203,11 @@ def _enumerate(m: Machine, node: nodes.Enumerate, env: Environment) -> Value:
 # -- sets -----------------------------------------------------------------------------------------------
 
 
-def _every(m: Machine, node: nodes.Every, _: Environment) -> Value:
+def _every(m: Evaluator, node: nodes.Every, _: Environment) -> Value:
     return every_value(m, cast(SetType, node.type).item)
 
 
-def _make_set(m: Machine, node: nodes.MakeSet, env: Environment) -> Value:
+def _make_set(m: Evaluator, node: nodes.MakeSet, env: Environment) -> Value:
     return listed(m, [m.value(item, env) for item in node.items])
 
 
@@ -223,7 +223,7 @@ def _narrowed(left: Many, keep: Any) -> Many:
     return Many(lambda value: conj((left.has(value), keep(value))), generators)
 
 
-def _set_operation(m: Machine, node: nodes.SetOperation, env: Environment) -> Value:
+def _set_operation(m: Evaluator, node: nodes.SetOperation, env: Environment) -> Value:
     left, right = expect(Many, m.value(node.left, env)), expect(Many, m.value(node.right, env))
     if node.operator == "&":
         return _narrowed(left, right.has)
@@ -238,13 +238,13 @@ def _set_operation(m: Machine, node: nodes.SetOperation, env: Environment) -> Va
     )
 
 
-def _subset(m: Machine, node: nodes.Subset, env: Environment) -> Value:
+def _subset(m: Evaluator, node: nodes.Subset, env: Environment) -> Value:
     left, right = expect(Many, m.value(node.left, env)), expect(Many, m.value(node.right, env))
-    is_subset = included(left, right)
-    return conj((is_subset, neg(included(right, left)))) if node.strict else is_subset
+    result = included(left, right)
+    return conj((result, neg(included(right, left)))) if node.strict else result
 
 
-def _subsets(m: Machine, node: nodes.Subsets, env: Environment) -> Value:
+def _subsets(m: Evaluator, node: nodes.Subsets, env: Environment) -> Value:
     """Encode the minimal majorities of a sort as its quorums. No other family of subsets is supported."""
     base = expect(Many, m.value(node.base, env))
     size = None if node.size is None else m.value(node.size, env)
@@ -256,7 +256,7 @@ def _subsets(m: Machine, node: nodes.Subsets, env: Environment) -> Value:
     )
 
 
-def _quorums(m: Machine, sort: Sort) -> Many:
+def _quorums(m: Evaluator, sort: Sort) -> Many:
     quorums, membership = m.signature.quorum(sort)
 
     def members_in(quorum: Any) -> Many:
@@ -283,18 +283,18 @@ def _quorums(m: Machine, sort: Sort) -> Many:
 # -- maps -------------------------------------------------------------------------------------------------
 
 
-def _fill(m: Machine, node: nodes.Fill, env: Environment) -> Value:
+def _fill(m: Evaluator, node: nodes.Fill, env: Environment) -> Value:
     value = m.value(node.value, env)
     return Table(cast(MapType, node.type).key, lambda _: value)
 
 
-def _get(m: Machine, node: nodes.Get, env: Environment) -> Value:
+def _get(m: Evaluator, node: nodes.Get, env: Environment) -> Value:
     table, key = expect(Table, m.value(node.map, env)), m.value(node.key, env)
     m.fail(neg(within(m, table.key, key)))
     return table.at(key)
 
 
-def _put(m: Machine, node: nodes.Put, env: Environment) -> Value:
+def _put(m: Evaluator, node: nodes.Put, env: Environment) -> Value:
     table, key = expect(Table, m.value(node.map, env)), m.value(node.key, env)
     value = m.value(node.value, env)
     m.fail(neg(within(m, table.key, key)))
@@ -308,14 +308,14 @@ def _put(m: Machine, node: nodes.Put, env: Environment) -> Value:
     return Table(table.key, at)
 
 
-def _keys(m: Machine, node: nodes.Keys, env: Environment) -> Value:
+def _keys(m: Evaluator, node: nodes.Keys, env: Environment) -> Value:
     return every_value(m, expect(Table, m.value(node.map, env)).key)
 
 
 # -- bags ---------------------------------------------------------------------------------------------------
 
 
-def _bag(_: Machine, __: Expr, ___: Environment) -> Value:
+def _bag(_: Evaluator, __: Expr, ___: Environment) -> Value:
     raise Outside("a bag", "Use a set of sent messages, if the number of copies does not matter.")
 
 

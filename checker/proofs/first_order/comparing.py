@@ -19,7 +19,7 @@ from checker.proofs.first_order.logic import (
     implies,
     same,
 )
-from checker.proofs.first_order.machine import Machine
+from checker.proofs.first_order.machine import Evaluator
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.shapes import every, require_same_keys
 from checker.proofs.first_order.values import (
@@ -43,7 +43,7 @@ Choice = tuple[Formula, Value]
 """A condition, and the value that is selected when it holds."""
 
 
-def equal(m: Machine, left: Value, right: Value) -> Formula:
+def equal(m: Evaluator, left: Value, right: Value) -> Formula:
     """Return the formula that two values are equal."""
     if left is right:
         return TRUE
@@ -99,7 +99,7 @@ def included(left: Many, right: Many) -> Formula:
     )
 
 
-def chosen(m: Machine, choices: Sequence[Choice]) -> Value:
+def chosen(m: Evaluator, choices: Sequence[Choice]) -> Value:
     """Return the value whose condition holds. Exactly one of the conditions must hold."""
     choices = [(condition, value) for condition, value in choices if condition != FALSE]
     if not choices:
@@ -128,11 +128,11 @@ def _kind(value: Value) -> type[Any]:
     return Formula if isinstance(value, Formula) else type(value)
 
 
-def _truth(_: Machine, choices: Sequence[Choice]) -> Value:
+def _truth(_: Evaluator, choices: Sequence[Choice]) -> Value:
     return disj(conj((condition, cast(Formula, value))) for condition, value in choices)
 
 
-def _member(_: Machine, choices: Sequence[Choice]) -> Value:
+def _member(_: Evaluator, choices: Sequence[Choice]) -> Value:
     return Member(_terms([(condition, cast(Member, value).cases) for condition, value in choices]))
 
 
@@ -150,7 +150,7 @@ def _terms(
     )
 
 
-def _number(_: Machine, choices: Sequence[Choice]) -> Value:
+def _number(_: Evaluator, choices: Sequence[Choice]) -> Value:
     conditions_by_case: dict[tuple[Term | None, int], list[Formula]] = {}
     for condition, value in choices:
         if not isinstance(value, Number):
@@ -161,7 +161,7 @@ def _number(_: Machine, choices: Sequence[Choice]) -> Value:
     return Number(tuple(case for case in merged if case[0] != FALSE))
 
 
-def _named(_: Machine, choices: Sequence[Choice]) -> Value:
+def _named(_: Evaluator, choices: Sequence[Choice]) -> Value:
     conditions_by_member: dict[Any, list[Formula]] = {}
     for condition, value in choices:
         for member, inner in cast(Named, value).cases:
@@ -170,11 +170,11 @@ def _named(_: Machine, choices: Sequence[Choice]) -> Value:
     return Named(cast(Named, choices[0][1]).cls, tuple(case for case in merged if case[1] != FALSE))
 
 
-def _nothing(_: Machine, choices: Sequence[Choice]) -> Value:
+def _nothing(_: Evaluator, choices: Sequence[Choice]) -> Value:
     return choices[0][1]
 
 
-def _record(m: Machine, choices: Sequence[Choice]) -> Value:
+def _record(m: Evaluator, choices: Sequence[Choice]) -> Value:
     first = cast(Record, choices[0][1])
     fields = [
         (name, chosen(m, [(condition, cast(Record, value)[name]) for condition, value in choices]))
@@ -183,7 +183,7 @@ def _record(m: Machine, choices: Sequence[Choice]) -> Value:
     return Record(first.cls, tuple(fields))
 
 
-def _items(m: Machine, choices: Sequence[Choice]) -> Value:
+def _items(m: Evaluator, choices: Sequence[Choice]) -> Value:
     tuples = [(condition, cast(Items, value).items) for condition, value in choices]
     if len({len(items) for _, items in tuples}) > 1:
         return Options(tuple(choices))
@@ -193,7 +193,7 @@ def _items(m: Machine, choices: Sequence[Choice]) -> Value:
     )
 
 
-def _many(_: Machine, choices: Sequence[Choice]) -> Value:
+def _many(_: Evaluator, choices: Sequence[Choice]) -> Value:
     sets = [(condition, cast(Many, value)) for condition, value in choices]
 
     def generators() -> list[Way]:
@@ -211,7 +211,7 @@ def _many(_: Machine, choices: Sequence[Choice]) -> Value:
     )
 
 
-def _table(m: Machine, choices: Sequence[Choice]) -> Value:
+def _table(m: Evaluator, choices: Sequence[Choice]) -> Value:
     tables = [(condition, cast(Table, value)) for condition, value in choices]
     for _, table in tables[1:]:
         require_same_keys(m, tables[0][1].key, table.key)
@@ -220,7 +220,7 @@ def _table(m: Machine, choices: Sequence[Choice]) -> Value:
     )
 
 
-_SELECTIONS: dict[type[Any], Callable[[Machine, Sequence[Choice]], Value]] = {
+_SELECTIONS: dict[type[Any], Callable[[Evaluator, Sequence[Choice]], Value]] = {
     Formula: _truth,
     Member: _member,
     Number: _number,

@@ -28,7 +28,7 @@ from checker.proofs.first_order.logic import (
     implies,
     neg,
 )
-from checker.proofs.first_order.machine import Machine
+from checker.proofs.first_order.machine import Evaluator
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.values import Many, Member, Size, Value, Way, known, member
 
@@ -81,12 +81,12 @@ def halved(size: Size) -> Size:
     raise Outside("halving a number other than the size of a sort", INSTEAD)
 
 
-def less_equal(m: Machine, left: Size, right: Size) -> Formula:
+def less_equal(m: Evaluator, left: Size, right: Size) -> Formula:
     """Return the formula `left <= right`."""
     return _at_least(m, combined(right, left, -1), 0)
 
 
-def _at_least(m: Machine, size: Size, least: int) -> Formula:
+def _at_least(m: Evaluator, size: Size, least: int) -> Formula:
     """Return the formula `size >= least`."""
     least -= size.constant
     positive = [(factor, part) for factor, part in size.sets if factor > 0]
@@ -119,7 +119,7 @@ def _at_least(m: Machine, size: Size, least: int) -> Formula:
     raise Outside("this comparison of set sizes", INSTEAD)
 
 
-def at_least(m: Machine, sets: Sequence[Many], least: int) -> Formula:
+def at_least(m: Evaluator, sets: Sequence[Many], least: int) -> Formula:
     """Return the formula that the cardinalities of the sets add up to at least `least`."""
     if least <= 0:
         return TRUE
@@ -134,7 +134,7 @@ def at_least(m: Machine, sets: Sequence[Many], least: int) -> Formula:
     )
 
 
-def _different(m: Machine, members: Many, count: int) -> Formula:
+def _different(m: Evaluator, members: Many, count: int) -> Formula:
     """Return the formula that a set has at least `count` distinct members."""
     if count == 0:
         return TRUE
@@ -145,7 +145,7 @@ def _different(m: Machine, members: Many, count: int) -> Formula:
     )
 
 
-def _chosen(m: Machine, members: Many, indices: Sequence[int]) -> Formula:
+def _chosen(m: Evaluator, members: Many, indices: Sequence[int]) -> Formula:
     """Return the formula that the generators at the given indices produce distinct members."""
     generators: list[Way] = [members.generators()[index] for index in indices]
     distinct = [neg(equal(m, one.value, other.value)) for one, other in combinations(generators, 2)]
@@ -153,7 +153,7 @@ def _chosen(m: Machine, members: Many, indices: Sequence[int]) -> Formula:
     return exists(variables, conj([*(generator.condition for generator in generators), *distinct]))
 
 
-def _as_many_as(m: Machine, members: Many, name: str) -> Formula:
+def _as_many_as(m: Evaluator, members: Many, name: str) -> Formula:
     """Return the formula that a set contains a quorum whose size is the constant `name`."""
     quorums = m.free.quorums[name]
     # SMT sorts are never empty, so the sort of quorums is sound only if a quorum always exists.
@@ -166,7 +166,7 @@ def _as_many_as(m: Machine, members: Many, name: str) -> Formula:
     return _majority(m, members, Sort(cls.__name__, cls), name)
 
 
-def _majority(m: Machine, members: Many, sort: Sort, size: str = "") -> Formula:
+def _majority(m: Evaluator, members: Many, sort: Sort, size: str = "") -> Formula:
     """Return the formula that a set contains a quorum: a majority of the sort, or `size` members if that is given."""
     _require_members(members, sort)
     quorums, membership = m.signature.quorum(sort, size)
@@ -196,7 +196,7 @@ def _require_members(members: Many, sort: Sort) -> None:
             raise Outside(f"comparing a count of other values with the size of `{sort.name}`", INSTEAD)
 
 
-def number_equal(m: Machine, left: Value, right: Value) -> Formula:
+def number_equal(m: Evaluator, left: Value, right: Value) -> Formula:
     """Return the formula that two numbers are equal, where at least one is a cardinality."""
     left_size, right_size = as_size(left), as_size(right)
     return conj((less_equal(m, left_size, right_size), less_equal(m, right_size, left_size)))

@@ -175,7 +175,7 @@ def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> Quor
 
 
 def _only_highest(name: str, used: Iterable[IntType]) -> bool:
-    """True if a constant is the upper bound of some type, and no bound uses it in any other generator."""
+    """True if a constant is the upper bound of some type, and no bound uses it in any other way."""
     texts = [type_.text for type_ in used if name in named_in(type_.text)]
     ranges = [_written(text) for text in texts]
     return bool(texts) and all(

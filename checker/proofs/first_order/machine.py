@@ -23,7 +23,7 @@ from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.values import Value
 
 Environment = dict[str, Value]
-Row = Callable[["Machine", Any, Environment], Value]
+Row = Callable[["Evaluator", Any, Environment], Value]
 
 
 T = TypeVar("T")
@@ -36,7 +36,7 @@ def expect(cls: type[T], value: Value) -> T:
     return value
 
 
-class Machine:
+class Evaluator:
     """Evaluates the expressions of one program into first-order formulas."""
 
     def __init__(

@@ -27,7 +27,7 @@ from checker.proofs.first_order.logic import (
     neg,
     substitute,
 )
-from checker.proofs.first_order.machine import Environment, Machine, Row, expect
+from checker.proofs.first_order.machine import Environment, Evaluator, Row, expect
 from checker.proofs.first_order.outside import Nowhere, Outside
 from checker.proofs.first_order.scalars import less_equal
 from checker.proofs.first_order.shapes import every, within
@@ -51,7 +51,7 @@ class Chosen:
     ordered: tuple[bool, ...] = ()
 
 
-def ranging(m: Machine, qualifiers: Sequence[Qualifier], env: Environment) -> list[Chosen]:
+def ranging(m: Evaluator, qualifiers: Sequence[Qualifier], env: Environment) -> list[Chosen]:
     """Return all symbolic bindings of the qualifiers."""
     bindings = [Chosen((), TRUE, env)]
     for qualifier in qualifiers:
@@ -66,7 +66,7 @@ def ranging(m: Machine, qualifiers: Sequence[Qualifier], env: Environment) -> li
     return bindings
 
 
-def _further(m: Machine, qualifier: Qualifier, binding: Chosen) -> list[Chosen]:
+def _further(m: Evaluator, qualifier: Qualifier, binding: Chosen) -> list[Chosen]:
     if isinstance(qualifier, Where):
         test = m.truth_under(binding.condition, qualifier.test, binding.env, binding.variables)
         return [evolve(binding, condition=conj((binding.condition, test)))]
@@ -100,7 +100,7 @@ def _apart(
     return (*before, number(None, index) if isinstance(domain, Items) else item)
 
 
-def _quantifier(m: Machine, node: nodes.Quantifier, env: Environment) -> Value:
+def _quantifier(m: Evaluator, node: nodes.Quantifier, env: Environment) -> Value:
     formulas = []
     for binding in ranging(m, node.qualifiers, env):
         body = m.truth_under(binding.condition, node.body, binding.env, binding.variables)
@@ -111,7 +111,7 @@ def _quantifier(m: Machine, node: nodes.Quantifier, env: Environment) -> Value:
     return disj(formulas) if node.kind == "any" else conj(formulas)
 
 
-def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> Value:
+def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) -> Value:
     if isinstance(node.type, BagType):
         raise Outside("a bag")
     elements = _elements(m, node, env)  # evaluated now to record stuck conditions, and again on each use
@@ -136,7 +136,7 @@ def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> V
     return gathered(m, generators, counted=gathered(m, choices))
 
 
-def _elements(m: Machine, node: nodes.Comprehension, env: Environment) -> list[tuple[Chosen, Value]]:
+def _elements(m: Evaluator, node: nodes.Comprehension, env: Environment) -> list[tuple[Chosen, Value]]:
     elements = []
     for binding in ranging(m, node.qualifiers, env):
         element = m.under(binding.condition, node.element, binding.env, binding.variables)
@@ -153,7 +153,7 @@ def _one_choice(binding: Chosen) -> Way:
     return Way(binding.variables, binding.condition, identity[0] if len(identity) == 1 else Items(identity))
 
 
-def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environment) -> Value:
+def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environment) -> Value:
     """Encode a map comprehension whose loop ranges over all keys of the map's type, in any order."""
     type_ = cast(MapType, node.type)
     match node.qualifiers, node.key:
@@ -192,7 +192,7 @@ def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environmen
 # -- aggregates -----------------------------------------------------------------------------------------
 
 
-def _aggregate(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
+def _aggregate(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
     if node.which in ("min", "max"):
         return _best(m, node, env)
     if (
@@ -212,7 +212,7 @@ def _aggregate(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
 PROBE = Variable("value", INTEGER)
 
 
-def _best(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
+def _best(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
     """Encode `min` or `max` over integers as a fresh symbol with a defining axiom."""
     assert node.body is not None
     is_value, non_empty = [], []
@@ -230,7 +230,7 @@ def _best(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
     return chosen(m, [(disj(non_empty), extreme), (neg(disj(non_empty)), default)])
 
 
-def _extreme_of(m: Machine, which: str, is_value: Formula) -> Apply:
+def _extreme_of(m: Evaluator, which: str, is_value: Formula) -> Apply:
     """Return a term for the least or greatest value of `PROBE` that satisfies a formula, if any value does."""
     parameters = sorted(is_value.free - {PROBE}, key=lambda variable: (len(variable.name), variable.name))
     renaming = {
@@ -250,7 +250,7 @@ def _extreme_of(m: Machine, which: str, is_value: Formula) -> Apply:
 # -- loops ------------------------------------------------------------------------------------------------
 
 
-def _fold(m: Machine, node: nodes.Fold, env: Environment) -> Value:
+def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
     """Unroll a loop over a sequence of known length."""
     accumulators: tuple[Value, ...] = tuple(m.value(value, env) for value in node.initial)
     domain = m.value(node.domain, env)

@@ -18,7 +18,7 @@ from checker.lang.declarations import Declaration, Refinement
 from checker.lang.errors import SpecError
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants
 from checker.proofs.first_order.logic import TRUE, Formula, Variable, conj, disj, exists, fresh, in_order, neg
-from checker.proofs.first_order.machine import Machine, expect
+from checker.proofs.first_order.machine import Evaluator, expect
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.signature import INTEGER
 from checker.proofs.first_order.transition_formulas import ROWS, FormulaModel, Question, Steps
@@ -41,7 +41,7 @@ class Refined:
         mapping, called, _ = compile_mapping(declaration, refinement.function, self._abstract)
         program: Program = evolve(model.program, functions=called)
         self._mapping = mapping
-        self._machine = Machine(program, model.machine.free, model.signature, ROWS)
+        self._machine = Evaluator(program, model.machine.free, model.signature, ROWS)
 
     def _shared(self, abstract: FreeConstants, concrete: FreeConstants) -> FreeConstants:
         """Return the free constants of the abstract model. Its other constants take their values from the

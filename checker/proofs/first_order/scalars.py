@@ -24,7 +24,7 @@ from checker.proofs.first_order import counting, numbers
 from checker.proofs.first_order.collections import listed, members_of
 from checker.proofs.first_order.comparing import chosen, equal
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, Sort, conj, disj, neg
-from checker.proofs.first_order.machine import Environment, Machine, Row, expect
+from checker.proofs.first_order.machine import Environment, Evaluator, Row, expect
 from checker.proofs.first_order.outside import Nowhere, Outside
 from checker.proofs.first_order.shapes import constant
 from checker.proofs.first_order.values import (
@@ -46,7 +46,7 @@ from checker.proofs.first_order.values import (
 # -- literals, names and control flow -------------------------------------------------------------
 
 
-def lifted(m: Machine, type_: FiniteType, value: Any) -> Value:
+def lifted(m: Evaluator, type_: FiniteType, value: Any) -> Value:
     """Return the symbolic constant for a Python value."""
     match type_:
         case BoolType():
@@ -73,11 +73,11 @@ def lifted(m: Machine, type_: FiniteType, value: Any) -> Value:
     raise Outside(f"a constant of type `{type_}`")
 
 
-def _literal(m: Machine, node: nodes.Literal, _: Environment) -> Value:
+def _literal(m: Evaluator, node: nodes.Literal, _: Environment) -> Value:
     return lifted(m, node.type, node.value)
 
 
-def _constant(m: Machine, node: nodes.Constant, _: Environment) -> Value:
+def _constant(m: Evaluator, node: nodes.Constant, _: Environment) -> Value:
     if node.name in m.free.sizes:
         return Size(((1, members_of(Sort(m.free.sizes[node.name].__name__, m.free.sizes[node.name]))),))
     if node.name in m.free.quorums:
@@ -87,15 +87,15 @@ def _constant(m: Machine, node: nodes.Constant, _: Environment) -> Value:
     return lifted(m, *m.constants[node.name])
 
 
-def _local(_: Machine, node: nodes.Local, env: Environment) -> Value:
+def _local(_: Evaluator, node: nodes.Local, env: Environment) -> Value:
     return env[node.name]
 
 
-def _let(m: Machine, node: nodes.Let, env: Environment) -> Value:
+def _let(m: Evaluator, node: nodes.Let, env: Environment) -> Value:
     return m.value(node.body, {**env, node.name: m.value(node.value, env)})
 
 
-def _if(m: Machine, node: nodes.If, env: Environment) -> Value:
+def _if(m: Evaluator, node: nodes.If, env: Environment) -> Value:
     test = m.truth(node.test, env)
     then, other = m.under(test, node.then, env), m.under(neg(test), node.other, env)
     if then is None and other is None:
@@ -105,11 +105,11 @@ def _if(m: Machine, node: nodes.If, env: Environment) -> Value:
     return chosen(m, [(test, then), (neg(test), other)])
 
 
-def _stuck(_: Machine, __: nodes.Stuck, ___: Environment) -> Value:
+def _stuck(_: Evaluator, __: nodes.Stuck, ___: Environment) -> Value:
     raise Nowhere
 
 
-def _call(m: Machine, node: nodes.Call, env: Environment) -> Value:
+def _call(m: Evaluator, node: nodes.Call, env: Environment) -> Value:
     function = m.functions[node.function]
     values = [m.value(argument, env) for argument in node.arguments]
     names = [parameter.name for parameter in function.parameters]
@@ -119,25 +119,25 @@ def _call(m: Machine, node: nodes.Call, env: Environment) -> Value:
 # -- Booleans ---- -----------------------------------------------------------------------------------
 
 
-def _not(m: Machine, node: nodes.Not, env: Environment) -> Value:
+def _not(m: Evaluator, node: nodes.Not, env: Environment) -> Value:
     return neg(m.truth(node.operand, env))
 
 
-def _and(m: Machine, node: nodes.And, env: Environment) -> Value:
+def _and(m: Evaluator, node: nodes.And, env: Environment) -> Value:
     conjuncts: list[Formula] = []
     for operand in node.operands:
         conjuncts.append(m.truth_under(conj(conjuncts), operand, env))
     return conj(conjuncts)
 
 
-def _or(m: Machine, node: nodes.Or, env: Environment) -> Value:
+def _or(m: Evaluator, node: nodes.Or, env: Environment) -> Value:
     disjuncts: list[Formula] = []
     for operand in node.operands:
         disjuncts.append(m.truth_under(neg(disj(disjuncts)), operand, env))
     return disj(disjuncts)
 
 
-def _equal(m: Machine, node: nodes.Equal, env: Environment) -> Value:
+def _equal(m: Evaluator, node: nodes.Equal, env: Environment) -> Value:
     left, right = m.value(node.left, env), m.value(node.right, env)
     if isinstance(left, Size) or isinstance(right, Size):
         left, right = _alike(m, left, right)
@@ -146,7 +146,7 @@ def _equal(m: Machine, node: nodes.Equal, env: Environment) -> Value:
     return equal(m, left, right)
 
 
-def _alike(m: Machine, left: Value, right: Value) -> tuple[Value, Value]:
+def _alike(m: Evaluator, left: Value, right: Value) -> tuple[Value, Value]:
     """Convert two numbers to the same representation, `Size` or `Number`. The size of a sort can be either."""
     if isinstance(left, Number) and known(left) is None:
         return left, _plain(m, right)
@@ -155,7 +155,7 @@ def _alike(m: Machine, left: Value, right: Value) -> tuple[Value, Value]:
     return counting.as_size(left), counting.as_size(right)
 
 
-def _plain(m: Machine, value: Value) -> Value:
+def _plain(m: Evaluator, value: Value) -> Value:
     match value:
         case Size(sets=((1, Many(all_of=sort)),), halves=(), constant=offset, quorums=()) if sort is not None:
             name = next(name for name, of in m.free.sizes.items() if of is sort.of)
@@ -165,7 +165,7 @@ def _plain(m: Machine, value: Value) -> Value:
     return value
 
 
-def less_equal(m: Machine, left: Value, right: Value) -> Formula:
+def less_equal(m: Evaluator, left: Value, right: Value) -> Formula:
     """Return the formula `left <= right`, for numbers or (lexicographically) tuples of numbers."""
     if isinstance(left, Items) and isinstance(right, Items):
         return _ordered(m, left.items, right.items)
@@ -176,14 +176,14 @@ def less_equal(m: Machine, left: Value, right: Value) -> Formula:
     return numbers.less_equal(m.signature, expect(Number, left), expect(Number, right))
 
 
-def _ordered(m: Machine, left: tuple[Value, ...], right: tuple[Value, ...]) -> Formula:
+def _ordered(m: Evaluator, left: tuple[Value, ...], right: tuple[Value, ...]) -> Formula:
     if not left or not right:
         return TRUE if not left else FALSE
     first, then = less_equal(m, left[0], right[0]), _ordered(m, left[1:], right[1:])
     return conj((first, disj((neg(less_equal(m, right[0], left[0])), then))))
 
 
-def _less(m: Machine, node: nodes.Less, env: Environment) -> Value:
+def _less(m: Evaluator, node: nodes.Less, env: Environment) -> Value:
     left, right = m.value(node.left, env), m.value(node.right, env)
     return neg(less_equal(m, right, left)) if node.strict else less_equal(m, left, right)
 
@@ -191,7 +191,7 @@ def _less(m: Machine, node: nodes.Less, env: Environment) -> Value:
 # -- integers -----------------------------------------------------------------------------------------
 
 
-def _arithmetic(m: Machine, node: nodes.Arithmetic, env: Environment) -> Value:
+def _arithmetic(m: Evaluator, node: nodes.Arithmetic, env: Environment) -> Value:
     left, right = m.value(node.left, env), m.value(node.right, env)
     left_constant, right_constant = known(left), known(right)
     if left_constant is not None and right_constant is not None:
@@ -228,7 +228,7 @@ def _computed(operator: str, left: int, right: int) -> int:
     return left // right if operator == "//" else left % right if operator == "%" else int(left**right)
 
 
-def _extreme(m: Machine, node: nodes.Extreme, env: Environment) -> Value:
+def _extreme(m: Evaluator, node: nodes.Extreme, env: Environment) -> Value:
     best, *others = (m.value(operand, env) for operand in node.operands)
     for other in others:
         kept = less_equal(m, best, other) if node.which == "min" else less_equal(m, other, best)
@@ -239,7 +239,7 @@ def _extreme(m: Machine, node: nodes.Extreme, env: Environment) -> Value:
 # -- records, unions and tuples -------------------------------------------------------------------------
 
 
-def _make_record(m: Machine, node: nodes.MakeRecord, env: Environment) -> Value:
+def _make_record(m: Evaluator, node: nodes.MakeRecord, env: Environment) -> Value:
     type_ = cast(RecordType, node.type)
     values = [m.value(value, env) for value in node.values]
     return Record(
@@ -247,17 +247,17 @@ def _make_record(m: Machine, node: nodes.MakeRecord, env: Environment) -> Value:
     )
 
 
-def _field(m: Machine, node: nodes.Field, env: Environment) -> Value:
+def _field(m: Evaluator, node: nodes.Field, env: Environment) -> Value:
     return expect(Record, m.value(node.record, env))[node.name]
 
 
-def _update(m: Machine, node: nodes.Update, env: Environment) -> Value:
+def _update(m: Evaluator, node: nodes.Update, env: Environment) -> Value:
     record = expect(Record, m.value(node.record, env))
     changes = {name: m.value(value, env) for name, value in node.changes}
     return Record(record.cls, tuple((name, changes.get(name, value)) for name, value in record.fields))
 
 
-def _cases_of(m: Machine, union: Expr, option: FiniteType, env: Environment) -> list[tuple[Formula, Value]]:
+def _cases_of(m: Evaluator, union: Expr, option: FiniteType, env: Environment) -> list[tuple[Formula, Value]]:
     """Return the cases in which a union value has the given option."""
     wanted = tag_of(option)
     if sum(tag_of(each) == wanted for each in options(union.type)) > 1:
@@ -265,11 +265,11 @@ def _cases_of(m: Machine, union: Expr, option: FiniteType, env: Environment) -> 
     return tagged(m.value(union, env), wanted)
 
 
-def _is(m: Machine, node: nodes.Is, env: Environment) -> Value:
+def _is(m: Evaluator, node: nodes.Is, env: Environment) -> Value:
     return disj(condition for condition, _ in _cases_of(m, node.value, node.option, env))
 
 
-def _as(m: Machine, node: nodes.As, env: Environment) -> Value:
+def _as(m: Evaluator, node: nodes.As, env: Environment) -> Value:
     cases = _cases_of(m, node.value, node.type, env)
     m.fail(neg(disj(condition for condition, _ in cases)))
     if not cases:
@@ -277,16 +277,16 @@ def _as(m: Machine, node: nodes.As, env: Environment) -> Value:
     return chosen(m, cases)
 
 
-def _coerce(m: Machine, node: nodes.Coerce, env: Environment) -> Value:
+def _coerce(m: Evaluator, node: nodes.Coerce, env: Environment) -> Value:
     """Return the value unchanged: values carry their own tags, so a union needs no conversion."""
     return m.value(node.value, env)
 
 
-def _make_tuple(m: Machine, node: nodes.MakeTuple, env: Environment) -> Value:
+def _make_tuple(m: Evaluator, node: nodes.MakeTuple, env: Environment) -> Value:
     return Items(tuple(m.value(item, env) for item in node.items))
 
 
-def _item(m: Machine, node: nodes.Item, env: Environment) -> Value:
+def _item(m: Evaluator, node: nodes.Item, env: Environment) -> Value:
     return expect(Items, m.value(node.tuple, env)).items[node.place]
 
 

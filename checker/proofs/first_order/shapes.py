@@ -44,7 +44,7 @@ from checker.proofs.first_order.logic import (
     implies,
     neg,
 )
-from checker.proofs.first_order.machine import Machine, expect
+from checker.proofs.first_order.machine import Evaluator, expect
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.signature import INTEGER, at_most
 from checker.proofs.first_order.values import (
@@ -76,7 +76,7 @@ def sort_of(type_: SortType) -> Sort:
 # -- every value of a type ------------------------------------------------------------------------
 
 
-def every(m: Machine, type_: FiniteType) -> list[Way]:
+def every(m: Evaluator, type_: FiniteType) -> list[Way]:
     """Return generators for all values of a type, one per shape."""
     match type_:
         case SortType():
@@ -120,7 +120,7 @@ def _together(generators: tuple[Way, ...], value: Value) -> Way:
 # -- type and bounds checks -------- -----------------------------------------------------------------
 
 
-def constant(m: Machine, name: str) -> Term:
+def constant(m: Evaluator, name: str) -> Term:
     """Return the integer term for a free constant, registering its lower bound as an axiom."""
     symbol = Symbol(name, (), INTEGER)
     if symbol not in m.signature.known:
@@ -131,12 +131,12 @@ def constant(m: Machine, name: str) -> Term:
     return Apply(symbol)
 
 
-def _bound(m: Machine, bound: BoundOf) -> Number:
+def _bound(m: Evaluator, bound: BoundOf) -> Number:
     name, offset = bound
     return number(constant(m, name) if name else None, offset)
 
 
-def within(m: Machine, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
+def within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
     """Return the formula that a value has a type and is within its bounds, except bounds that use an
     `ignored` constant.
 
@@ -149,7 +149,7 @@ def within(m: Machine, type_: FiniteType, value: Value, ignored: Container[str] 
     )
 
 
-def _within(m: Machine, type_: FiniteType, value: Value, ignored: Container[str]) -> Formula:
+def _within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[str]) -> Formula:
     """Implement `within` for a non-union type and a value with the matching tag."""
     inside = partial(within, m, ignored=ignored)
     match type_, value:
@@ -186,7 +186,7 @@ def _within(m: Machine, type_: FiniteType, value: Value, ignored: Container[str]
     raise Outside(f"checking a value against the bounds of `{type_}`")
 
 
-def may_exceed(m: Machine, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
+def may_exceed(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
     """Return a condition under which a value may exceed the bounds of its type; TRUE if there is no exact formula.
 
     This is an over-approximation. It may be refuted, but never negated or assumed.
@@ -197,7 +197,7 @@ def may_exceed(m: Machine, type_: FiniteType, value: Value, ignored: Container[s
         return TRUE
 
 
-def require_same_keys(m: Machine, left: FiniteType, right: FiniteType) -> None:
+def require_same_keys(m: Evaluator, left: FiniteType, right: FiniteType) -> None:
     """Raise `Unsupported` unless two key types have the same values for all values of the free constants.
 
     The compiler treats `Between(0, 3)` and `Between(0, "top")` as the same type when `top` is 3.
@@ -209,7 +209,7 @@ def require_same_keys(m: Machine, left: FiniteType, right: FiniteType) -> None:
         )
 
 
-def domain_of(m: Machine, type_: FiniteType) -> Any:
+def domain_of(m: Evaluator, type_: FiniteType) -> Any:
     """Return a key that two types share only if they have the same values for all values of the free constants."""
     if isinstance(type_, IntType):
         return m.free.bounds(type_)
@@ -217,7 +217,7 @@ def domain_of(m: Machine, type_: FiniteType) -> Any:
     return frozenset(parts) if isinstance(type_, UnionType) else (tag_of(type_), *parts)
 
 
-def require_keys(m: Machine, type_: FiniteType, value: Value) -> None:
+def require_keys(m: Evaluator, type_: FiniteType, value: Value) -> None:
     """Raise `Unsupported` unless each map in a value has the keys of its type: a missing key is an error, not
     a bound.
     """
@@ -265,12 +265,12 @@ class Taken:
     terms: tuple[Term, ...]
 
 
-def taken_apart(m: Machine, value: Value) -> list[Taken]:
+def taken_apart(m: Evaluator, value: Value) -> list[Taken]:
     """Decompose a value into its possible shapes. Exactly one of their conditions holds."""
     return [case for case in _apart(m, value) if case.condition != FALSE]
 
 
-def _apart(m: Machine, value: Value) -> Iterator[Taken]:
+def _apart(m: Evaluator, value: Value) -> Iterator[Taken]:
     match value:
         case Formula():
             yield Taken(value, ("true",), ())
@@ -296,7 +296,7 @@ def _apart(m: Machine, value: Value) -> Iterator[Taken]:
             raise Outside(f"{what} as a member of a set or as a key")
 
 
-def _parts(m: Machine, label: Label, values: tuple[Value, ...]) -> Iterator[Taken]:
+def _parts(m: Evaluator, label: Label, values: tuple[Value, ...]) -> Iterator[Taken]:
     for combination in product(*(taken_apart(m, inner) for inner in values)):
         condition = conj(case.condition for case in combination)
         if condition != FALSE:

@@ -19,7 +19,7 @@ from checker.proofs.first_order.collections import COLLECTIONS, gathered, ways_o
 from checker.proofs.first_order.comparing import equal, included
 from checker.proofs.first_order.free_constants import FreeConstants, contains
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, exists, in_order, neg
-from checker.proofs.first_order.machine import Environment, Machine, Row, expect
+from checker.proofs.first_order.machine import Environment, Evaluator, Row, expect
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.ranging import RANGING
 from checker.proofs.first_order.scalars import SCALARS
@@ -85,7 +85,7 @@ class FormulaModel:
         self.signature = signature or Signature(
             quorum_sizes=free.quorum_sizes, counted={sort: name for name, sort in free.sizes.items()}
         )
-        self.machine = Machine(program, free, self.signature, ROWS)
+        self.machine = Evaluator(program, free, self.signature, ROWS)
 
     @cached_property
     def state(self) -> Record:

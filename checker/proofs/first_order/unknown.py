@@ -42,7 +42,7 @@ from checker.proofs.first_order.logic import (
     implies,
     neg,
 )
-from checker.proofs.first_order.machine import Machine
+from checker.proofs.first_order.machine import Evaluator
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.shapes import (
     Label,
@@ -80,7 +80,7 @@ FEW = 4
 class Unknown:
     """Builds values from fresh symbols that take `keys` as arguments."""
 
-    def __init__(self, m: Machine, name: str, label: Label = (), keys: Sequence[Term] = ()) -> None:
+    def __init__(self, m: Evaluator, name: str, label: Label = (), keys: Sequence[Term] = ()) -> None:
         self.m = m
         self.name = name
         self.label = label
@@ -244,7 +244,7 @@ def _shape(case: Taken) -> Shape:
     return case.label, tuple(term.sort for term in case.terms)
 
 
-def unknown(m: Machine, type_: FiniteType, name: str) -> Any:
+def unknown(m: Evaluator, type_: FiniteType, name: str) -> Any:
     """Return an arbitrary value of a type, built from symbols named after `name`.
 
     Values with the same name share symbols only if they have the same type, because a symbol's axioms come

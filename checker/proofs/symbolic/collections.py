@@ -23,7 +23,7 @@ from checker.proofs.symbolic.comparing import (
     member,
 )
 from checker.proofs.symbolic.lifting import lift, members
-from checker.proofs.symbolic.machine import Machine, Row
+from checker.proofs.symbolic.machine import Evaluator, Row
 from checker.proofs.symbolic.sets import gather
 from checker.proofs.symbolic.strict import named, strict
 from checker.proofs.symbolic.values import (
@@ -54,27 +54,27 @@ def item_of(type_: FiniteType) -> FiniteType:
 # -- sequences ------------------------------------------------------------------------------------
 
 
-def _make_seq(_: Machine, __: nodes.MakeSeq, *items: Value) -> Value:
+def _make_seq(_: Evaluator, __: nodes.MakeSeq, *items: Value) -> Value:
     return Seq(tuple((TRUE, item) for item in items), dense=True)
 
 
-def _concat(m: Machine, _: nodes.Concat, *parts: Seq) -> Value:
+def _concat(m: Evaluator, _: nodes.Concat, *parts: Seq) -> Value:
     entries = [entry for part in parts for entry in part.entries]
     dense = all(all(lit == TRUE for lit, _ in part.entries) for part in parts[:-1]) and parts[-1].dense
     return Seq(tuple(entries), dense or len(entries) < 2)
 
 
-def _index(m: Machine, _: nodes.Index, sequence: Seq, index: Number) -> Value:
+def _index(m: Evaluator, _: nodes.Index, sequence: Seq, index: Number) -> Value:
     value, in_range = sequences.at_place(m.circuit, sequence, index)
     m.fail(-in_range)
     return value
 
 
-def _slice(m: Machine, _: nodes.Slice, sequence: Seq, low: Number | None, high: Number | None) -> Value:
+def _slice(m: Evaluator, _: nodes.Slice, sequence: Seq, low: Number | None, high: Number | None) -> Value:
     return sequences.sliced(m.circuit, sequence, low, high)
 
 
-def _range(m: Machine, node: nodes.Range, low: Number, high: Number) -> Value:
+def _range(m: Evaluator, node: nodes.Range, low: Number, high: Number) -> Value:
     """Unroll a range. If its start is symbolic and the step is not 1 or -1, each possible start is unrolled
     separately.
     """
@@ -104,7 +104,7 @@ def _range(m: Machine, node: nodes.Range, low: Number, high: Number) -> Value:
     return Seq(tuple(entry for entry in entries if entry[0] != FALSE), dense=len(starts) == 1)
 
 
-def _zip(m: Machine, node: nodes.Zip, *parts: Seq) -> Value:
+def _zip(m: Evaluator, node: nodes.Zip, *parts: Seq) -> Value:
     c, dense = m.circuit, [sequences.densified(m.circuit, part) for part in parts]
     shortest = min(len(part.entries) for part in dense)
     entries = [
@@ -120,7 +120,7 @@ def _zip(m: Machine, node: nodes.Zip, *parts: Seq) -> Value:
     return Seq(tuple(entries), dense=True)
 
 
-def _enumerate(m: Machine, node: nodes.Enumerate, sequence: Seq) -> Value:
+def _enumerate(m: Evaluator, node: nodes.Enumerate, sequence: Seq) -> Value:
     dense = sequences.densified(m.circuit, sequence)
     return Seq(
         tuple(
@@ -134,7 +134,7 @@ def _enumerate(m: Machine, node: nodes.Enumerate, sequence: Seq) -> Value:
 # -- all collections ------------------------------------------------------------------------------
 
 
-def _length(m: Machine, node: nodes.Length, collection: Value) -> Value:
+def _length(m: Evaluator, node: nodes.Length, collection: Value) -> Value:
     c, type_ = m.circuit, node.collection.type
     match collection:
         case Seq():
@@ -147,7 +147,7 @@ def _length(m: Machine, node: nodes.Length, collection: Value) -> Value:
             return integers.constant(len(members(item_of(type_))))
 
 
-def _member(m: Machine, node: nodes.Member, item: Value, collection: Value) -> Value:
+def _member(m: Evaluator, node: nodes.Member, item: Value, collection: Value) -> Value:
     c, type_ = m.circuit, item_of(node.collection.type)
     match collection:
         case Seq():
@@ -165,15 +165,15 @@ def _member(m: Machine, node: nodes.Member, item: Value, collection: Value) -> V
 # -- sets -----------------------------------------------------------------------------------------
 
 
-def _every(_: Machine, node: nodes.Every) -> Value:
+def _every(_: Evaluator, node: nodes.Every) -> Value:
     return SetOf(dict.fromkeys(members(item_of(node.type)), TRUE))
 
 
-def _make_set(m: Machine, node: nodes.MakeSet, *items: Value) -> Value:
+def _make_set(m: Evaluator, node: nodes.MakeSet, *items: Value) -> Value:
     return gather(m.circuit, item_of(node.type), [(TRUE, item) for item in items])
 
 
-def _set_operation(m: Machine, node: nodes.SetOperation, left: SetOf, right: SetOf) -> Value:
+def _set_operation(m: Evaluator, node: nodes.SetOperation, left: SetOf, right: SetOf) -> Value:
     c, item = m.circuit, item_of(node.type)
     if node.operator == "|":
         return gather(c, item, left.symbolic + right.symbolic, [left.concrete, right.concrete])
@@ -185,7 +185,7 @@ def _set_operation(m: Machine, node: nodes.SetOperation, left: SetOf, right: Set
     return gather(c, item, one.symbolic + other.symbolic, [one.concrete, other.concrete])
 
 
-def kept(m: Machine, item: FiniteType, left: SetOf, right: SetOf, *, inside: bool) -> SetOf:
+def kept(m: Evaluator, item: FiniteType, left: SetOf, right: SetOf, *, inside: bool) -> SetOf:
     """Return the members of `left` that are in `right` (if `inside`) or not in `right` (otherwise)."""
     c = m.circuit
     known = {}
@@ -202,15 +202,15 @@ def kept(m: Machine, item: FiniteType, left: SetOf, right: SetOf, *, inside: boo
     )
 
 
-def _subset(m: Machine, node: nodes.Subset, left: SetOf, right: SetOf) -> Value:
+def _subset(m: Evaluator, node: nodes.Subset, left: SetOf, right: SetOf) -> Value:
     c, item = m.circuit, item_of(node.left.type)
-    is_subset = included(c, item, left, right)
+    result = included(c, item, left, right)
     if node.strict:
-        is_subset = c.both(is_subset, -included(c, item, right, left))
-    return Truth(is_subset)
+        result = c.both(result, -included(c, item, right, left))
+    return Truth(result)
 
 
-def _subsets(m: Machine, node: nodes.Subsets, base: SetOf, size: Number | None) -> Value:
+def _subsets(m: Evaluator, node: nodes.Subsets, base: SetOf, size: Number | None) -> Value:
     c, inner = m.circuit, cast(SetType, node.type).item
     if size is not None:
         m.fail(integers.less(c, size, integers.constant(0), strict=True))
@@ -229,7 +229,7 @@ def _subsets(m: Machine, node: nodes.Subsets, base: SetOf, size: Number | None) 
     return SetOf(subsets)
 
 
-def _loose_subsets(m: Machine, inner: FiniteType, base: SetOf, size: Number | None) -> Value:
+def _loose_subsets(m: Evaluator, inner: FiniteType, base: SetOf, size: Number | None) -> Value:
     """Return the subsets of a set that has symbolic members."""
     c, item = m.circuit, item_of(inner)
     entries = entries_of(item, base)
@@ -250,17 +250,17 @@ def _loose_subsets(m: Machine, inner: FiniteType, base: SetOf, size: Number | No
 # -- maps -----------------------------------------------------------------------------------------
 
 
-def _fill(_: Machine, node: nodes.Fill, value: Value) -> Value:
+def _fill(_: Evaluator, node: nodes.Fill, value: Value) -> Value:
     return Table((value,) * len(members(cast(MapType, node.type).key)))
 
 
-def _get(m: Machine, node: nodes.Get, table: Table, key: Value) -> Value:
+def _get(m: Evaluator, node: nodes.Get, table: Table, key: Value) -> Value:
     slots = keyed(m.circuit, cast(MapType, node.map.type), key)
     m.fail(-m.circuit.any(lit for _, lit in slots))
     return select(m.circuit, [(lit, table.values[index]) for index, lit in slots])
 
 
-def _put(m: Machine, node: nodes.Put, table: Table, key: Value, value: Value) -> Value:
+def _put(m: Evaluator, node: nodes.Put, table: Table, key: Value, value: Value) -> Value:
     slots = keyed(m.circuit, cast(MapType, node.map.type), key)
     m.fail(-m.circuit.any(lit for _, lit in slots))
     if not slots:
@@ -271,23 +271,23 @@ def _put(m: Machine, node: nodes.Put, table: Table, key: Value, value: Value) ->
     return Table(tuple(values))
 
 
-def _keys(_: Machine, node: nodes.Keys, __: Table) -> Value:
+def _keys(_: Evaluator, node: nodes.Keys, __: Table) -> Value:
     return SetOf(dict.fromkeys(members(cast(MapType, node.map.type).key), TRUE))
 
 
 # -- bags -----------------------------------------------------------------------------------------
 
 
-def _count_of(m: Machine, node: nodes.CountOf, bag: BagOf, item: Value) -> Value:
+def _count_of(m: Evaluator, node: nodes.CountOf, bag: BagOf, item: Value) -> Value:
     return copies_of(m.circuit, item_of(node.bag.type), item, bag)
 
 
-def _bag_add(m: Machine, node: nodes.BagAdd, bag: BagOf, item: Value, copies: Number) -> Value:
+def _bag_add(m: Evaluator, node: nodes.BagAdd, bag: BagOf, item: Value, copies: Number) -> Value:
     m.fail(integers.less(m.circuit, copies, integers.constant(0), strict=True))
     return bags.added(m.circuit, item_of(node.type), bag, item, copies)
 
 
-def _bag_remove(m: Machine, node: nodes.BagRemove, bag: BagOf, item: Value, copies: Number) -> Value:
+def _bag_remove(m: Evaluator, node: nodes.BagRemove, bag: BagOf, item: Value, copies: Number) -> Value:
     """Remove copies from a bag. A negative count adds copies, as it does in CPython."""
     c, type_, zero = m.circuit, item_of(node.type), integers.constant(0)
     m.fail(integers.less(c, copies_of(c, type_, item, bag), copies, strict=True))
@@ -297,20 +297,20 @@ def _bag_remove(m: Machine, node: nodes.BagRemove, bag: BagOf, item: Value, copi
     return result if more == zero else bags.added(c, type_, result, item, more)
 
 
-def _bag_operation(m: Machine, node: nodes.BagOperation, left: BagOf, right: BagOf) -> Value:
+def _bag_operation(m: Evaluator, node: nodes.BagOperation, left: BagOf, right: BagOf) -> Value:
     combine = bags.sum_of if node.operator == "+" else bags.difference
     return combine(m.circuit, item_of(node.type), left, right)
 
 
-def _bag_included(m: Machine, node: nodes.BagIncluded, left: BagOf, right: BagOf) -> Value:
+def _bag_included(m: Evaluator, node: nodes.BagIncluded, left: BagOf, right: BagOf) -> Value:
     return Truth(bag_included(m.circuit, item_of(node.left.type), left, right))
 
 
-def _total(m: Machine, _: nodes.Total, bag: BagOf) -> Value:
+def _total(m: Evaluator, _: nodes.Total, bag: BagOf) -> Value:
     return bags.total(m.circuit, bag)
 
 
-def _support(m: Machine, _: nodes.Support, bag: BagOf) -> Value:
+def _support(m: Evaluator, _: nodes.Support, bag: BagOf) -> Value:
     return support(m.circuit, bag)
 
 

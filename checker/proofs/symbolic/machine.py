@@ -20,10 +20,10 @@ from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 from checker.proofs.symbolic.values import NOWHERE, Nowhere, Truth, Value
 
 Environment = dict[str, Value]
-Row = Callable[["Machine", Any, Environment], Value]
+Row = Callable[["Evaluator", Any, Environment], Value]
 
 
-class Machine:
+class Evaluator:
     """Evaluates the expressions of one program into gates of one circuit."""
 
     def __init__(self, program: Program, circuit: Circuit, handlers: dict[type[Any], Row]) -> None:

@@ -22,7 +22,7 @@ from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 from checker.proofs.symbolic.collections import item_of
 from checker.proofs.symbolic.comparing import different, entries_of, keyed, less
 from checker.proofs.symbolic.lifting import members
-from checker.proofs.symbolic.machine import Environment, Machine, Row
+from checker.proofs.symbolic.machine import Environment, Evaluator, Row
 from checker.proofs.symbolic.sequences import sequence
 from checker.proofs.symbolic.sets import gather
 from checker.proofs.symbolic.values import (
@@ -71,14 +71,14 @@ def once(c: Circuit, item: FiniteType, collection: SetOf) -> list[tuple[Lit, Val
 
 
 def choices(
-    m: Machine, qualifiers: tuple[Qualifier, ...], env: Environment
+    m: Evaluator, qualifiers: tuple[Qualifier, ...], env: Environment
 ) -> closing[Generator[Lit, None, None]]:
     """Wrap `bind_qualifiers` in a context manager that restores the path condition even if the caller exits early."""
     return closing(ranging(m, qualifiers, env))
 
 
 def ranging(
-    m: Machine, qualifiers: tuple[Qualifier, ...], env: Environment, condition: Lit = TRUE
+    m: Evaluator, qualifiers: tuple[Qualifier, ...], env: Environment, condition: Lit = TRUE
 ) -> Generator[Lit, None, None]:
     """Yield the condition of each binding of the qualifiers, after storing that binding in `env`.
 
@@ -109,7 +109,7 @@ def ranging(
     yield from ranging(m, rest, env, condition)
 
 
-def _quantifier(m: Machine, node: nodes.Quantifier, env: Environment) -> Value:
+def _quantifier(m: Evaluator, node: nodes.Quantifier, env: Environment) -> Value:
     """Evaluate `all` or `any` with short-circuiting: items after the deciding one cannot make evaluation stuck."""
     c, forall = m.circuit, node.kind == "all"
     undecided, stuck = TRUE, m.stuck
@@ -129,7 +129,7 @@ def _also(c: Circuit, before: Lit, undecided: Lit, stuck: Lit) -> Lit:
     return c.either(before, c.both(undecided, stuck))
 
 
-def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> Value:
+def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) -> Value:
     if isinstance(node.type, BagType):
         return _bag_comprehension(m, node, env)
     c, elements = m.circuit, []
@@ -143,7 +143,7 @@ def _comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> V
     return gather(c, item_of(node.type), elements)
 
 
-def _bag_comprehension(m: Machine, node: nodes.Comprehension, env: Environment) -> Value:
+def _bag_comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) -> Value:
     """Build a bag, adding identical copies in one step instead of unrolling a range over them."""
     c, item, bag = m.circuit, item_of(node.type), BagOf({})
     qualifiers, count_names = at_once(node)
@@ -179,7 +179,7 @@ def at_once(node: nodes.Comprehension) -> tuple[tuple[Qualifier, ...], list[str]
     return tuple(qualifiers), count_names
 
 
-def _map_comprehension(m: Machine, node: nodes.MapComprehension, env: Environment) -> Value:
+def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environment) -> Value:
     type_, c = cast(MapType, node.type), m.circuit
     keys = members(type_.key)
     options: list[list[tuple[Lit, Value]]] = [[] for _ in keys]
@@ -209,7 +209,7 @@ def _last(c: Circuit, options: list[tuple[Lit, Value]]) -> Value:
     return select(c, exclusive)
 
 
-def _aggregate(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
+def _aggregate(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
     c = m.circuit
     if node.body is None:
         return integers.count(c, list(ranging(m, node.qualifiers, env)))
@@ -228,7 +228,7 @@ def _aggregate(m: Machine, node: nodes.Aggregate, env: Environment) -> Value:
 
 
 def _best(
-    m: Machine, node: nodes.Aggregate, values: Sequence[tuple[Lit, Value]], default: Value | None
+    m: Evaluator, node: nodes.Aggregate, values: Sequence[tuple[Lit, Value]], default: Value | None
 ) -> Value:
     """Compute the minimum or maximum by folding over the possible values."""
     c, type_ = m.circuit, cast(Any, node.body).type
@@ -247,7 +247,7 @@ def _best(
     return best
 
 
-def _fold(m: Machine, node: nodes.Fold, env: Environment) -> Value:
+def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
     c = m.circuit
     accumulators = [m.value(value, env) for value in node.initial]
     domain = m.value(node.domain, env)

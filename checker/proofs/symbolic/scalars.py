@@ -13,32 +13,32 @@ from checker.proofs.symbolic.circuit import FALSE, TRUE
 from checker.proofs.symbolic.comparing import equal, less
 from checker.proofs.symbolic.converting import converted, option_place
 from checker.proofs.symbolic.lifting import lift
-from checker.proofs.symbolic.machine import Environment, Machine, Row
+from checker.proofs.symbolic.machine import Environment, Evaluator, Row
 from checker.proofs.symbolic.strict import named, strict
 from checker.proofs.symbolic.values import NOWHERE, Nowhere, Number, Product, Truth, Union, Value
 
 # -- literals, names and control flow -------------------------------------------------------------
 
 
-def _literal(_: Machine, node: nodes.Literal, __: Environment) -> Value:
+def _literal(_: Evaluator, node: nodes.Literal, __: Environment) -> Value:
     return lift(node.type, node.value)
 
 
-def _constant(m: Machine, node: nodes.Constant, _: Environment) -> Value:
+def _constant(m: Evaluator, node: nodes.Constant, _: Environment) -> Value:
     type_, value = m.constants[node.name]
     return converted(m.circuit, lift(type_, value), type_, node.type)
 
 
-def _local(_: Machine, node: nodes.Local, env: Environment) -> Value:
+def _local(_: Evaluator, node: nodes.Local, env: Environment) -> Value:
     return env[node.name]
 
 
-def _let(m: Machine, node: nodes.Let, env: Environment) -> Value:
+def _let(m: Evaluator, node: nodes.Let, env: Environment) -> Value:
     env[node.name] = m.value(node.value, env)
     return m.value(node.body, env)
 
 
-def _if(m: Machine, node: nodes.If, env: Environment) -> Value:
+def _if(m: Evaluator, node: nodes.If, env: Environment) -> Value:
     tested = m.value(node.test, env)
     if isinstance(tested, Nowhere):
         return NOWHERE
@@ -46,31 +46,31 @@ def _if(m: Machine, node: nodes.If, env: Environment) -> Value:
     return choose(m.circuit, test, m.under(test, node.then, env), m.under(-test, node.other, env))
 
 
-def _stuck(m: Machine, _: nodes.Stuck, __: Environment) -> Value:
+def _stuck(m: Evaluator, _: nodes.Stuck, __: Environment) -> Value:
     m.fail(TRUE)
     return NOWHERE
 
 
-def _call(m: Machine, node: nodes.Call, env: Environment) -> Value:
+def _call(m: Evaluator, node: nodes.Call, env: Environment) -> Value:
     return m.call(node.function, tuple([m.value(argument, env) for argument in node.arguments]))
 
 
 # -- Booleans and integers ---- --------------------------------------------------------------------
 
 
-def _not(_: Machine, __: nodes.Not, operand: Truth) -> Value:
+def _not(_: Evaluator, __: nodes.Not, operand: Truth) -> Value:
     return Truth(-operand.lit)
 
 
-def _and(m: Machine, node: nodes.And, env: Environment) -> Value:
+def _and(m: Evaluator, node: nodes.And, env: Environment) -> Value:
     return _until(m, node.operands, env, stop=FALSE)
 
 
-def _or(m: Machine, node: nodes.Or, env: Environment) -> Value:
+def _or(m: Evaluator, node: nodes.Or, env: Environment) -> Value:
     return _until(m, node.operands, env, stop=TRUE)
 
 
-def _until(m: Machine, operands: tuple[Expr, ...], env: Environment, *, stop: int) -> Value:
+def _until(m: Evaluator, operands: tuple[Expr, ...], env: Environment, *, stop: int) -> Value:
     """Evaluate `and` or `or` from left to right, short-circuiting at the first operand that equals `stop`."""
     undecided = TRUE
     for operand in operands:
@@ -82,15 +82,15 @@ def _until(m: Machine, operands: tuple[Expr, ...], env: Environment, *, stop: in
     return Truth(-undecided if stop == TRUE else undecided)
 
 
-def _equal(m: Machine, node: nodes.Equal, left: Value, right: Value) -> Value:
+def _equal(m: Evaluator, node: nodes.Equal, left: Value, right: Value) -> Value:
     return Truth(equal(m.circuit, node.left.type, left, right))
 
 
-def _less(m: Machine, node: nodes.Less, left: Value, right: Value) -> Value:
+def _less(m: Evaluator, node: nodes.Less, left: Value, right: Value) -> Value:
     return Truth(less(m.circuit, node.left.type, left, right, strict=node.strict))
 
 
-def _arithmetic(m: Machine, node: nodes.Arithmetic, left: Number, right: Number) -> Value:
+def _arithmetic(m: Evaluator, node: nodes.Arithmetic, left: Number, right: Number) -> Value:
     match node.operator:
         case "+":
             return integers.add(m.circuit, left, right)
@@ -104,7 +104,7 @@ def _arithmetic(m: Machine, node: nodes.Arithmetic, left: Number, right: Number)
     return NOWHERE if stuck == TRUE else result
 
 
-def _extreme(m: Machine, node: nodes.Extreme, *operands: Value) -> Value:
+def _extreme(m: Evaluator, node: nodes.Extreme, *operands: Value) -> Value:
     if isinstance(node.operands[0].type, IntType):
         return integers.extreme(m.circuit, node.which, [cast(Number, operand) for operand in operands])
     best, type_ = operands[0], node.operands[0].type
@@ -117,11 +117,11 @@ def _extreme(m: Machine, node: nodes.Extreme, *operands: Value) -> Value:
 # -- records and unions ---------------------------------------------------------------------------
 
 
-def _make_product(_: Machine, __: Any, *parts: Value) -> Value:
+def _make_product(_: Evaluator, __: Any, *parts: Value) -> Value:
     return Product(parts)
 
 
-def _field(_: Machine, node: nodes.Field, record: Product) -> Value:
+def _field(_: Evaluator, node: nodes.Field, record: Product) -> Value:
     return record.parts[place_of(node.record.type, node.name)]
 
 
@@ -130,7 +130,7 @@ def place_of(type_: Any, name: str) -> int:
     return [field for field, _ in cast(RecordType, type_).fields].index(name)
 
 
-def _update(_: Machine, node: nodes.Update, record: Product, *values: Value) -> Value:
+def _update(_: Evaluator, node: nodes.Update, record: Product, *values: Value) -> Value:
     parts = list(record.parts)
     for (name, _expr), value in zip(node.changes, values, strict=True):
         parts[place_of(node.type, name)] = value
@@ -141,13 +141,13 @@ def _update_operands(node: nodes.Update) -> tuple[Expr | None, ...]:
     return (node.record, *(value for _, value in node.changes))
 
 
-def _is(_: Machine, node: nodes.Is, value: Value) -> Value:
+def _is(_: Evaluator, node: nodes.Is, value: Value) -> Value:
     if not isinstance(value, Union):
         return Truth(TRUE)
     return Truth(value.options[option_place(cast(UnionType, node.value.type), node.option)][0])
 
 
-def _as(m: Machine, node: nodes.As, value: Value) -> Value:
+def _as(m: Evaluator, node: nodes.As, value: Value) -> Value:
     if not isinstance(value, Union):
         return value
     lit, inner = value.options[option_place(cast(UnionType, node.value.type), node.type)]
@@ -155,11 +155,11 @@ def _as(m: Machine, node: nodes.As, value: Value) -> Value:
     return NOWHERE if lit == FALSE else inner
 
 
-def _coerce(m: Machine, node: nodes.Coerce, value: Value) -> Value:
+def _coerce(m: Evaluator, node: nodes.Coerce, value: Value) -> Value:
     return converted(m.circuit, value, node.value.type, node.type)
 
 
-def _item(_: Machine, node: nodes.Item, value: Product) -> Value:
+def _item(_: Evaluator, node: nodes.Item, value: Product) -> Value:
     return value.parts[node.place]
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from checker.compiler.ir.nodes import Expr
-from checker.proofs.symbolic.machine import Environment, Machine, Row
+from checker.proofs.symbolic.machine import Environment, Evaluator, Row
 from checker.proofs.symbolic.values import NOWHERE, Nowhere, Value
 
 Operation = Callable[..., Value]
@@ -16,7 +16,7 @@ Operation = Callable[..., Value]
 def strict(operands: Callable[[Any], tuple[Expr | None, ...]], operation: Operation) -> Row:
     """Return a handler that evaluates the operands in order and applies the operation. Absent operands stay None."""
 
-    def handler(m: Machine, node: Any, env: Environment) -> Value:
+    def handler(m: Evaluator, node: Any, env: Environment) -> Value:
         values = [None if operand is None else m.value(operand, env) for operand in operands(node)]
         if any(isinstance(value, Nowhere) for value in values):
             return NOWHERE

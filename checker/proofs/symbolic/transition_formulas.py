@@ -20,7 +20,7 @@ from checker.proofs.symbolic.collections import COLLECTIONS
 from checker.proofs.symbolic.comparing import equal, within
 from checker.proofs.symbolic.fresh import fresh, one_of, shown
 from checker.proofs.symbolic.lifting import decode, lift, lits_of, members
-from checker.proofs.symbolic.machine import Environment, Machine, Row
+from checker.proofs.symbolic.machine import Environment, Evaluator, Row
 from checker.proofs.symbolic.normalising import tidied
 from checker.proofs.symbolic.ranging import RANGING, items
 from checker.proofs.symbolic.scalars import SCALARS
@@ -76,7 +76,7 @@ class SymbolicModel:
     ) -> None:
         self.program = program
         self.circuit = Circuit(limit, poll)
-        self.machine = Machine(program, self.circuit, ROWS)
+        self.machine = Evaluator(program, self.circuit, ROWS)
 
     # -- states --
 

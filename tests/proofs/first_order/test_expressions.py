@@ -21,7 +21,7 @@ from checker.proofs.first_order.collections import listed
 from checker.proofs.first_order.comparing import chosen, equal
 from checker.proofs.first_order.free_constants import free_constants
 from checker.proofs.first_order.logic import Variable, fresh
-from checker.proofs.first_order.machine import Machine
+from checker.proofs.first_order.machine import Evaluator
 from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.scalars import lifted
 from checker.proofs.first_order.shapes import sort_of
@@ -39,7 +39,7 @@ pytestmark = pytest.mark.slow
 STATES = 24
 
 
-def pinned(m: Machine, kind: FiniteType, value: Any, members: dict[Variable, int]) -> Value:
+def pinned(m: Evaluator, kind: FiniteType, value: Any, members: dict[Variable, int]) -> Value:
     """A Python value as a symbolic one; adds a variable to `members` for each identity in it."""
     match kind:
         case SortType():

@@ -9,7 +9,7 @@ from checker.compiler.ir.nodes import BOOL, INT, Expr, For, Local, Qualifier, Wh
 from checker.lang.types import BagType, FiniteType, IntType, SeqType
 from checker.proofs.symbolic.circuit import Circuit, TooLarge
 from checker.proofs.symbolic.fresh import fresh
-from checker.proofs.symbolic.machine import Machine
+from checker.proofs.symbolic.machine import Evaluator
 from checker.proofs.symbolic.ranging import at_once
 from checker.proofs.symbolic.transition_formulas import ROWS
 from tests.compiler.interpreter.test_nodes import number
@@ -103,4 +103,4 @@ def test_too_many_copies_that_differ_are_refused(case: str) -> None:
     circuit = Circuit(200_000)
     one, _ = fresh(circuit, BAGS["many"], "one")
     with pytest.raises(TooLarge, match="a bound of a range has more than 64 possible values"):
-        Machine(PROGRAM, circuit, ROWS).value(NAMED[case], {"one": one})
+        Evaluator(PROGRAM, circuit, ROWS).value(NAMED[case], {"one": one})

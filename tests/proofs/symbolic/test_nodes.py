@@ -32,7 +32,7 @@ from checker.lang.types import (
 from checker.proofs.symbolic.circuit import Circuit, TooLarge
 from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.lifting import decode, lits_of
-from checker.proofs.symbolic.machine import Machine
+from checker.proofs.symbolic.machine import Evaluator
 from checker.proofs.symbolic.transition_formulas import ROWS
 from checker.proofs.symbolic.values import NOWHERE, Value
 from tests.compiler.interpreter.test_nodes import (
@@ -222,7 +222,7 @@ def agree(node: Expr, kinds: dict[str, FiniteType], number: int) -> None:
     circuit, random = Circuit(200_000), Random(7)
     made = {name: fresh(circuit, kind, name) for name, kind in kinds.items()}
     values: dict[str, Value] = {name: value for name, (value, _) in made.items()}
-    m = Machine(PROGRAM, circuit, ROWS)
+    m = Evaluator(PROGRAM, circuit, ROWS)
     found, stuck = m.alone(node, dict(values))
     environments = [{name: small(kind, random) for name, kind in kinds.items()} for _ in range(number)]
     known = [

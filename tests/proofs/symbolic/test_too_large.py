@@ -27,7 +27,7 @@ from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, Circuit, TooLarge
 from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.lifting import lift, members
-from checker.proofs.symbolic.machine import Machine
+from checker.proofs.symbolic.machine import Evaluator
 from checker.proofs.symbolic.transition_formulas import ROWS, SymbolicModel
 from checker.proofs.symbolic.values import Value
 from tests.compiler.ir.samples import PROGRAM, of
@@ -130,7 +130,7 @@ REFUSED: dict[str, tuple[Expr, str]] = {
 def evaluated(node: Expr, limit: int = 200_000) -> Value:
     circuit = Circuit(limit)
     values = {text: fresh(circuit, kind, text)[0] for text, kind in NAMES.items()}
-    return Machine(PROGRAM, circuit, ROWS).value(node, dict(values))
+    return Evaluator(PROGRAM, circuit, ROWS).value(node, dict(values))
 
 
 @pytest.mark.parametrize("case", REFUSED)
@@ -218,7 +218,7 @@ def test_a_machine_can_be_used_after_something_was_too_large() -> None:
     """What was refused inside of a quantifier leaves nothing behind."""
     circuit = Circuit()
     test, valid = fresh(circuit, SetType(HUE), "hues")
-    m = Machine(PROGRAM, circuit, ROWS)
+    m = Evaluator(PROGRAM, circuit, ROWS)
     each = For("x", Local("hues", type=SetType(HUE)))
     bad = nodes.Quantifier(
         "all",
