@@ -189,9 +189,10 @@ class RaftCommitsEarlierTerms(Raft):
     """Broken: entries of earlier terms are committed by counting replicas (the paper's figure 8).
 
     An old entry can be lost even though a majority stores it: a server whose log ends with an entry of a
-    later term still gets that majority's votes, becomes leader, and overwrites the entry. So a leader counts
-    replicas only of entries of its own term. Once a majority has such an entry, no server without it can be
-    elected, and all earlier entries are safe too.
+    later term still gets that majority's votes, becomes leader, and overwrites the entry.
+
+    So a leader counts replicas only of entries of its own term. Once a majority has such an entry, no server
+    without it can be elected, and all earlier entries are safe too.
     """
 
     max_term: Annotated[int, Between(1, 99)] = 3
