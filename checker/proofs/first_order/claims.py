@@ -77,7 +77,9 @@ class Claims:
     def steps(self, action: str) -> Steps:
         """Return the steps of an action from the pre-state. Raises `Unsupported`."""
         if action not in self._steps:
-            transition = next(one for one in self.model.program.actions if one.name == action)
+            transition = next(
+                candidate for candidate in self.model.program.actions if candidate.name == action
+            )
             self._steps[action] = self.model.steps(transition, self.model.state)
         return self._steps[action]
 

@@ -49,9 +49,9 @@ def equal(m: Evaluator, left: Value, right: Value) -> Formula:
         return TRUE
     if isinstance(left, Options) or isinstance(right, Options):
         return disj(
-            conj((here, there, equal(m, one, other)))
-            for here, one in options(left)
-            for there, other in options(right)
+            conj((left_condition, right_condition, equal(m, left_value, right_value)))
+            for left_condition, left_value in options(left)
+            for right_condition, right_value in options(right)
         )
     if tag(left) != tag(right):
         return FALSE
@@ -59,12 +59,16 @@ def equal(m: Evaluator, left: Value, right: Value) -> Formula:
         case Formula(), Formula():
             return iff(left, right)
         case Member(cases=a), Member(cases=b):
-            return disj(conj((here, there, same(one, other))) for here, one in a for there, other in b)
+            return disj(
+                conj((left_condition, right_condition, same(left_value, right_value)))
+                for left_condition, left_value in a
+                for right_condition, right_value in b
+            )
         case Number(), Number():
             return numbers.equal(m.signature, left, right)
         case Named(cases=a), Named(cases=b):
-            there = dict(b)
-            return disj(conj((condition, there.get(one, FALSE))) for one, condition in a)
+            condition_of = dict(b)
+            return disj(conj((condition, condition_of.get(left_value, FALSE))) for left_value, condition in a)
         case Nothing(), Nothing():
             return TRUE
         case Record(fields=a), Record():

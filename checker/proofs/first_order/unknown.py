@@ -98,7 +98,9 @@ class Unknown:
             case NoneType():
                 return NOTHING
             case EnumType(cls=cls):
-                return Named(cls, tuple(zip(cls, self._one_of([one.name for one in cls]), strict=True)))
+                return Named(
+                    cls, tuple(zip(cls, self._one_of([enum_member.name for enum_member in cls]), strict=True))
+                )
             case UnionType(options=parts):
                 texts = [str(part) for part in parts]  # classes from different modules may share a name
                 names = [
