@@ -16,7 +16,6 @@ from checker.diagnostics import Diagnostic
 from checker.explore.budget import INTERRUPTED, Meter, out_of_depth, out_of_memory, out_of_states
 from checker.explore.exploration import Compaction, Exploration
 from checker.explore.options import CheckOptions
-from checker.explore.options import processors as processors  # TEMPORARY
 from checker.explore.search import Checks
 from checker.explore.system import OutOfBudget, Predicate, Symmetry, faults_of
 from checker.lang.errors import InternalError

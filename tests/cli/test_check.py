@@ -33,7 +33,7 @@ def test_json_has_every_documented_key(quorate, specs):
     assert set(data) == {
         "schema", "spec", "constants", "engine", "mode", "verdict", "exit_code", "stopped", "states",
         "seconds", "properties", "actions", "bounds_reached", "notes", "symmetry", "workers", "compaction",
-        "proof", "warnings", "not_native", "unfinished", "larger_bounds", "from_cache",
+        "proof", "warnings", "not_native", "unfinished", "larger_bounds", "from_cache", "stop_reason", "diagnostics",
     }  # fmt: skip
     assert data["schema"] == "quorate.result/1"
     assert data["constants"] == {
@@ -49,7 +49,7 @@ def test_a_violation_exits_1_with_why_and_trace(quorate, specs):
     prop = json.loads(result.stdout)["properties"][0]
     assert result.exit_code == 1
     assert prop["verdict"] == "violated"
-    assert prop["why"].startswith("false: s.count <= self.limit\n")
+    assert prop["why"].startswith("false: s.count <= self.limit   (5 <= 4)\n")
     assert [step["action"] for step in prop["trace"]["steps"]] == [None, "ticks", "ticks", "ticks"]
     assert prop["trace"]["steps"][3] == {
         "action": "ticks",

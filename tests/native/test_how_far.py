@@ -8,9 +8,10 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.checking.one_check import CheckOptions, run_check
+from checker.checking.one_check import run_check
 from checker.explore.budget import Budget, Meter
 from checker.explore.exploration import Exploration
+from checker.explore.options import CheckOptions
 from checker.explore.system import OutOfBudget
 from checker.native.host import Host
 from checker.native.library import Running

@@ -11,6 +11,7 @@ import pytest
 from rich.console import Console
 
 from checker.checking.judge import trace_of
+from checker.explore.budget import out_of_time
 from checker.explore.exploration import Move
 from checker.lang import Map
 from checker.lang.declarations import declare
@@ -165,7 +166,7 @@ def real_bug(*, repeated):
 
 def timeout():
     given = obligations(SAFE, tm_commits="unknown")
-    late = "the time budget of 5 s ran out"
+    late = out_of_time(5)
     given = tuple(attrs.evolve(each, reason=late) if each.outcome == "unknown" else each for each in given)
     return result(Proof("induction", (), given), judged(SAFE, UNKNOWN, late), stopped=late)
 

@@ -227,7 +227,7 @@ class DistributedSearch(NativeSearch):
             where = self._each("where")[number]
             text = f"the machine {where} has no more memory for its part of the states"
             raise OutOfBudget(Diagnostic(StopReason.OUT_OF_MEMORY, text))
-        raise InternalError(f"a worker was set aside for {reason.name}")
+        raise InternalError(f"a worker was suspended for {reason.name}")
 
     def _look_at(self, pool: WorkerPool) -> None:
         """Watch the budgets while workers work; OutOfBudget if one has run out."""

@@ -10,7 +10,7 @@ enum { MOST_WORKERS = 1024, LISTS_BYTES = 4096 };
 /* Whether results may be read: see the head of this file. */
 static MAYBE_UNUSED bool is_at_rest(const Search *s)
 {
-    return !s->crew || s->joined;
+    return !s->thread_count || s->joined;
 }
 
 static bool options_make_sense(const Options *o)
@@ -77,9 +77,9 @@ static bool storage_make(Search *s)
 EXPORT void quorate_free(Search *s)
 {
     if (!s) return;
-    if (s->crew && !s->joined) {
+    if (s->thread_count && !s->joined) {
         quorate_stop(s);
-        threads_join(s, s->crew);
+        threads_join(s, s->thread_count);
     }
     for (uint64_t i = 0; s->workers && i < s->options.workers; i++) {
         outboxes_free(&s->workers[i]);
@@ -289,7 +289,7 @@ EXPORT void quorate_begin_with(const uint64_t *words)
 /* Says before the start that an action is a fault: one that the bounds rule out is no way out. */
 EXPORT int quorate_fault(Search *s, uint64_t action)
 {
-    if (s->crew || action >= ACTIONS) return ERROR_STATE;
+    if (s->thread_count || action >= ACTIONS) return ERROR_STATE;
     s->faults[action] = true;
     return ERROR_NONE;
 }

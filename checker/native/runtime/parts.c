@@ -144,7 +144,7 @@ static bool outboxes_make(Worker *w, uint64_t parts)
 /* Divides the states of a search that has not started into so many parts. All of them stay here at first. */
 EXPORT int quorate_divide(Search *s, uint64_t parts)
 {
-    if (s->started || s->crew || s->division || !parts || parts > SHARES) return ERROR_STATE;
+    if (s->started || s->thread_count || s->division || !parts || parts > SHARES) return ERROR_STATE;
     if (s->options.order != ORDER_BREADTH) return ERROR_OPTIONS;
     s->division = calloc(1, sizeof(Division));
     if (!s->division) return ERROR_MEMORY;

@@ -24,7 +24,7 @@
 static Step meeting_decide(Search *s, Worker *w)
 {
     Step step = s->strategy->decide(s, w);
-    while (step == STEP_SHARE && s->level_small && s->crew > 1) {
+    while (step == STEP_SHARE && s->level_small && s->thread_count > 1) {
         s->strategy->share(w);
         step = s->strategy->decide(s, w);
     }
@@ -36,7 +36,7 @@ static Step meet(Search *s, Worker *w)
 {
     pthread_mutex_lock(&s->meeting);
     uint64_t round = s->round;
-    if (++s->arrived == s->crew) {
+    if (++s->arrived == s->thread_count) {
         s->step = meeting_decide(s, w);
         s->arrived = 0;
         s->round++;
@@ -54,7 +54,7 @@ static void *work(void *argument)
     Worker *w = argument;
     Search *s = w->search;
     pthread_mutex_lock(&s->gate);
-    bool complete = s->crew != 0;
+    bool complete = s->thread_count != 0;
     Step step = complete ? STEP_SHARE : STEP_DONE;
     pthread_mutex_unlock(&s->gate);
     while (step != STEP_DONE) {
@@ -75,12 +75,12 @@ static int threads_start(Search *s)
 {
     uint64_t made = 0, wanted = s->options.order == ORDER_DEPTH ? 1 : s->options.workers;
     pthread_mutex_lock(&s->gate);
-    s->crew = wanted;
+    s->thread_count = wanted;
     s->joined = false;
     s->status = STATUS_RUNNING;
     while (made < wanted
            && pthread_create(&s->threads[made], NULL, work, &s->workers[made]) == 0) made++;
-    if (made < wanted) s->crew = 0;
+    if (made < wanted) s->thread_count = 0;
     pthread_mutex_unlock(&s->gate);
     if (made == wanted) return ERROR_NONE;
     threads_join(s, made);
@@ -91,7 +91,7 @@ static int threads_start(Search *s)
 /* Starts the threads and returns at once. */
 EXPORT int quorate_start(Search *s)
 {
-    if (s->started || s->crew) return ERROR_STATE;
+    if (s->started || s->thread_count) return ERROR_STATE;
     return threads_start(s);
 }
 
@@ -149,7 +149,7 @@ EXPORT int quorate_wait(Search *s, uint64_t milliseconds)
         waited = pthread_cond_timedwait(&s->told, &s->telling, &until);
     int status = s->status;
     pthread_mutex_unlock(&s->telling);
-    if (status != STATUS_RUNNING && !s->joined) threads_join(s, s->crew);
+    if (status != STATUS_RUNNING && !s->joined) threads_join(s, s->thread_count);
     return status;
 }
 

@@ -141,7 +141,7 @@ struct Search {
     uint64_t asked[KINDS];
     Witness witnesses[WITNESSES];
     Step step;
-    uint64_t crew;                                /* threads that run */
+    uint64_t thread_count;                        /* threads that run */
     bool solo;                                    /* no other worker runs: grow at once */
     pthread_t *threads;
     pthread_mutex_t gate, meeting, telling;

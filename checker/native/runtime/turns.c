@@ -123,7 +123,7 @@ static void worker_clear(Worker *w)
 EXPORT uint64_t *quorate_clear(Search *s, uint64_t states)
 {
     Arena *arena = &s->arena;
-    if (!s->division || (s->crew && !s->joined) || states + (s->options.workers + 2) * CHUNK > arena->capacity)
+    if (!s->division || (s->thread_count && !s->joined) || states + (s->options.workers + 2) * CHUNK > arena->capacity)
         return NULL;
     if (arena->file >= 0 && !arena_extend(arena, states)) return NULL;
     table_unmap(&s->table);
@@ -268,7 +268,7 @@ static const Strategy taking = { taking_share, taking_decide };
 EXPORT int quorate_take(Search *s, uint64_t depth, const uint64_t *records, uint64_t count)
 {
     Division *d = s->division;
-    if (!d || !depth || (s->crew && !s->joined)) return ERROR_STATE;
+    if (!d || !depth || (s->thread_count && !s->joined)) return ERROR_STATE;
     d->records = records;
     d->record_count = count;
     d->cursor = d->taken_sum = 0;
@@ -292,7 +292,7 @@ EXPORT uint64_t quorate_taken(Search *s)
  * further ones: then all parts are here. */
 EXPORT int quorate_expand(Search *s, uint64_t depth, uint64_t levels)
 {
-    if (!s->division || (s->crew && !s->joined)) return ERROR_STATE;
+    if (!s->division || (s->thread_count && !s->joined)) return ERROR_STATE;
     if (LOAD(s->cursor) > s->level_end) STORE(s->cursor, s->level_end);   /* blocks that nobody found */
     uint64_t share = (s->positions - LOAD(s->cursor)) / (8 * s->options.workers);
     s->block = share < 1 ? 1 : share > LARGEST_BLOCK ? LARGEST_BLOCK : share;

@@ -9,11 +9,11 @@ import attrs
 import pytest
 
 from checker import check, simulate
-from checker.checking.task import Engine
 from checker.compiler.compile_model import compile_model
 from checker.compiler.interpreter.system import InterpretedSystem
 from checker.compiler.ir.passes.pipeline import optimised
 from checker.compiler.ir.verify import verify
+from checker.explore.options import Engine
 from checker.explore.reference.system import ReferenceSystem
 from checker.lang import Model
 from checker.lang.declarations import declare

@@ -7,7 +7,7 @@ from typing import Annotated
 import pytest
 
 from checker.api import check
-from checker.checking.task import Engine
+from checker.explore.options import Engine
 from checker.lang import Between, Model, action, frozen, initial, refines
 from checker.lang.errors import SpecError
 
