@@ -1,10 +1,12 @@
-"""Converts values to the nested boxes that the page draws. Leaves use the model's `label` method, or else `show`.
+"""Converts values to the nested boxes that the page draws.
 
-"LEADER"                                    a leaf
-{"row": [...]}                              a sequence, in order
-{"set": [...]}                              a set or a bag, in canonical order
-{"table": [[key, value], ...]}              a map
-{"record": name, "fields": [[name, value], ...]}
+    "LEADER"                                    a leaf
+    {"row": [...]}                              a sequence, in order
+    {"set": [...]}                              a set or a bag, in canonical order
+    {"table": [[key, value], ...]}              a map
+    {"record": name, "fields": [[name, value], ...]}
+
+A leaf is formatted by the model's `label` method, or else by `show`.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Encodes a trace for a URL: the names and arguments of its steps, and any constants that differ from the defaults.
 
-  {"constants": {"nodes": "5"}, "steps": [["boots", {"lost": ...}], ["timer_fires", {"node": "n1", ...}],
+    {"constants": {"nodes": "5"}, "steps": [["boots", {"lost": ...}], ["timer_fires", {"node": "n1", ...}],
       ...]}
 
 This JSON is deflated and then encoded as URL-safe base64. It contains no states or indices, whose meaning

@@ -1,9 +1,9 @@
 """Writes the explorer as a static site that any web server can host. Python runs in the visitor's browser.
 
-  index.html      a searchable list of the library's protocols
-  explore.html    the explorer and the editor for one protocol, `?spec=ID`
-  quorate.zip     the Python sources; sorted and without timestamps, so the site is reproducible
-  pyodide/        Python for browsers
+    index.html      a searchable list of the library's protocols
+    explore.html    the explorer and the editor for one protocol, `?spec=ID`
+    quorate.zip     the Python sources; sorted and without timestamps, so the site is reproducible
+    pyodide/        Python for browsers
 
 The page is the same as the server's, except for `source.js`. It loads nothing from other hosts.
 """

@@ -1,8 +1,8 @@
 """A notebook widget for stepping through a model: it shows the trace so far, the properties, and a button for
 each enabled step.
 
-  from checker.browser.stepper import Stepper
-  Stepper(TwoPhaseCommit(rms=2))
+    from checker.browser.stepper import Stepper
+    Stepper(TwoPhaseCommit(rms=2))
 
 Requires the `notebook` extra.
 """

@@ -1,17 +1,17 @@
 """Reads exercise files. An exercise is a question about a spec, with the data needed to grade an answer.
 
-  kind = "predict"
-  lecture = "commitment"
-  title = "What the manager has heard"
-  question = "Which resource managers has the transaction manager heard from after the next step?"
-  spec = "two-phase-commit"
-  constants = { rms = "2" }
-  steps = ["rm_prepares(rm1)"]
-  next = "tm_receives_prepared(rm1)"
-  asks = "heard"
-  hints = ["A message is in `sent` before anybody has read it."]
-  solution = "{rm1}"
-  wrong = [["{}", "something else"]]
+    kind = "predict"
+    lecture = "commitment"
+    title = "What the manager has heard"
+    question = "Which resource managers has the transaction manager heard from after the next step?"
+    spec = "two-phase-commit"
+    constants = { rms = "2" }
+    steps = ["rm_prepares(rm1)"]
+    next = "tm_receives_prepared(rm1)"
+    asks = "heard"
+    hints = ["A message is in `sent` before anybody has read it."]
+    solution = "{rm1}"
+    wrong = [["{}", "something else"]]
 
 Steps are written as a counterexample prints them. Teachers can write their own files; the course's are in
 `specs/exercises`. A file with an unknown or malformed key is rejected, and the error names the key.

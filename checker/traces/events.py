@@ -1,8 +1,8 @@
 """Parses log lines into events, which describe steps of a model.
 
-  {"constants": {…}, "initial": {…}}                                       an optional header line
-  {"action": "rm_prepares", "arguments": {"rm": "rm1"}, "state": {…}}      a step; every key is optional
-  {…, "time": 12.5, "note": "for people"}
+    {"constants": {…}, "initial": {…}}                                       an optional header line
+    {"action": "rm_prepares", "arguments": {"rm": "rm1"}, "state": {…}}      a step; every key is optional
+    {…, "time": 12.5, "note": "for people"}
 
 Invariant: a key that may be meant for the spec is never ignored, because its value would go unchecked. Keys
 that loggers add are ignored (`checker.traces.unknown_keys`).

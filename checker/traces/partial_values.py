@@ -1,10 +1,10 @@
 """Parses logged values, which may be partial, and compares them with the values of a model.
 
-  record           {"field": …}, with some of the fields
-  Map              {"rm1": …} or {"#map": [[key, value], …]}, with some of the keys
-  sequence, tuple  all items, each of which may be partial
-  set, Bag         all members, or {"#has": […]} for a subset; a set may be a plain list
-  anything else    as `checker.result.codec` writes it
+    record           {"field": …}, with some of the fields
+    Map              {"rm1": …} or {"#map": [[key, value], …]}, with some of the keys
+    sequence, tuple  all items, each of which may be partial
+    set, Bag         all members, or {"#has": […]} for a subset; a set may be a plain list
+    anything else    as `checker.result.codec` writes it
 
 Invariant: a part that is not logged matches any value.
 """

@@ -1,9 +1,9 @@
 """Classifies unknown keys in a log: fields that a logger adds are ignored, while misspelt or misplaced keys
 are errors.
 
-  {"time": "2026-01-01T12:00:00Z", "level": "info", "msg": "done", "action": "tm_commits"}    level, msg:
+    {"time": "2026-01-01T12:00:00Z", "level": "info", "msg": "done", "action": "tm_commits"}    level, msg:
       ignored, with a note
-  {"level": "info", "acton": "tm_commits"}                                                    a typo: rejected
+    {"level": "info", "acton": "tm_commits"}                                                    a typo: rejected
 
 Invariant: data that fits the spec is never ignored, under whichever key it appears.
 """

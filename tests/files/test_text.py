@@ -74,7 +74,7 @@ def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, content: bytes)
         (zipped(**{"xl__workbook.xml": "", "a": ""}), "Excel workbook. Save the sheet as CSV"),
         (b"%PDF-1.7 \xff", "a PDF document"),
         (b"JEPSEN\x00\x00", "history.edn"),
-        (b"ab\x00\x01\xff", "no text"),
+        (b"ab\x00\x01\xff", "not a text file"),
     ],
 )
 def test_what_is_no_text_is_refused_with_the_reason(tmp_path: Path, content: bytes, words: str) -> None:
