@@ -9,7 +9,8 @@ from typing import Any, Literal, TypeGuard
 import attrs
 
 from checker.changes.methods import Method, find_method, hands_model_on, methods_reached, steps_of
-from checker.changes.same_code import SameCode, functions_in
+from checker.changes.same_code import SameCode
+from checker.frontend.classes import functions_in
 from checker.lang import source
 from checker.lang.hints import function_hints
 from checker.lang.marks import marked_methods

@@ -19,23 +19,16 @@ from attrs import define, field
 
 from checker.changes.counterparts import classes_in
 from checker.changes.methods import Method, calls_in, find_method, mangled, name_of_model
-from checker.changes.references import (
-    ABSENT,
-    body_nodes,
-    definition,
-    free_paths,
-    has_hidden_inputs,
-    is_mangled,
-    is_shared,
-    lookup,
-    member,
-)
-from checker.changes.same_code import declared_attributes
+from checker.frontend.classes import declared_attributes
+from checker.frontend.definitions import body_nodes, definition
+from checker.frontend.references import MISSING, free_paths, has_hidden_inputs, is_mangled, lookup, member
+from checker.frontend.walker import Origin, Walker
 from checker.lang.declarations import Declaration
 from checker.lang.hints import sort_sizes
 from checker.lang.marks import marked_methods
 from checker.lang.model import Universe, constants_of
 from checker.lang.reading import names_in
+from checker.lang.spec_files import is_trusted_module
 from checker.lang.temporal import enabled, strongly_fair, taken, weakly_fair
 from checker.lang.wrappers import inside
 
@@ -76,14 +69,14 @@ def footprint(declaration: Declaration, name: str) -> Footprint:
     return _Collector(declaration).collect(name)
 
 
-class _Collector:
+class _Collector(Walker):
     def __init__(self, declaration: Declaration) -> None:
+        super().__init__()
         self.cls = type(declaration.model)
         self.constants = constants_of(declaration.model)
         self.state_classes = classes_in(declaration.state)
         self.actions = {name for name, (_, role) in marked_methods(self.cls).items() if role.kind == "action"}
         self.result = Footprint()
-        self.visited: dict[int, Any] = {}
         self.strings: set[str] = set()
 
     def collect(self, name: str) -> Footprint:
@@ -112,10 +105,10 @@ class _Collector:
             self.result.values[name] = self.constants[name]
         elif method is not None:
             self.call(method)
-        elif not maybe or member(self.cls, name) is not ABSENT:
+        elif not maybe or member(self.cls, name) is not MISSING:
             value = self.result.values[name] = member(self.cls, name)
-            self.result.incomplete |= value is ABSENT  # a descriptor, or `__getattr__`
-            self.visit(value)
+            self.result.incomplete |= value is MISSING  # a descriptor, or `__getattr__`
+            self.walk(value, Origin())
 
     def call(self, method: Method) -> None:
         if method in self.result.methods:
@@ -177,15 +170,15 @@ class _Collector:
                     self.result.attributes.update(names)
                 case ast.Constant(value=str(text)):
                     self.strings.add(text)
-        self.visit([function.__defaults__, function.__kwdefaults__])
+        self.walk([function.__defaults__, function.__kwdefaults__], Origin())
         for name, *path in free_paths(function):
             value = lookup(function, name)
             for attribute in path:
-                if member(value, attribute) is ABSENT:
+                if member(value, attribute) is MISSING:
                     break
                 value = member(value, attribute)
             if me is None or len(path) != 1 or not self.is_method(value):
-                self.visit(value)
+                self.walk(value, Origin())
 
     def is_method(self, value: Any) -> bool:
         """True for `Base.helper`, which `call` analyses with its `self`."""
@@ -193,28 +186,25 @@ class _Collector:
             value is one for owner in self.cls.__mro__ for one in vars(owner).values()
         )
 
-    def visit(self, value: Any) -> None:
-        """Scan the functions that a value is or contains."""
-        if id(value) in self.visited:
-            return
-        self.visited[id(value)] = value
-        if isinstance(value, FunctionType):
-            if not is_shared(value.__globals__.get("__name__")):
-                self.scan(value)
-            else:  # a wrapper from the standard library
-                self.visit(value.__closure__)
-        elif isinstance(value, type):
-            if value not in self.state_classes:
-                owners = [one for one in value.__mro__ if not is_shared(one.__module__)]
-                self.visit([attribute for one in owners for _, attribute in declared_attributes(one)])
-        elif isinstance(value, ModuleType):
-            self.result.incomplete |= not is_shared(value.__name__)
+    def visit_function(self, function: FunctionType, origin: Origin) -> None:
+        if is_trusted_module(function.__globals__.get("__name__")):  # a wrapper from the standard library
+            self.follow([function.__closure__], origin)
+        else:
+            self.scan(function)
+
+    def visit_class(self, cls: type[Any], origin: Origin) -> None:
+        if cls not in self.state_classes:
+            owners = [owner for owner in cls.__mro__ if not is_trusted_module(owner.__module__)]
+            self.follow([value for owner in owners for _, value in declared_attributes(owner)], origin)
+
+    def visit_object(self, value: Any, origin: Origin) -> None:
+        if isinstance(value, ModuleType):
+            self.result.incomplete |= not is_trusted_module(value.__name__)
         elif isinstance(value, str):
             self.strings.add(value)
         else:
             self.result.incomplete |= type(value).__module__ in ("operator", "_operator")  # attrgetter
-            for part in gc.get_referents(value):
-                self.visit(part)
+            self.follow(gc.get_referents(value), origin)  # also finds what objects written in C hold
 
     # -- classes of the state --
 
@@ -222,12 +212,12 @@ class _Collector:
         if issubclass(cls, Enum) and any(name in ("value", *vars(one)) for one in cls):
             self.enum_values(cls)
         owner = next((one for one in cls.__mro__ if name in vars(one)), None)
-        if owner is None or is_shared(owner.__module__):
+        if owner is None or is_trusted_module(owner.__module__):
             return
         declared = dict(declared_attributes(owner))
         if name in declared:
             self.result.of_state[cls, name] = declared[name]
-            self.visit(declared[name])
+            self.walk(declared[name], Origin())
             self.result.incomplete |= self.calls_super(declared[name])
         elif isinstance(vars(owner)[name], MemberDescriptorType) and attrs.has(cls):
             self.result.incomplete |= name not in attrs.fields_dict(cls)  # a cached property
@@ -240,7 +230,7 @@ class _Collector:
     def implicit_members(self, cls: type[Any]) -> None:
         """Record what operators use without naming it: special methods, and how values compare."""
         for owner in cls.__mro__:
-            for name, _ in () if is_shared(owner.__module__) else declared_attributes(owner):
+            for name, _ in () if is_trusted_module(owner.__module__) else declared_attributes(owner):
                 if name.startswith("__") and name not in ("__repr__", "__str__", "__match_args__"):
                     self.read_of_state(cls, name)
         if attrs.has(cls):
@@ -269,4 +259,4 @@ def _value_of(function: FunctionType, node: ast.expr) -> Any:
     if isinstance(node, ast.Attribute):
         return member(_value_of(function, node.value), node.attr)
     is_local = isinstance(node, ast.Name) and (node.id,) not in {path[:1] for path in free_paths(function)}
-    return lookup(function, node.id) if isinstance(node, ast.Name) and not is_local else ABSENT
+    return lookup(function, node.id) if isinstance(node, ast.Name) and not is_local else MISSING

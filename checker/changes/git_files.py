@@ -17,7 +17,7 @@ from pathlib import Path
 from attrs import evolve, frozen
 
 from checker.lang.errors import CallError, Location
-from checker.library.owners import Owner, is_within, owner_of
+from checker.lang.spec_files import Owner, is_within, owner_of
 
 _kept: list[tempfile.TemporaryDirectory[str]] = []
 """The folders of this process; they go when it ends."""

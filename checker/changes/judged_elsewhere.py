@@ -19,10 +19,10 @@ from typing import Any
 
 from checker.changes.methods import methods_reached
 from checker.changes.mutants import Mutant
+from checker.frontend.classes import modules_of
 from checker.lang.marks import marked_methods
 from checker.lang.model import identify
-from checker.lang.node_rules import HANDLERS
-from checker.lang.reading import modules_of
+from checker.lang.protocol import HANDLERS
 from checker.library.finding import SPECS, is_broken, is_concrete, library
 from checker.result.mutation import Elsewhere
 

@@ -13,11 +13,11 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.frontend.classes import domains_of
+from checker.frontend.references import lookup
 from checker.lang import source
 from checker.lang.marks import marked_methods
-from checker.lang.node_rules import HANDLERS
-from checker.lang.protocol import NodeProtocol
-from checker.lang.reading import domains_of
+from checker.lang.protocol import HANDLERS, NodeProtocol
 from checker.lang.wrappers import inside
 
 PROPERTIES = ("always", "sometimes", "lemma", "temporal", "refines")
@@ -41,7 +41,7 @@ class Method:
     @property
     def is_of_language(self) -> bool:
         """Whether the language defines it, and no spec."""
-        return self.owner.__module__.startswith("checker.lang")
+        return self.owner.__module__.startswith("checker.lang.")
 
 
 def mangled(name: str, owner: str) -> str:
@@ -111,7 +111,7 @@ def _named(cls: type[Any], method: Method, node: ast.Attribute, me: str) -> Meth
         case ast.Call(func=ast.Name(id="super"), args=[]):
             return find_method(cls, node.attr, method.owner)
         case ast.Name(id=name):
-            owner = method.function.__globals__.get(name)
+            owner = lookup(method.function, name)
             if isinstance(owner, type) and owner in cls.__mro__ and owner is not object:
                 return find_method(cls, node.attr, _before(cls, owner))
     return None

@@ -18,11 +18,10 @@ from checker.changes.changed import differs
 from checker.changes.methods import Method, find_method, methods_reached
 from checker.changes.rewriting import Draft, choosing, derived, renamed
 from checker.changes.same_code import SameCode
+from checker.frontend.classes import user_classes
 from checker.lang.constants import names_of_constants
 from checker.lang.hints import field_hints, type_arguments
-from checker.lang.node_rules import HANDLERS
-from checker.lang.protocol import N, NodeProtocol
-from checker.lang.reading import spec_classes
+from checker.lang.protocol import HANDLERS, N, NodeProtocol
 from checker.lang.wrappers import inside
 
 OLD_NODES = "old_nodes"
@@ -82,7 +81,7 @@ def _attributes(cls: type[Any]) -> dict[str, Any]:
     fields = names_of_constants(cls)
     return {
         name: value
-        for owner in reversed(spec_classes(cls))
+        for owner in reversed(user_classes(cls))
         for name, value in vars(owner).items()
         if not name.startswith("__")
         and name not in fields

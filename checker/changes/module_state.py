@@ -17,9 +17,8 @@ from weakref import WeakKeyDictionary
 
 from attrs import define
 
+from checker.lang.spec_files import Owner, file_of, owner_of, owner_of_module
 from checker.library.interception import Call
-from checker.library.owners import Owner, file_of, owner_of
-from checker.library.separation import owner_of_module
 
 State = dict[str, list[object]]
 """For each global of a module, a flat copy of everything that is reachable from it."""

@@ -26,15 +26,15 @@ from checker.changes.methods import (
 )
 from checker.changes.operators import NOT_PERSISTED, OPERATORS, Change, Place, Rewrite, changed, changes_in
 from checker.changes.rewriting import Draft, derived, renamed
+from checker.frontend.classes import domains_of
+from checker.frontend.per_class import once_per_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import durability, field_hints, type_arguments
 from checker.lang.introspection import copy_function
 from checker.lang.marks import marked_methods
 from checker.lang.model import Choice
-from checker.lang.node_rules import HANDLERS
-from checker.lang.protocol import NodeProtocol, S
-from checker.lang.reading import domains_of, for_each_class
+from checker.lang.protocol import HANDLERS, NodeProtocol, S
 from checker.lang.records import evolve as evolve_record
 
 REMEMBERING = ("begin_history", "remember")
@@ -200,7 +200,7 @@ class _Parts:
         return not self.is_seen(method) or method in self.observed
 
 
-_parts = for_each_class(_Parts)
+_parts = once_per_class(_Parts)
 
 
 class _Writing:

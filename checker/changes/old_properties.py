@@ -19,7 +19,6 @@ from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import footprint
 from checker.changes.inherited_steps import InheritedSteps
 from checker.changes.methods import Method, mangled, name_of_model
-from checker.changes.references import ABSENT
 from checker.changes.renamed_actions import fairness_of
 from checker.changes.rewriting import Draft, derived, renamed, seeing
 from checker.changes.same_code import SameCode
@@ -27,6 +26,7 @@ from checker.changes.same_property import Match, PropertyMatcher, method_name, p
 from checker.changes.searching import Searching
 from checker.explore.exploration import Move
 from checker.explore.search import DEADLOCK
+from checker.frontend.references import MISSING
 from checker.lang.declarations import Action, Declaration, Fairness, Property, Refinement, Temporal, declare
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.extensions import extended_types, method_hints
@@ -297,7 +297,7 @@ class _Hybrid:
         changed = {
             key: value
             for key, value in reads.values.items()
-            if not SameCode().values(value, constants[1].get(key, ABSENT))
+            if not SameCode().values(value, constants[1].get(key, MISSING))
         }
         try:
             drafts = [renamed(cls, method, copies.get, copy) for method, copy in copies.items()]

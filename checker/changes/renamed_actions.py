@@ -6,7 +6,7 @@ import ast
 
 from attrs import frozen
 
-from checker.changes.references import definition
+from checker.frontend.definitions import definition
 from checker.lang.declarations import Action, Declaration
 
 

@@ -12,15 +12,13 @@ from __future__ import annotations
 import ast
 import copyreg
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from enum import Enum
 from functools import _lru_cache_wrapper, cached_property
 from types import (
     CodeType,
     FunctionType,
-    GetSetDescriptorType,
     MappingProxyType,
-    MemberDescriptorType,
     MethodType,
     ModuleType,
 )
@@ -29,10 +27,11 @@ from typing import Any, NewType, TypeVar, get_args, get_origin
 import attrs
 from attrs import define, field
 
-from checker.changes.references import (
-    ABSENT,
+from checker.frontend.classes import declared_attributes, functions_in
+from checker.frontend.definitions import definition
+from checker.frontend.references import (
+    MISSING,
     content,
-    definition,
     free_paths,
     has_hidden_inputs,
     is_mangled,
@@ -42,11 +41,8 @@ from checker.changes.references import (
 from checker.lang import source
 from checker.lang.closures import SEEN
 from checker.lang.hints import field_hints, function_hints, is_alias
-from checker.lang.introspection import own_attributes
 from checker.lang.model import ROLE, Universe
 from checker.lang.reading import names_in
-from checker.lang.records import FieldOfClass
-from checker.lang.values import Sort
 from checker.lang.wrappers import inside
 
 _SCALARS = (bool, int, float, complex, str, bytes)
@@ -137,7 +133,7 @@ class SameCode:
         """Compare `limits.MOST` or `Lock.MOST` by that attribute alone, if possible."""
         for name in path:
             inner = member(one, name), member(other, name)
-            if inner[0] is ABSENT or inner[1] is ABSENT:
+            if inner[0] is MISSING or inner[1] is MISSING:
                 break
             one, other = inner
         return self.values(one, other)
@@ -247,28 +243,3 @@ def _cached_properties(cls: type[Any]) -> Any:
         return None
     cells = map(content, generated.__closure__ or ())
     return [one for one in (*(generated.__defaults__ or ()), *cells) if one is not cls]
-
-
-def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
-    """The methods and values that a class itself has, without fields and what Python, attrs and `Sort` add."""
-    for name, value in own_attributes(cls).items():
-        function = inside(value)
-        if isinstance(function, FunctionType):
-            generated = function.__code__.co_filename.startswith("<attrs")
-            if not generated and not (function.__module__ or "").startswith("attr."):
-                yield name, value
-        elif not (
-            isinstance(value, MemberDescriptorType | GetSetDescriptorType | FieldOfClass)
-            or (name.startswith("__") and name.endswith("__") and name != "__match_args__")
-            or (issubclass(cls, Enum) and (name in cls.__members__ or name[0] == name[-1] == "_"))
-            or (issubclass(cls, Sort) and name == "_members")
-            or name == "_abc_impl"
-        ):
-            yield name, value
-
-
-def functions_in(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
-    """The functions that a class defines itself, also those in wrappers."""
-    for name, value in declared_attributes(cls):
-        if isinstance(inside(value), FunctionType):
-            yield name, inside(value)

@@ -15,9 +15,8 @@ from checker.changes.discovery import module_level
 from checker.changes.module_state import differing
 from checker.changes.versions import Version
 from checker.lang.model import Universe
+from checker.lang.spec_files import Owner, location_of, owner_of_module
 from checker.library.inputs import Aspect
-from checker.library.owners import Owner, location_of
-from checker.library.separation import owner_of_module
 
 ISOLATED = ("sys", "os")
 """Each version has its own `sys.path` and `os.environ` while it loads."""

@@ -29,11 +29,11 @@ from checker.lang.constants import names_of_constants
 from checker.lang.declarations import declare
 from checker.lang.errors import Location, QuorateError, SpecError
 from checker.lang.model import Model
+from checker.lang.spec_files import Owner, is_within, location_of, owner_of
 from checker.library.constants import instantiate, left_free, name_in
 from checker.library.dependencies import Dependencies
 from checker.library.finding import file_and_name, is_broken, is_concrete, is_path, load_file, model_in
 from checker.library.inputs import Aspect, Input
-from checker.library.owners import Owner, is_within, location_of, owner_of
 from checker.library.separation import remove_modules, restore_modules, separate_modules
 from checker.result.gaps import Gap, GapReason
 from checker.temporal.check import liveness_of

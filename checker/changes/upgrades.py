@@ -28,8 +28,7 @@ from checker.lang.extensions import method_hints
 from checker.lang.hints import type_arguments
 from checker.lang.introspection import annotated_namespace
 from checker.lang.model import ROLE, Model, Role
-from checker.lang.node_rules import HANDLERS
-from checker.lang.protocol import NodeProtocol, S
+from checker.lang.protocol import HANDLERS, NodeProtocol, S
 from checker.lang.records import extend, frozen, is_frozen
 
 RUNS_OLD = "runs_old_version"

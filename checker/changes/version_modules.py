@@ -27,10 +27,10 @@ from types import FrameType, ModuleType
 from checker.changes.git_files import Snapshot
 from checker.changes.module_state import ModuleStates
 from checker.changes.twin_classes import TwinLoader, Twins
+from checker.lang.spec_files import Owner, file_of, is_within, location_of, owner_of
 from checker.library.dependencies import Dependencies, recording
 from checker.library.imports import finder
 from checker.library.interception import IMPORT, IMPORT_MODULE, Call, Handler, Target, intercepting
-from checker.library.owners import Owner, file_of, is_within, location_of, owner_of
 from checker.library.separation import remove_modules, rename_module, restore_modules
 
 _numbers = itertools.count(1)

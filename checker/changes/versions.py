@@ -22,6 +22,7 @@ from checker.changes.twin_classes import TwinLoader, Twins, find_twins
 from checker.changes.version_modules import VersionModules
 from checker.lang.errors import CallError
 from checker.lang.model import Model, identify
+from checker.lang.spec_files import location_of
 from checker.library.finding import (
     file_and_name,
     find,
@@ -31,7 +32,6 @@ from checker.library.finding import (
     on_command_line,
     variant_of,
 )
-from checker.library.owners import location_of
 
 _REVISION = re.compile(r"(?P<revision>[^:]+):(?P<file>[^:]+\.py)(?P<name>:\w+)?")
 

@@ -7,12 +7,9 @@ changed by no decorator that puts another one in its place.
 from __future__ import annotations
 
 import ast
-import builtins
 import inspect
-import linecache
 from collections.abc import Callable
-from functools import lru_cache
-from types import CodeType, FunctionType, ModuleType
+from types import FunctionType
 from typing import Any
 
 from attrs import field, frozen
@@ -20,18 +17,13 @@ from attrs import field, frozen
 from checker.compiler.faults import outside, unknown_name
 from checker.compiler.kinds import Given
 from checker.compiler.lambdas import lambda_definition
+from checker.frontend.definitions import definition, matches_file
+from checker.frontend.references import MISSING as MISSING
+from checker.frontend.references import lookup, static_value
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.hints import Place, evaluate_hint
 from checker.lang.introspection import type_parameters_in_scope
-
-
-@frozen
-class Missing:
-    """Stands for a name that nothing outside the function defines."""
-
-
-MISSING = Missing()
 
 
 @frozen(eq=False)
@@ -60,32 +52,15 @@ class Source:
         return found
 
     def lookup(self, name: str) -> Any:
-        """What a name outside the function's own stands for; MISSING where nothing defines it."""
-        free = self.function.__code__.co_freevars
-        if name in free and self.function.__closure__ is not None:
-            try:
-                return self.function.__closure__[free.index(name)].cell_contents
-            except ValueError:
-                return MISSING
+        """Return the value of an outer name, or MISSING. Annotations can also name type parameters."""
         parameters = type_parameters_in_scope(self.function)
-        if name in parameters:
+        if name in parameters and name not in self.function.__code__.co_freevars:
             return parameters[name]
-        if name in self.function.__globals__:
-            return self.function.__globals__[name]
-        return getattr(builtins, name, MISSING)
+        return lookup(self.function, name)
 
     def static(self, node: ast.expr, locals: Any) -> Any:
-        """The object that a name, or a path of attributes from one, stands for in Python itself.
-
-        MISSING where it begins with a local, or is no such path.
-        """
-        if isinstance(node, ast.Name):
-            return MISSING if node.id in locals else self.lookup(node.id)
-        if isinstance(node, ast.Attribute):
-            owner = self.static(node.value, locals)
-            if isinstance(owner, type | ModuleType):
-                return getattr(owner, node.attr, MISSING)
-        return MISSING
+        """Return the value of a name or dotted name; MISSING if it starts with a local, or is another expression."""
+        return static_value(node, lambda name: MISSING if name in locals else self.lookup(name))
 
     def evaluated(self, node: ast.expr) -> Any:
         """What an expression for a type stands for; the names are those outside the function."""
@@ -130,8 +105,12 @@ def read(function: Callable[..., Any], owner: type[Any] | None, given: Given, at
             "Return a tuple or a frozenset of all items.",
             at,
         )
-    definition = lambda_definition(found, at)[1] if found.__name__ == "<lambda>" else _definition(found)
-    if definition is None:
+    node: ast.AST | None
+    if found.__name__ == "<lambda>":
+        node = lambda_definition(found, at)[1]
+    else:
+        node = definition(found) if matches_file(found.__code__) else None
+    if not isinstance(node, ast.FunctionDef):
         raise outside(
             "subset/no-source",
             f"the source of `{name}` cannot be read",
@@ -141,28 +120,4 @@ def read(function: Callable[..., Any], owner: type[Any] | None, given: Given, at
             "the file has changed since.",
             at,
         )
-    return Source(found, found.__code__.co_filename, definition, owner, given)
-
-
-def _definition(function: FunctionType) -> ast.FunctionDef | None:
-    code = function.__code__
-    linecache.checkcache(code.co_filename)
-    tree = source.module_tree(code.co_filename)
-    if tree is not None and _codes(tree, code.co_filename).get((code.co_name, code.co_firstlineno)) != code:
-        return None  # the file is no longer the one that Python runs
-    if tree is None:
-        return None
-    return source.definitions(tree).get((code.co_name, code.co_firstlineno))
-
-
-@lru_cache(maxsize=64)
-def _codes(tree: ast.Module, file: str) -> dict[tuple[str, int], CodeType]:
-    """What Python makes of every function of a file."""
-    found: dict[tuple[str, int], CodeType] = {}
-    waiting = [compile(tree, file, "exec", dont_inherit=True)]
-    while waiting:
-        for constant in waiting.pop().co_consts:
-            if isinstance(constant, CodeType):
-                found[constant.co_name, constant.co_firstlineno] = constant
-                waiting.append(constant)
-    return found
+    return Source(found, found.__code__.co_filename, node, owner, given)

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from typing_extensions import TypeVar
+
 from checker.lang.bounds import (
     Between,
     Capacity,
@@ -69,7 +71,6 @@ from checker.lang.temporal import (
     weak_until,
     weakly_fair,
 )
-from checker.lang.type_parameters import TypeVar
 from checker.lang.values import Bag, Map, Sort
 from checker.lang.world import Packet, World
 

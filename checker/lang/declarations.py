@@ -14,9 +14,14 @@ from typing import Any, get_args, get_origin
 
 import attrs
 
+from checker.frontend.checks.class_bodies import check_body
+from checker.frontend.checks.node_protocols import check_types
+from checker.frontend.checks.review import review
+from checker.frontend.checks.stray_marks import check_stray_marks
+from checker.frontend.checks.unused import likely_mark
+from checker.frontend.classes import user_classes
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
-from checker.lang.bodies import check_body
 from checker.lang.constants import constant_types, constants_in, describe
 from checker.lang.declared import (
     FAIRNESS,
@@ -36,15 +41,10 @@ from checker.lang.hints import Place, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.marks import Marked, marked_methods, owner_of
 from checker.lang.model import Model, Role, constants_of, resolver
-from checker.lang.node_rules import check_types
 from checker.lang.parameters import Signature, parameters_of
-from checker.lang.reading import spec_classes
 from checker.lang.resolve import Resolver, require_frozen
-from checker.lang.review import review
-from checker.lang.stray_marks import check_stray_marks
 from checker.lang.temporal import Strength
 from checker.lang.types import NOTHING, RecordType
-from checker.lang.unread import likely_mark
 
 __all__ = [
     "FAIRNESS",
@@ -78,7 +78,7 @@ def declare(model: object) -> Declaration:
             f"a model is needed, and this is {given}",
             instead=f"{instead}, with other constants in the parentheses, as in check(Paxos(acceptors=3)).",
         )
-    for owner in spec_classes(type(model)):
+    for owner in user_classes(type(model)):
         check_body(owner)
     check_types(type(model))
     constants = constants_in(model)
@@ -132,13 +132,13 @@ class _Reader:
             raise self._without("action", marked, state, "nothing can ever happen in it")
         parameters = [one.type for step in (*found.initial, *found.actions) for one in step.parameters]
         types = [*(constant.type for constant in constants), *parameters]
-        return attrs.evolve(found, notes=review(self.cls, state, marked, types))
+        return attrs.evolve(found, diagnostics=review(self.cls, state, marked, types))
 
     def _without(self, kind: str, marked: Marked, state: RecordType, why: str) -> SpecError:
         """A model in which nothing has a mark that it needs, or nothing under these constants."""
         likely = [
             name
-            for owner in spec_classes(self.cls)
+            for owner in user_classes(self.cls)
             for name, function in vars(owner).items()
             if inspect.isfunction(function)
             and name not in marked

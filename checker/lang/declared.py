@@ -11,6 +11,7 @@ from typing import Any, Literal
 import attrs
 from attrs import frozen
 
+from checker.lang.errors import Problem
 from checker.lang.model import Model
 from checker.lang.parameters import Parameter
 from checker.lang.temporal import Formula, Strength
@@ -129,8 +130,13 @@ class Declaration:
     refinements: tuple[Refinement, ...]
     temporal: tuple[Temporal, ...] = ()
     fairness: tuple[Fairness, ...] = ()
-    notes: tuple[str, ...] = ()
+    diagnostics: tuple[Problem, ...] = ()
     first: Any = None
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """The messages of the diagnostics."""
+        return tuple(problem.what for problem in self.diagnostics)
 
     def without_lemmas(self, *, but: Collection[Property] = ()) -> Declaration:
         """This with no lemmas but some, so that nothing compiles what nobody asks."""

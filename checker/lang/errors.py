@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from difflib import get_close_matches
+from enum import StrEnum
 
 from attrs import evolve, frozen
 
@@ -31,9 +32,17 @@ class Location:
         return f"{self.file}:{self.line}:{self.column}"
 
 
+class Severity(StrEnum):
+    """How serious a problem is. An error stops the command; a warning or a note appears in its report."""
+
+    ERROR = "error"
+    WARNING = "warning"
+    NOTE = "note"
+
+
 @frozen
 class Problem:
-    """One mistake: a stable code, what is wrong, why that matters, what to write instead."""
+    """A diagnostic: a stable code, what is wrong, why that matters, what to write instead, and where."""
 
     code: str
     what: str
@@ -41,6 +50,12 @@ class Problem:
     instead: str = ""
     at: Location | None = None
     notes: tuple[str, ...] = ()
+    severity: Severity = Severity.ERROR
+
+
+def note(code: str, what: str, at: Location | None) -> Problem:
+    """Create a diagnostic for something that is legal, but probably unintended."""
+    return Problem(code, what, at=at, severity=Severity.NOTE)
 
 
 class QuorateError(Exception):

@@ -36,12 +36,12 @@ from checker.lang import source
 from checker.lang.bounds import Kept, SizeOf
 from checker.lang.errors import Location, SpecError
 from checker.lang.introspection import (
+    default_of,
     enclosing_scopes,
     evaluate_forward_references,
     own_annotations,
     type_parameters_in_scope,
 )
-from checker.lang.type_parameters import default_of
 from checker.lang.values import Sort
 
 Given = Mapping[Any, Any]

@@ -16,6 +16,8 @@ from collections.abc import Callable, Mapping
 from types import CellType, FunctionType, SimpleNamespace
 from typing import Any, get_type_hints
 
+from typing_extensions import NoDefault
+
 if sys.version_info >= (3, 14):
     from annotationlib import Format, get_annotations
 
@@ -82,6 +84,12 @@ def type_parameters_in_scope(owner: Any) -> dict[str, Any]:
     """
     scopes = (*enclosing_scopes(owner), owner)
     return {one.__name__: one for scope in scopes for one in getattr(scope, "__type_params__", ())}
+
+
+def default_of(parameter: Any) -> Any:
+    """The default of a type parameter, or the parameter itself if it has none."""
+    default = getattr(parameter, "__default__", NoDefault)
+    return parameter if default is NoDefault else default
 
 
 def set_annotations(function: Any, hints: Mapping[str, Any]) -> None:

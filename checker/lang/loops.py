@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import ast
 import gc
+import inspect
 import sys
 from collections.abc import Iterator
 from functools import lru_cache
@@ -46,15 +47,11 @@ def last_round_of(function: FunctionType, name: str, cell: CellType) -> None:
     )
 
 
-def node_of(function: FunctionType) -> tuple[str, ast.FunctionDef | ast.Lambda] | None:
-    """The file and the definition of a function or a lambda."""
-    return (source.lambda_node if function.__name__ == "<lambda>" else source.function_node)(function)
-
-
 def place_of(function: FunctionType) -> Location | None:
     """Where a function or a lambda stands."""
-    found = node_of(function)
-    return None if found is None else source.at_node(*found)
+    code = inspect.unwrap(function).__code__
+    node = source.code_node(code)
+    return None if node is None else source.at_node(code.co_filename, node)
 
 
 # -- where Python is ------------------------------------------------------------------------------
@@ -109,12 +106,11 @@ def _loops(function: FunctionType) -> dict[str, Span]:
 @lru_cache(maxsize=1024)
 def _loops_around(file: str, made: _Code) -> dict[str, Span]:
     left = set(made.code.co_freevars)
-    bare = FunctionType(made.code, {}, closure=tuple(CellType() for _ in made.code.co_freevars))
-    node, tree = node_of(bare), source.module_tree(file)
+    node, tree = source.code_node(made.code), source.module_tree(file)
     found: dict[str, Span] = {}
     if node is None or tree is None:
         return found
-    inner: ast.AST = node[1]
+    inner: ast.AST = node
     ends = False
     for up in _around(tree, inner):
         ends, inner = ends or _leaves_after(up, inner), up

@@ -4,8 +4,17 @@ from __future__ import annotations
 
 from math import inf, isinf, lgamma, log, log10
 
-from checker.lang.containers import BagType, MapType, SeqType, SetType, TupleType
-from checker.lang.types import FiniteType, IntType, RecordType, UnionType
+from checker.lang.types import (
+    BagType,
+    FiniteType,
+    IntType,
+    MapType,
+    RecordType,
+    SeqType,
+    SetType,
+    TupleType,
+    UnionType,
+)
 
 LARGEST = 300.0
 """Powers of ten beyond which a float has no room."""

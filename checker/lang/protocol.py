@@ -18,9 +18,9 @@ from typing import TYPE_CHECKING, Any, ClassVar, Generic, Never, cast
 import attrs
 
 from checker.lang.hints import durability, is_alias
+from checker.lang.introspection import default_of
 from checker.lang.model import Universe
 from checker.lang.records import evolve
-from checker.lang.type_parameters import default_of
 
 if TYPE_CHECKING:
     from attrs import frozen
@@ -149,6 +149,17 @@ def _means_none(argument: Any) -> bool:
         return _means_none(argument.__value__) if is_alias(argument) else argument is None
     except (NameError, RecursionError):  # it names a later class, or itself
         return False
+
+
+HANDLERS: dict[str, tuple[Any, ...]] = {
+    "boot": (N,),
+    "start": (N, S),
+    "receive": (N, S, N, M),
+    "timeout": (N, S, T),
+    "request": (N, S, C),
+    "recover": (N, S),
+}
+"""The handlers of a node protocol, with the types of what each takes after self."""
 
 
 class NodeProtocol(Universe, Generic[N, S, M, T, C, R]):

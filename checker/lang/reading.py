@@ -1,133 +1,241 @@
-"""Finds the code of a model and the names that this code reads, to tell used methods from forgotten methods."""
+"""Lists what a function uses from outside itself: globals, closure variables, imports and attributes.
+
+It reads code objects, so it also works for lambdas and for functions without a source file. The source positions of
+instructions (PEP 657) show how a name is used: `self.every(Node)` and `isinstance(x, Node)` mention a class without
+instantiating it. If Python keeps no positions, a use counts as the most general one.
+
+`checker.frontend.references` resolves the names to values.
+"""
 
 from __future__ import annotations
 
-import inspect
-import re
-import sys
-from collections.abc import Callable, Iterator
-from functools import lru_cache, wraps
-from pathlib import Path
-from types import CodeType, FunctionType, ModuleType
-from typing import Any, TypeVar
+import dis
+import linecache
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
+from types import CodeType
+from typing import Literal
 
-from checker.lang.introspection import own_attributes
-from checker.lang.model import Choice
-from checker.lang.wrappers import inside
+from attrs import field, frozen
 
-T = TypeVar("T")
+from checker.frontend.per_class import once_per_class
+from checker.lang import source
+from checker.lang.errors import Location
 
-_OURS = "checker."
-_PYTHON = ("builtins", "typing", "abc", "enum")
+for_each_class = once_per_class  # TEMPORARY: for checker.changes.mutation_run
 
+Scope = Literal["global", "closure", "import"]
 
-def for_each_class(function: Callable[[type[Any]], T]) -> Callable[[type[Any]], T]:
-    """The same function, asked once for each class."""
-    known: dict[type[Any], T] = {}
+_Span = tuple[tuple[int, int], tuple[int, int]]
+"""The line and column at which an expression starts, and those at which it ends."""
 
-    @wraps(function)
-    def once(cls: type[Any]) -> T:
-        if cls not in known:
-            known[cls] = function(cls)
-        return known[cls]
+_TAKE_TYPES = {"every", "isinstance", "issubclass", "cast"}
+"""Functions that take a class as an argument and do not call it."""
 
-    return once
-
-
-def is_of_spec(cls: type[Any]) -> bool:
-    """Whether somebody wrote a class in a spec: no class of the language or of Python."""
-    return not cls.__module__.startswith(_OURS) and cls.__module__ not in _PYTHON
-
-
-def spec_classes(cls: type[Any]) -> tuple[type[Any], ...]:
-    """The classes that a model is made of, itself first, without those of the language."""
-    return tuple(owner for owner in cls.__mro__ if is_of_spec(owner))
+_SCOPES: dict[str, Scope] = {
+    "LOAD_GLOBAL": "global",
+    "LOAD_NAME": "global",
+    "LOAD_FROM_DICT_OR_GLOBALS": "global",
+    "LOAD_DEREF": "closure",
+    "LOAD_CLASSDEREF": "closure",
+    "LOAD_FROM_DICT_OR_DEREF": "closure",
+    "IMPORT_NAME": "import",
+}
+_ATTRIBUTES = {"LOAD_ATTR", "LOAD_METHOD", "LOAD_SUPER_ATTR"}
+_PATHS = {"LOAD_ATTR", "LOAD_METHOD", "IMPORT_FROM"}
+_FORMATS = {"FORMAT_VALUE", "FORMAT_SIMPLE", "FORMAT_WITH_SPEC"}
+_COMPOUND_TYPES = {"BINARY_SUBSCR", "BINARY_OP", "BUILD_TUPLE"}
+_NO_EFFECT = {"CACHE", "EXTENDED_ARG", "NOP", "PRECALL", "PUSH_NULL", "RESUME"}
 
 
-def modules_of(cls: type[Any]) -> tuple[ModuleType, ...]:
-    """The modules in which these classes are, that of the model first."""
-    names = dict.fromkeys(owner.__module__ for owner in spec_classes(cls))
-    return tuple(sys.modules[name] for name in names if name in sys.modules)
+@frozen(eq=False)
+class Reference:
+    """One use of an outer name, with the attributes that directly follow it, as in `limits.MOST`."""
+
+    scope: Scope
+    name: str
+    path: tuple[str, ...]
+    line: int
+    code: CodeType = field(repr=False)
+    index: int
+    """The instruction in `code` that loads the last attribute of the path, or the name if the path is empty."""
+
+    def location(self, depth: int) -> Location:
+        """Return the location of the name and the first `depth` attributes of its path."""
+        step = _instructions(self.code)[self.index - len(self.path) + depth]
+        return source.at_instruction(self.code, step.offset, _line(step, self.code))
+
+    @property
+    def is_type_argument(self) -> bool:
+        """True if the value is only used as a type: in an argument of `every` or `isinstance`, for example."""
+        steps, index = _instructions(self.code), self.index
+        span = _span(steps[index])
+        while (parent := _parent(steps, index)) is not None:
+            if _is_call(steps[parent]):
+                callee = _callee(steps, parent)
+                return callee is not None and _span(callee) != span and callee.argval in _TAKE_TYPES
+            if steps[parent].opname not in _COMPOUND_TYPES:
+                return False
+            index = parent
+        return False
+
+    @property
+    def is_result_called(self) -> bool:
+        """True if the result of calling the value is called in turn, as in `type(x)(1)`."""
+        steps = _instructions(self.code)[self.index :]
+        span = _span(steps[0])
+        return span is None or sum(_is_call(s) and (_span(s) or span)[0] == span[0] for s in steps) > 1
+
+    @property
+    def call_text(self) -> str:
+        """The source of the call of the value; empty if it is unknown or spans several lines."""
+        steps = _instructions(self.code)
+        span, parent = _span(steps[self.index]), _parent(steps, self.index)
+        call = None if parent is None else _span(steps[parent])
+        if span is None or call is None or span[0] != call[0] or call[0][0] != call[1][0]:
+            return ""
+        line = linecache.getline(self.code.co_filename, call[0][0]).encode()
+        return line[call[0][1] : call[1][1]].decode(errors="replace")
+
+
+@frozen
+class Uses:
+    """What a code object, including the functions nested in it, uses from outside."""
+
+    references: tuple[Reference, ...]
+    attributes: tuple[tuple[str, int], ...]
+    """The attributes that it reads of local values, each with the line of its first use."""
+    format_lines: tuple[int, ...]
+    """The lines that format a value as a string, except for the message of an exception."""
+    strings: tuple[str, ...]
+    """The string constants."""
+
+
+def nested_code(code: CodeType) -> Iterator[CodeType]:
+    """Yield a code object and all those inside it: functions, lambdas, comprehensions and class bodies."""
+    yield code
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from nested_code(constant)
 
 
 def names_in(code: CodeType) -> Iterator[str]:
-    """Every name that a function looks up, in itself and in what it defines."""
-    yield from code.co_names
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from names_in(constant)
+    """Yield the names of all globals and attributes in a code object. This is much cheaper than `scan`."""
+    return (name for inner in nested_code(code) for name in inner.co_names)
 
 
-def methods_in(cls: type[Any]) -> dict[str, FunctionType]:
-    """The functions that a class itself defines, also those in wrappers; none that attrs has written."""
-    found = {
-        name: inspect.unwrap(inside(value))
-        for name, value in own_attributes(cls).items()
-        if callable(inside(value))
-    }
-    return {
-        name: value
-        for name, value in found.items()
-        if isinstance(value, FunctionType) and not value.__code__.co_filename.startswith("<attrs")
-    }
+def scan(code: CodeType) -> Uses:
+    """Return what a code object uses from outside."""
+    return _scan(code, code.co_filename, code.co_linetable)
 
 
-@for_each_class
-def names_read(cls: type[Any]) -> frozenset[str]:
-    """Every name that the code around a model reads: its own methods, and functions and classes beside them.
-
-    Other models of a module count only where they share a base with this one: a base may have a method that
-    another variant calls.
-    """
-    own = set(spec_classes(cls))
-    found: set[str] = set()
-    for function in _functions_around(cls, own):
-        found |= names_read_by(function)
-    return frozenset(found)
-
-
-@lru_cache(maxsize=20_000)
-def names_read_by(function: FunctionType) -> frozenset[str]:
-    """What the code of a function names, and the methods that its parameters range over."""
-    domains = (domain.__name__ for domain in domains_of(function))
-    return frozenset((*names_in(function.__code__), *domains))
-
-
-def domains_of(function: FunctionType) -> list[FunctionType]:
-    """The functions that compute what the parameters of an action range over."""
-    chosen = [one.domain for one in function.__defaults__ or () if isinstance(one, Choice)]
-    return [domain for domain in chosen if isinstance(domain, FunctionType)]
-
-
-def _functions_around(cls: type[Any], own: set[type[Any]]) -> Iterator[FunctionType]:
-    for owner in own:
-        yield from methods_in(owner).values()
-    for module in modules_of(cls):
-        for value in list(vars(module).values()):
-            if getattr(value, "__module__", None) != module.__name__:
+@lru_cache(maxsize=10_000)
+def _scan(code: CodeType, *_position: object) -> Uses:
+    """Code objects from different places can be equal, so the position is part of the cache key."""
+    references: list[Reference] = []
+    attributes: dict[str, int] = {}
+    format_lines: list[int] = []
+    strings: list[str] = []
+    for inner in nested_code(code):
+        steps = _instructions(inner)
+        local_cells = {*inner.co_cellvars, *(set(inner.co_freevars) - set(code.co_freevars))}
+        module, path_end = "", 0
+        for index, step in enumerate(steps):
+            if index < path_end:
                 continue
-            if isinstance(value, type):
-                related = not own.isdisjoint(value.__mro__) or not is_model(value)
-                yield from methods_in(value).values() if related and value not in own else ()
-            elif isinstance(inspect.unwrap(inside(value)) if callable(value) else None, FunctionType):
-                yield inspect.unwrap(inside(value))
+            scope = _SCOPES.get(step.opname)
+            if scope is not None and not (scope == "closure" and step.argval in local_cells):
+                path_end = _path_end(steps, index)
+                path = tuple(str(attribute.argval) for attribute in steps[index + 1 : path_end])
+                module = step.argval if scope == "import" else module
+                references.append(
+                    Reference(scope, step.argval, path, _line(step, inner), inner, path_end - 1)
+                )
+            elif step.opname == "IMPORT_FROM":
+                references.append(
+                    Reference("import", module, (step.argval,), _line(step, inner), inner, index)
+                )
+            elif step.opname in _ATTRIBUTES:
+                attributes.setdefault(str(step.argval), _line(step, inner))
+            elif (step.opname in _FORMATS or _is_percent_format(steps, index)) and not _is_raised(
+                steps, index
+            ):
+                format_lines.append(_line(step, inner))
+            elif step.opcode in dis.hasconst and isinstance(step.argval, str):
+                strings.append(step.argval)
+    return Uses(tuple(references), tuple(attributes.items()), tuple(format_lines), tuple(strings))
 
 
-def is_model(cls: type[Any]) -> bool:
-    """Whether a class is a model or a node protocol, whose methods only it and what derives from it call."""
-    return any(base.__module__ == "checker.lang.model" for base in cls.__mro__)
+def _instructions(code: CodeType) -> Sequence[dis.Instruction]:
+    return _disassemble(code, code.co_linetable)
 
 
-def read_beside(cls: type[Any], name: str) -> bool:
-    """Whether another file in the folder of a class reads an attribute of that name, or imports the name.
+@lru_cache(maxsize=64)
+def _disassemble(code: CodeType, _position: bytes) -> Sequence[dis.Instruction]:
+    return tuple([step for step in dis.get_instructions(code) if step.opname not in _NO_EFFECT])
 
-    A base in a file of its own serves models of other files, which need not be loaded.
-    """
-    file = getattr(sys.modules.get(cls.__module__), "__file__", None)
-    if file is None:
+
+def _line(step: dis.Instruction, code: CodeType) -> int:
+    return (step.positions and step.positions.lineno) or code.co_firstlineno
+
+
+def _span(step: dis.Instruction) -> _Span | None:
+    at = step.positions
+    if at is None or None in (at.lineno, at.end_lineno, at.col_offset, at.end_col_offset):
+        return None
+    return (at.lineno or 0, at.col_offset or 0), (at.end_lineno or 0, at.end_col_offset or 0)
+
+
+def _is_call(step: dis.Instruction) -> bool:
+    return step.opname.startswith("CALL") and "INTRINSIC" not in step.opname
+
+
+def _callee(steps: Sequence[dis.Instruction], call: int) -> dis.Instruction | None:
+    """Return the instruction that loads the function of a call; None if positions are missing."""
+    whole = _span(steps[call])
+    if whole is None:
+        return None
+    callee: dis.Instruction | None = None
+    for step in steps[:call]:
+        span = _span(step)
+        if span is not None and span[0] == whole[0] and span[1] < whole[1]:
+            callee = step if callee is None or span[1] >= (_span(callee) or span)[1] else callee
+    return callee
+
+
+def _parent(steps: Sequence[dis.Instruction], index: int) -> int | None:
+    """Return the index of the next instruction whose expression contains the expression at `index`."""
+    span = _span(steps[index])
+    if span is None:
+        return None
+    for later in range(index + 1, len(steps)):
+        outer = _span(steps[later])
+        if outer is not None and outer != span and outer[0] <= span[0] and span[1] <= outer[1]:
+            return later
+    return None
+
+
+def _path_end(steps: Sequence[dis.Instruction], index: int) -> int:
+    """Return the index after the attributes that follow a name. In `(a if c else b).x`, `x` is not only read of `b`."""
+    end = index + 1
+    while end < len(steps) and steps[end].opname in _PATHS and not steps[end].is_jump_target:
+        end += 1
+    return end
+
+
+def _is_percent_format(steps: Sequence[dis.Instruction], index: int) -> bool:
+    """True for `"..." % values`, except in the messages that pytest generates for assertions."""
+    if steps[index].opname != "BINARY_OP" or steps[index].argrepr != "%":
         return False
-    others = (other for other in Path(file).parent.glob("*.py") if other != Path(file))
-    return any(
-        re.search(rf"(\.|import .*){name}\b", other.read_text(encoding="utf-8", errors="replace"))
-        for other in others
-    )
+    texts = [step.argval for step in steps[:index] if isinstance(step.argval, str)]
+    return any("%" in text and "%(py" not in text for text in texts if " " in text or len(text) > 1)
+
+
+def _is_raised(steps: Sequence[dis.Instruction], index: int) -> bool:
+    """True if the result of an instruction is only used in a `raise` statement."""
+    for step in steps[index:]:
+        if step.opname == "RAISE_VARARGS":
+            return True
+        if step.opname.startswith(("RETURN", "STORE", "POP", "JUMP", "YIELD")):
+            return False
+    return False

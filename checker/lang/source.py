@@ -64,13 +64,25 @@ def _characters(line: str, offset: int) -> int:
 def function_node(function: Callable[..., Any]) -> tuple[str, ast.FunctionDef] | None:
     """The file and the definition of a function."""
     code = getattr(inspect.unwrap(function), "__code__", None)
-    if not isinstance(code, CodeType):
+    if not isinstance(code, CodeType) or code.co_name == "<lambda>":
         return None
+    node = code_node(code)
+    return (code.co_filename, node) if isinstance(node, ast.FunctionDef) else None
+
+
+def code_node(code: CodeType) -> ast.FunctionDef | ast.Lambda | None:
+    """Return the `def` or lambda that a code object was compiled from; None if it is missing or ambiguous."""
     tree = module_tree(code.co_filename)
     if tree is None:
         return None
-    node = definitions(tree).get((code.co_name, code.co_firstlineno))
-    return None if node is None else (code.co_filename, node)
+    if code.co_name != "<lambda>":
+        return definitions(tree).get((code.co_name, code.co_firstlineno))
+    nodes = [
+        node for node in ast.walk(tree) if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno
+    ]
+    if len(nodes) > 1:
+        nodes = _around([node for node in nodes if _named(node) == _parameters_of(code)], code)
+    return nodes[0] if len(nodes) == 1 else None
 
 
 def statements(body: Iterable[ast.AST]) -> Iterator[ast.stmt]:
@@ -95,16 +107,8 @@ def definitions(tree: ast.Module) -> dict[tuple[str, int], ast.FunctionDef]:
 
 def lambda_node(function: FunctionType) -> tuple[str, ast.Lambda] | None:
     """The file and the expression of a lambda; None where several of them could be meant."""
-    code = function.__code__
-    tree = module_tree(code.co_filename)
-    if tree is None:
-        return None
-    found = [
-        node for node in ast.walk(tree) if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno
-    ]
-    if len(found) > 1:
-        found = _around([node for node in found if _named(node) == _parameters_of(code)], code)
-    return (code.co_filename, found[0]) if len(found) == 1 else None
+    node = code_node(function.__code__)
+    return (function.__code__.co_filename, node) if isinstance(node, ast.Lambda) else None
 
 
 def _named(node: ast.Lambda) -> tuple[str, ...]:

@@ -8,7 +8,6 @@ Invariant: whatever else a spec may read makes the recording uncertain.  So even
 
 from __future__ import annotations
 
-import dis
 import os
 import re
 import sys
@@ -22,6 +21,8 @@ from typing import Any
 
 from attrs import define, field
 
+from checker.lang.reading import names_in, scan
+from checker.lang.spec_files import Owner, adopt, file_of, is_spec_code, location_of, owner_of
 from checker.library.inputs import Aspect, Input
 from checker.library.interception import (
     IMPORT,
@@ -32,7 +33,6 @@ from checker.library.interception import (
     intercepting,
     spec_frame,
 )
-from checker.library.owners import Owner, adopt, file_of, is_spec_code, location_of, owner_of
 from checker.library.spec_imports import neighbour_folders
 
 OBSERVABLE = {
@@ -141,17 +141,10 @@ class Dependencies:
 
     def add_code(self, code: CodeType) -> None:
         """Look for the reads that raise no event and cannot be intercepted."""
-        self._system_names.update(name for name in code.co_names if SYSTEM_NAMES.fullmatch(name))
-        if not VOLATILE_BUILTINS.isdisjoint(code.co_names):
-            self.volatile.update(
-                instruction.argval
-                for instruction in dis.get_instructions(code)
-                if instruction.opname in ("LOAD_GLOBAL", "LOAD_NAME")
-                and instruction.argval in VOLATILE_BUILTINS
-            )
-        for constant in code.co_consts:
-            if isinstance(constant, CodeType):
-                self.add_code(constant)
+        self._system_names.update(filter(SYSTEM_NAMES.fullmatch, names_in(code)))
+        if not VOLATILE_BUILTINS.isdisjoint(names_in(code)):
+            used = {reference.name for reference in scan(code).references if reference.scope == "global"}
+            self.volatile.update(used & VOLATILE_BUILTINS)
 
 
 def _stamp(path: str) -> object:

@@ -29,12 +29,12 @@ from attrs import frozen
 
 from checker.lang import source
 from checker.lang.errors import CallError, Location, SpecError, suggestion
-from checker.lang.importing import import_advice
 from checker.lang.marks import role_of
 from checker.lang.model import VARIES, Model, identify
+from checker.lang.spec_files import adopt
 from checker.library import spec_imports
+from checker.library.import_advice import import_advice
 from checker.library.imports import ROOT, loaded_by_path
-from checker.library.owners import adopt
 
 SPECS = Path(ROOT, "specs")
 """The library's own folder; a user may have another one of that name."""

@@ -11,10 +11,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from types import FunctionType, ModuleType
 
+from checker.lang.spec_files import Owner, owner_of_module
 from checker.lang.wrappers import inside
 from checker.library.dependencies import Dependencies
 from checker.library.imports import PACKAGES, finder
-from checker.library.owners import Owner, location_of, owner_of
 from checker.library.spec_imports import spec_folders
 
 
@@ -49,12 +49,6 @@ def separate_modules() -> Iterator[Dependencies]:
         for name in PACKAGES:
             if name in sys.modules:
                 sys.modules[name].__path__ = known.places(name)
-
-
-def owner_of_module(module: object) -> Owner:
-    """The owner of a module's file."""
-    location = location_of(module)
-    return Owner.PYTHON if location is None else owner_of(location)
 
 
 def remove_modules(names: Iterable[str]) -> dict[str, ModuleType]:

@@ -15,8 +15,8 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import cache_from_source
 from types import CodeType, FrameType, ModuleType
 
+from checker.lang.spec_files import Owner, file_of, is_within, owner_of
 from checker.library.interception import spec_frame
-from checker.library.owners import Owner, file_of, is_within, owner_of
 
 spec_folders: set[str] = set()
 """The folders of the specs that were loaded by path."""

@@ -7,22 +7,38 @@ understand it says nothing of.
 from __future__ import annotations
 
 from contextlib import suppress
+from pathlib import Path
 
+from checker.frontend.per_class import once_per_class
 from checker.lang.declarations import Declaration
-from checker.lang.per_class import once_per_class
-from checker.lint.finding import Finding
+from checker.lang.errors import Problem, Severity, SpecError
 from checker.lint.functions import functions_of
 from checker.lint.walk import findings
 
 
 @once_per_class
+def diagnose(declaration: Declaration) -> tuple[Problem, ...]:
+    """Return the errors and warnings in a model's functions."""
+    problems: list[Problem] = []
+    with suppress(Exception):  # a bug in a lint rule is no reason to refuse a check
+        for function in functions_of(declaration):
+            problems += [finding.locate(function.file) for finding in findings(function)]
+    return tuple(problems)
+
+
+@once_per_class
 def lint(declaration: Declaration) -> tuple[str, ...]:
-    """Warnings about what a model's functions say; SpecError for what can only be a mistake."""
-    found: list[tuple[Finding, str]] = []
-    with suppress(Exception):  # a fault of ours in here is no reason to refuse a check
-        for looked in functions_of(declaration):
-            found += [(finding, looked.file) for finding in findings(looked)]
-    for finding, file in found:
-        if finding.code is not None:
-            raise finding.error(file)
-    return tuple(dict.fromkeys(finding.warning(file) for finding, file in found))
+    """Return each warning about a model's functions as one line. Raises SpecError for the first error."""
+    problems = diagnose(declaration)
+    for problem in problems:
+        if problem.severity is Severity.ERROR:
+            raise SpecError(
+                problem.code, problem.what, why=problem.why, instead=problem.instead, at=problem.at
+            )
+    return tuple(dict.fromkeys(map(format_warning, problems)))
+
+
+def format_warning(problem: Problem) -> str:
+    """Format a warning as one line, with its file and line number."""
+    where = f" ({Path(problem.at.file).name}, line {problem.at.line})" if problem.at else ""
+    return f"{problem.what}{where}. {problem.why} {problem.instead}"

@@ -7,11 +7,21 @@ from collections.abc import Iterator
 from enum import Enum
 from typing import Any
 
+from checker.frontend.inference.expressions import infer
+from checker.frontend.inference.hints import (
+    Hint,
+    Lazy,
+    Named,
+    Uncalled,
+    View,
+    class_of,
+    element,
+    may_be_equal,
+    options,
+)
+from checker.frontend.inference.scope import Names
 from checker.lang.values import Map, Sort
 from checker.lint.finding import Finding, shown
-from checker.lint.hints import Hint, Lazy, Named, Uncalled, View, class_of, element, may_be_equal, options
-from checker.lint.inference import infer
-from checker.lint.names import Names
 
 
 def compared(node: ast.Compare, names: Names) -> Iterator[Finding]:
@@ -36,10 +46,11 @@ def _equality(
     if not may_be_equal(first, second):
         answer = "false" if same else "true"
         why, instead = _reason(left, first, right, second)
-        yield Finding(node, f"{shown(node)} is always {answer}", why, instead)
+        yield Finding(node, "incompatible-types", f"{shown(node)} is always {answer}", why, instead)
     elif isinstance(operator, ast.Is | ast.IsNot) and _many_objects(first) and _many_objects(second):
         yield Finding(
             node,
+            "identity",
             f"{shown(node)} asks whether two values are one object",
             "Two that are equal may be two objects, so the answer depends on how they were made.",
             f"Write {'==' if same else '!='}.",
@@ -75,11 +86,11 @@ def _member(
     if _classes(whole) == {Map}:
         why = f"`in` looks among the keys of a map, and they are {_several(item)}."
         instead = f"Write {ast.unparse(right)}.values() to look among its values."
-        yield Finding(node, f"{shown(node)} is always {answer}", why, instead)
+        yield Finding(node, "incompatible-types", f"{shown(node)} is always {answer}", why, instead)
         return
     one = right.elts[0] if isinstance(right, ast.Tuple | ast.List | ast.Set) else right
     why, instead = _reason(left, value, one, item)
-    yield Finding(node, f"{shown(node)} is always {answer}", why, instead)
+    yield Finding(node, "incompatible-types", f"{shown(node)} is always {answer}", why, instead)
 
 
 def never_meet(node: ast.Call, names: Names) -> Iterator[Finding]:
@@ -95,7 +106,7 @@ def never_meet(node: ast.Call, names: Names) -> Iterator[Finding]:
     if _classes(whole) == {Map}:
         instead = f"A map gives its keys: write {ast.unparse(node.args[0])}.values() for its values."
     why = f"One has members {_several(first)}, the other {_several(second)}."
-    yield Finding(node, f"{shown(node)} is always true", why, instead)
+    yield Finding(node, "incompatible-types", f"{shown(node)} is always true", why, instead)
 
 
 # -- why, and what to write instead ---------------------------------------------------------------
@@ -168,4 +179,10 @@ def never_matches(subject: ast.expr, pattern: ast.pattern, names: Names) -> Iter
         first, second = infer(subject, names), infer(pattern.value, names)
         if not may_be_equal(first, second):
             why, instead = _reason(subject, first, pattern.value, second)
-            yield Finding(pattern.value, f"`case {ast.unparse(pattern)}` never matches", why, instead)
+            yield Finding(
+                pattern.value,
+                "incompatible-types",
+                f"`case {ast.unparse(pattern)}` never matches",
+                why,
+                instead,
+            )

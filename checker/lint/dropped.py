@@ -14,16 +14,16 @@ from typing import Any
 
 import attrs
 
+from checker.frontend.inference.expressions import infer
+from checker.frontend.inference.hints import Uncalled, class_of, options
+from checker.frontend.inference.members import returned
+from checker.frontend.inference.scope import Names
+from checker.frontend.references import MISSING
 from checker.lang import collections, records, source
+from checker.lang.errors import Severity
 from checker.lang.model import Universe
 from checker.lang.values import Bag, Map, Sort
 from checker.lint.finding import Finding, shown
-from checker.lint.hints import Uncalled, class_of, options
-from checker.lint.inference import infer
-from checker.lint.members import returned
-from checker.lint.names import MISSING, Names
-
-DROPPED = "dropped"
 
 _MAKERS = {
     attrs.evolve, records.evolve, records.extend, collections.subsets, collections.majorities, collections.maps,
@@ -64,7 +64,14 @@ def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
     )
     if call is not None:
         why = "Values never change in place: this gives another one, and nobody keeps it."
-        yield Finding(value, f"the result of {shown(value)} is dropped", why, _kept(value, call), DROPPED)
+        yield Finding(
+            value,
+            "dropped",
+            f"the result of {shown(value)} is dropped",
+            why,
+            _kept(value, call),
+            Severity.ERROR,
+        )
     elif isinstance(value, ast.Compare) and isinstance(value.ops[0], ast.Eq):
         left, right = ast.unparse(value.left), ast.unparse(value.comparators[0])
         instead = f"Write {left} = {right}."
@@ -72,21 +79,33 @@ def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
             instead = f"Write return evolve({ast.unparse(value.left.value)}, {value.left.attr}={right})."
         yield Finding(
             value,
+            "comparison",
             f"{shown(value)} compares, and drops the answer",
             "It changes nothing.",
             instead,
-            "comparison",
+            Severity.ERROR,
         )
     elif isinstance(value, ast.Compare | ast.BinOp | ast.BoolOp | ast.UnaryOp):
         why = "Values never change in place: this gives another one, and nobody keeps it."
-        yield Finding(value, f"the result of {shown(value)} is dropped", why, _kept(value, value), DROPPED)
+        yield Finding(
+            value,
+            "dropped",
+            f"the result of {shown(value)} is dropped",
+            why,
+            _kept(value, value),
+            Severity.ERROR,
+        )
     else:
         called = infer(value, names) is Uncalled
         instead = (
             f"Write {ast.unparse(value)}(...) to call it." if called else "Leave it out, or use its value."
         )
         yield Finding(
-            value, f"{shown(value)} does nothing as a statement", "Nobody looks at its value.", instead
+            value,
+            "no-effect",
+            f"{shown(value)} does nothing as a statement",
+            "Nobody looks at its value.",
+            instead,
         )
 
 
@@ -182,7 +201,9 @@ def helped(node: ast.Expr, names: Names) -> Iterator[Finding]:
     if found is None or any(_may_matter(part) for part in ast.walk(found[1])):
         return
     why = f"`{function.__name__}` changes nothing; it gives a value, and nobody keeps it."
-    yield Finding(call, f"the result of {shown(call)} is dropped", why, f"Write return {ast.unparse(call)}.")
+    yield Finding(
+        call, "dropped", f"the result of {shown(call)} is dropped", why, f"Write return {ast.unparse(call)}."
+    )
 
 
 def _may_matter(node: ast.AST) -> bool:
@@ -206,7 +227,7 @@ def gives_a_generator(node: ast.FunctionDef) -> Iterator[Finding]:
     if found is not None:
         why = f"Nothing in `{node.name}` runs when it is called: Python gives a generator."
         instead = "Write return; for several successors, let a parameter of the action choose."
-        yield Finding(found, f"{shown(found)} is no result", why, instead, "generator")
+        yield Finding(found, "generator", f"{shown(found)} is no result", why, instead, Severity.ERROR)
 
 
 # -- the end of a function ------------------------------------------------------------------------
@@ -240,4 +261,11 @@ def _lost(body: list[ast.stmt], names: Names, function: str) -> Iterator[Finding
             made = isinstance(value, ast.Call) and _makes(value, names)
             why = f"`{function}` ends without `return`, so it gives None."
             what = f"what `{name}` is at the end is dropped"
-            yield Finding(last, what, why, f"Write return {name} after it.", DROPPED if made else None)
+            yield Finding(
+                last,
+                "dropped",
+                what,
+                why,
+                f"Write return {name} after it.",
+                Severity.ERROR if made else Severity.WARNING,
+            )

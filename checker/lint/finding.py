@@ -3,36 +3,28 @@
 from __future__ import annotations
 
 import ast
-from pathlib import Path
 
 from attrs import frozen
 
 from checker.lang import source
-from checker.lang.errors import SpecError
+from checker.lang.errors import Problem, Severity
 
 
 @frozen
 class Finding:
-    """A slip: what it is, why it matters, and what to write instead.
-
-    It has a code, one word of `lint/...`, where it can only be a mistake; otherwise somebody may have meant it.
-    """
+    """A probable mistake at a syntax node. It is an error only if it cannot be intended."""
 
     node: ast.expr | ast.stmt
+    code: str
     what: str
     why: str
     instead: str
-    code: str | None = None
+    severity: Severity = Severity.WARNING
 
-    def error(self, file: str) -> SpecError:
-        """As an error of the spec."""
-        assert self.code is not None
+    def locate(self, file: str) -> Problem:
+        """Return the finding as a diagnostic in a file."""
         at = source.at_node(file, self.node)
-        return SpecError(f"lint/{self.code}", self.what, why=self.why, instead=self.instead, at=at)
-
-    def warning(self, file: str) -> str:
-        """In one line, with its place."""
-        return f"{self.what} ({Path(file).name}, line {self.node.lineno}). {self.why} {self.instead}"
+        return Problem(f"lint/{self.code}", self.what, self.why, self.instead, at, severity=self.severity)
 
 
 def shown(node: ast.AST, most: int = 60) -> str:

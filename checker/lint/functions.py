@@ -7,28 +7,29 @@ from __future__ import annotations
 
 import ast
 import linecache
-from collections import deque
 from collections.abc import Iterable, Iterator
-from types import CodeType, FunctionType, ModuleType
+from itertools import product
+from types import FunctionType
 from typing import Any
 
 import attrs
 from attrs import frozen
 
+from checker.frontend.inference.expressions import infer
+from checker.frontend.inference.hints import Hint
+from checker.frontend.inference.scope import Bindings, Names, Value, unknown
+from checker.frontend.references import resolve
+from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.declarations import Declaration
 from checker.lang.hints import readable_hints, substitute, type_arguments
 from checker.lang.introspection import own_annotations, own_attributes
+from checker.lang.marks import owner_of
 from checker.lang.model import ROLE, Model, Role
+from checker.lang.reading import names_in, scan
 from checker.lang.spec_files import is_spec_file
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
-from checker.lint.hints import Hint
-from checker.lint.inference import infer
-from checker.lint.names import Bindings, Names, Value, unknown
-
-Method = tuple[Any, type[Any] | None, type[Any] | None]
-"""What a class has under a name, the class that uses it, and the one that defines it; a function has neither."""
 
 
 @frozen(eq=False)
@@ -58,36 +59,60 @@ class Looked:
 
 
 def functions_of(declaration: Declaration) -> Iterator[Looked]:
-    """Every function of a model that has a source, each once."""
+    """Yield every function of a model that has a source, each once; methods come before the functions that they call."""
     cls = type(declaration.model)
     state = next(iter(type_arguments(cls, Model).values()), Any)
-    waiting = deque(_methods(cls))
-    records = [kind.cls for kind in all_parts(declaration.state) if isinstance(kind, RecordType)]
-    for record in dict.fromkeys(records):
-        waiting.extend((value, record, record) for value in own_attributes(record).values())
-    seen: set[Any] = set()
-    linecache.checkcache()  # a file may have changed since the last look
-    while waiting:
-        found, owner, home = waiting.popleft()
-        function = _plain(found)
-        if function is None or function in seen or not is_spec_file(function.__code__.co_filename):
-            continue
-        seen.add(function)
+    linecache.checkcache()  # a file may have changed since it was last read
+    collector = _Collector(cls)
+    for name in dict.fromkeys(name for base in cls.__mro__ for name in own_attributes(base)):
+        home = owner_of(cls, name)
+        collector.add(vars(home)[name], cls, home)
+    for part in all_parts(declaration.state):
+        if isinstance(part, RecordType):
+            collector.visit_class(part.cls, Origin())
+    collector.run()
+    for function, (owner, home, static) in collector.functions.items():
         given = type_arguments(owner, home) if owner is not None and home is not None else {}
-        looked = _looked(function, owner, given, state, static=isinstance(found, staticmethod))
+        looked = _looked(function, owner, given, state, static=static)
         if looked is not None:
             yield looked
-            waiting.extend(_named_in(looked, cls))
 
 
-def _methods(cls: type[Any]) -> Iterator[Method]:
-    """What a model's class has under each name, from the class where Python finds it."""
-    seen: set[str] = set()
-    for home in cls.__mro__:
-        for name, value in own_attributes(home).items():
-            if name not in seen:
-                seen.add(name)
-                yield value, cls, home
+class _Collector(Walker):
+    """Follows the functions and record classes that a function names, and the methods that it calls with `super()`."""
+
+    def __init__(self, model: type[Any]) -> None:
+        super().__init__()
+        self._model = model
+        self.functions: dict[FunctionType, tuple[type[Any] | None, type[Any] | None, bool]] = {}
+        """For each function: the class that uses it, the class that defines it, and whether it is a static method."""
+
+    def add(self, value: Any, owner: type[Any] | None = None, home: type[Any] | None = None) -> None:
+        """Collect a function or method if it is the user's."""
+        function = _plain(value)
+        if (
+            function is not None
+            and function not in self.functions
+            and is_spec_file(function.__code__.co_filename)
+        ):
+            self.functions[function] = owner, home, isinstance(value, staticmethod)
+            self.follow([function], Origin())
+
+    def visit_class(self, cls: type[Any], origin: Origin) -> None:
+        if attrs.has(cls) and not issubclass(cls, Model):
+            for value in own_attributes(cls).values():
+                self.add(value, cls, cls)
+
+    def visit_function(self, function: FunctionType, origin: Origin) -> None:
+        for reference in scan(function.__code__).references:
+            value, _ = resolve(function, reference)
+            if value is super:
+                for home, name in product(self._model.__mro__[1:], names_in(function.__code__)):
+                    self.add(vars(home).get(name), self._model, home)
+            elif isinstance(value, type):
+                self.follow([value], origin)
+            else:
+                self.add(value)
 
 
 def _plain(found: Any) -> FunctionType | None:
@@ -97,29 +122,6 @@ def _plain(found: Any) -> FunctionType | None:
     found = getattr(found, "__func__", found)
     found = getattr(found, "__wrapped__", found)
     return found if isinstance(found, FunctionType) else None
-
-
-def _named_in(looked: Looked, cls: type[Any]) -> Iterator[Method]:
-    """The functions and record classes that a function names, and what it calls with `super()`."""
-    names = set(_names_in(looked.function.__code__))
-    outside = [looked.names.outside(name) for name in names]
-    outside += [getattr(one, name, None) for one in outside if isinstance(one, ModuleType) for name in names]
-    for found in outside:
-        if isinstance(found, type) and attrs.has(found) and not issubclass(found, Model):
-            yield from ((value, found, found) for value in own_attributes(found).values())
-        elif _plain(found) is not None:
-            yield found, None, None
-    if "super" in names:
-        yield from ((vars(home).get(name), cls, home) for home in cls.__mro__[1:] for name in names)
-
-
-def _names_in(code: CodeType) -> Iterator[str]:
-    """Every name that a function looks up outside itself, in itself and in what it defines."""
-    yield from code.co_names
-    yield from code.co_freevars
-    for constant in code.co_consts:
-        if isinstance(constant, CodeType):
-            yield from _names_in(constant)
 
 
 # -- the names of a function ----------------------------------------------------------------------

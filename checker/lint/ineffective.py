@@ -8,10 +8,10 @@ from types import BuiltinFunctionType
 
 from attrs import frozen
 
+from checker.frontend.inference.expressions import infer
+from checker.frontend.inference.hints import Lazy, class_of, options
+from checker.frontend.inference.scope import Names
 from checker.lint.finding import Finding, shown
-from checker.lint.hints import Lazy, class_of, options
-from checker.lint.inference import infer
-from checker.lint.names import Names
 
 _EARLIER = ("before", "old", "previous", "prev", "earlier")
 _LATER = ("after", "new", "next", "later")
@@ -29,7 +29,11 @@ def with_itself(node: ast.Compare, names: Names) -> Iterator[Finding]:
             if true or isinstance(operator, ast.NotEq | ast.IsNot | ast.Lt | ast.Gt):
                 what = f"{shown(node)} is always {'true' if true else 'false'}"
                 yield Finding(
-                    node, what, "Both sides are the same expression.", "Write what one of them should be."
+                    node,
+                    "self-comparison",
+                    what,
+                    "Both sides are the same expression.",
+                    "Write what one of them should be.",
                 )
         left = right
 
@@ -43,6 +47,7 @@ def of_a_length(node: ast.Compare, names: Names) -> Iterator[Finding]:
     if answer is not None and isinstance(right, ast.Constant) and right.value == 0:
         yield Finding(
             node,
+            "constant-condition",
             f"{shown(node)} is always {answer}",
             "No length is below 0.",
             f"Write {ast.unparse(left)} {'>' if answer == 'true' else '=='} 0.",
@@ -55,6 +60,7 @@ def settled(node: ast.BoolOp) -> Iterator[Finding]:
     if any(isinstance(part, ast.Constant) and part.value is deciding for part in node.values):
         yield Finding(
             node,
+            "constant-condition",
             f"{shown(node)} is always {'true' if deciding else 'false'}",
             f"`{deciding}` settles it, whatever the rest says.",
             f"Leave `{deciding}` out.",
@@ -72,6 +78,7 @@ def one_item(node: ast.SetComp) -> Iterator[Finding]:
     if not bound & {one.id for one in ast.walk(node.elt) if isinstance(one, ast.Name)}:
         yield Finding(
             node,
+            "single-item",
             f"{shown(node)} has one item at most",
             f"{shown(node.elt)} is the same in every round, and a set holds it once.",
             f"Begin with what differs, such as `{sorted(bound)[0]}`, or use any(...).",
@@ -97,6 +104,7 @@ def one_state_of_a_step(node: ast.FunctionDef) -> Iterator[Finding]:
     if before.strip("_") in _LATER and after.strip("_") in _EARLIER:
         yield Finding(
             node,
+            "swapped-states",
             f"`{node.name}` takes `{before}` first and `{after}` second",
             "The first parameter is the state before the step, whatever its name is.",
             f"Write def {node.name}(self, {after}, {before}).",
@@ -106,6 +114,7 @@ def one_state_of_a_step(node: ast.FunctionDef) -> Iterator[Finding]:
         if used and name not in used and not name.startswith("_"):
             yield Finding(
                 node,
+                "unused-state",
                 f"`{node.name}` never reads `{name}`",
                 "It is a property of steps, and looks at one of the two states only.",
                 f"Compare with `{name}`, or take one state.",
@@ -124,6 +133,7 @@ def one_round(node: ast.For) -> Iterator[Finding]:
     if len(returns) > 1 and _returns(node.body):
         yield Finding(
             node,
+            "single-iteration",
             f"`for {ast.unparse(node.target)} in {ast.unparse(node.iter)}` ends in its first round",
             "Every way through the loop returns, so only the first item is looked at.",
             "Return what holds if no item decides after the loop, not in it.",
@@ -171,6 +181,7 @@ def read_twice(node: ast.FunctionDef, names: Names) -> Iterator[Finding]:
         if again is not None:
             yield Finding(
                 again.node,
+                "exhausted-generator",
                 f"`{name}` has nothing left when it is read again",
                 f"{shown(made[0])} gives each item once.",
                 "Write tuple(...) around it.",
@@ -213,6 +224,7 @@ def takes_everything(case: ast.match_case, names: Names) -> Iterator[Finding]:
     if isinstance(names.function.__globals__.get(pattern.name), type):
         yield Finding(
             case.body[0],
+            "capture-pattern",
             f"`case {pattern.name}` takes everything",
             "A name alone in a pattern is a new variable, not the class of that name.",
             f"Write case {pattern.name}().",

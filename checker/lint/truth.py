@@ -6,13 +6,12 @@ import ast
 from collections.abc import Iterator
 from enum import Enum
 
+from checker.frontend.inference.expressions import infer
+from checker.frontend.inference.hints import Lazy, Uncalled, always_true, class_of, element, options
+from checker.frontend.inference.scope import Names
+from checker.lang.errors import Severity
 from checker.lang.values import Map
 from checker.lint.finding import Finding, shown
-from checker.lint.hints import Lazy, Uncalled, always_true, class_of, element, options
-from checker.lint.inference import infer
-from checker.lint.names import Names
-
-CODE = "condition"
 
 
 def decided(node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[Finding]:
@@ -27,24 +26,39 @@ def decided(node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[
     classes = {class_of(option) for option in options(kind) or ()}
     if classes == {Uncalled}:
         why = "It is a function without its parentheses, so nothing calls it, and Python takes it for true."
-        yield Finding(node, f"{shown(node)} is always true", why, f"Write {ast.unparse(node)}(...).", CODE)
+        yield Finding(
+            node,
+            "condition",
+            f"{shown(node)} is always true",
+            why,
+            f"Write {ast.unparse(node)}(...).",
+            Severity.ERROR,
+        )
     elif isinstance(node, ast.GeneratorExp):
         why = "Python takes a generator for true, whatever it would give."
         yield Finding(
-            node, f"{shown(node)} is always true", why, "Write all(...) or any(...) around it.", CODE
+            node,
+            "condition",
+            f"{shown(node)} is always true",
+            why,
+            "Write all(...) or any(...) around it.",
+            Severity.ERROR,
         )
     elif operand and isinstance(names.static(node), Enum):
         yield _constant(node, true=True)
     else:
         several = " or ".join(f"`{cls.__name__}`" for cls in classes if cls is not Lazy) or "a generator"
         why = f"Python takes every value of {several} for true."
-        yield Finding(node, f"{shown(node)} is always true", why, "Compare it with something.")
+        yield Finding(
+            node, "constant-condition", f"{shown(node)} is always true", why, "Compare it with something."
+        )
 
 
 def _constant(node: ast.expr, true: bool) -> Finding:
     """`x == 0 or 2`."""
     return Finding(
         node,
+        "constant-condition",
         f"{shown(node)} is always {'true' if true else 'false'} as a condition of its own",
         "`and` and `or` join conditions, not the values that something is compared with.",
         f"Write the comparison again, or `x in (..., {ast.unparse(node)})`.",
@@ -73,7 +87,13 @@ def quantified(node: ast.Call, names: Names) -> Iterator[Finding]:
     if found and all(class_of(option) is Map for option in found):
         why = "A map gives its keys, and they are the same in every state."
         instead = f"Write {ast.unparse(node.func)}({ast.unparse(argument)}.values())."
-        yield Finding(node, f"{shown(node)} always has the same answer", why, instead)
+        yield Finding(node, "map-keys", f"{shown(node)} always has the same answer", why, instead)
     elif function is all and always_true(element(kind)):
         why = "Python takes each of its items for true."
-        yield Finding(node, f"{shown(node)} is always true", why, "Write a condition: all(... for x in ...).")
+        yield Finding(
+            node,
+            "constant-condition",
+            f"{shown(node)} is always true",
+            why,
+            "Write a condition: all(... for x in ...).",
+        )

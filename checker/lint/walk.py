@@ -9,12 +9,15 @@ from typing import Any, Never, NoReturn
 
 from attrs import frozen
 
+from checker.frontend.inference.expressions import inside
+from checker.frontend.inference.hints import options
+from checker.frontend.inference.scope import Names
+from checker.frontend.references import MISSING
 from checker.lang.temporal import Formula
 from checker.lint.comparisons import compared, never_matches, never_meet
 from checker.lint.dropped import dropped, gives_a_generator, helped, lost_at_end
 from checker.lint.finding import Finding
 from checker.lint.functions import Looked, inside_function
-from checker.lint.hints import options
 from checker.lint.ineffective import (
     of_a_length,
     one_item,
@@ -25,8 +28,6 @@ from checker.lint.ineffective import (
     takes_everything,
     with_itself,
 )
-from checker.lint.inference import inside
-from checker.lint.names import MISSING, Names
 from checker.lint.truth import alternatives, decided, quantified
 
 PREDICATES = ("always", "sometimes", "lemma", "final", "boundary")

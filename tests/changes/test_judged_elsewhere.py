@@ -9,7 +9,7 @@ import pytest
 from checker.changes.judged_elsewhere import judges, told_by_spec
 from checker.changes.mutants import Mutant, mutants_of
 from checker.changes.mutation_run import MutationRequest, mutate
-from checker.lang.reading import for_each_class
+from checker.frontend.per_class import once_per_class
 from checker.library.finding import library, load_file
 from checker.report.mutation import summary
 from checker.result.mutation import Elsewhere
@@ -58,7 +58,7 @@ def test_a_report_says_where_methods_are_judged() -> None:
 @pytest.mark.full
 def test_every_change_in_the_library_is_judged_in_some_spec() -> None:
     """Also one in an abstract class, which is no spec itself."""
-    changes_of = for_each_class(mutants_of)
+    changes_of = once_per_class(mutants_of)
     entries, _ = library()
     correct = [one.cls for one in entries if not one.broken]
     judged: set[Mutant] = set()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from checker.lang.importing import import_advice
+from checker.library.import_advice import import_advice
 
 
 @pytest.mark.parametrize(

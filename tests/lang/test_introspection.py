@@ -30,7 +30,7 @@ EXEMPT = {
     ("checker/explore/reference/watchdog.py", "inspect import signature"),  # never of a spec's function
     # Names that `diff` looks for in a spec's code.
     *(
-        ("checker/changes/references.py", name)
+        ("checker/frontend/references.py", name)
         for name in ("__annotations__", "get_annotations", "get_type_hints")
     ),
 }

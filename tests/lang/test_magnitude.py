@@ -6,10 +6,21 @@ from math import inf, log10
 
 import pytest
 
-from checker.lang.containers import BagType, MapType, SeqType, SetType, TupleType
 from checker.lang.declarations import declare
 from checker.lang.magnitude import magnitude
-from checker.lang.types import NOTHING, BoolType, FiniteType, IntType, NoneType, UnionType
+from checker.lang.types import (
+    NOTHING,
+    BagType,
+    BoolType,
+    FiniteType,
+    IntType,
+    MapType,
+    NoneType,
+    SeqType,
+    SetType,
+    TupleType,
+    UnionType,
+)
 from checker.library.finding import library
 
 DIGIT = IntType(0, 9)

@@ -3,9 +3,9 @@
 import pytest
 
 from checker.explore.symmetry.naming import Naming, chosen_by_order
+from checker.frontend.per_class import once_per_class
 from checker.lang import Model, Size, Sort, action, frozen, initial
 from checker.lang.declarations import Declaration, declare
-from checker.lang.per_class import once_per_class
 
 
 class Node(Sort):

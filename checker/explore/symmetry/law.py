@@ -18,10 +18,9 @@ from attrs import frozen
 
 from checker.explore.symmetry.group import Permutation, inverse
 from checker.explore.symmetry.orbits import Orbits
-from checker.explore.symmetry.telling import differences, is_short
 from checker.explore.system import Predicate, State, System
 from checker.lang import source
-from checker.lang.changes import changes
+from checker.lang.changes import ABSENT, Change, changes
 from checker.lang.declarations import Declaration
 from checker.lang.errors import SpecError
 from checker.lang.show import show
@@ -199,7 +198,7 @@ class Law:
         images = self._orbits.images(permutation)
         sorts = [str(sort) for sort in group.sorts if any(images[m] is not m for m in sort.members())]
         moved = self._orbits.moved(state, permutation)
-        whole = is_short(state)
+        whole = _is_short(state)
         becomes = "it stays as it is, so the second is the first"
         if moved != state:
             becomes = (
@@ -223,7 +222,7 @@ class Law:
 def _led(state: State, successor: State) -> str:
     """What a step does: where it leads, or where that is long what it changes."""
     return (
-        f"leads to {show(successor)}" if is_short(successor) else f"changes {differences(state, successor)}"
+        f"leads to {show(successor)}" if _is_short(successor) else f"changes {differences(state, successor)}"
     )
 
 
@@ -231,3 +230,39 @@ def _should(leads: str) -> str:
     """The same after `should`."""
     verb, rest = leads.split(" ", 1)
     return f"{verb.removesuffix('s')} {rest}"
+
+
+READABLE = 160
+"""States are shown whole if their text is no longer than this."""
+
+MOST_CHANGES = 6
+"""So many differences are named, and of the others the number."""
+
+LONGEST = 80
+"""Longer values are cut."""
+
+
+def _is_short(state: State) -> bool:
+    """Whether a state can be shown whole."""
+    return len(show(state)) <= READABLE
+
+
+def differences(before: State, after: State) -> str:
+    """What changes from one state to another: fields with both values, as deep inside as the difference goes."""
+    found = changes(before, after)
+    named = ", ".join(map(_format_change, found[:MOST_CHANGES]))
+    more = len(found) - MOST_CHANGES
+    return f"{named}, and {more:,} more" if more > 0 else named or "nothing"
+
+
+def _format_change(change: Change) -> str:
+    if change.before is ABSENT:
+        return f"{change.path} +{_abbreviate(change.after)}"
+    if change.after is ABSENT:
+        return f"{change.path} -{_abbreviate(change.before)}"
+    return f"{change.path} {_abbreviate(change.before)} → {_abbreviate(change.after)}"
+
+
+def _abbreviate(value: object) -> str:
+    text = show(value)
+    return text if len(text) <= LONGEST else f"{text[:LONGEST]}…"

@@ -12,29 +12,23 @@ as one alone is like that.  Whether that is so only the law can find, in samples
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from opcode import opmap
 from types import CodeType, FunctionType
+from typing import Literal
 
-from attrs import field, frozen
-
-from checker.explore.symmetry.going_through import (
-    Kinds,
-    at_a_place,
-    deciding,
-    each,
-    have_identities,
-    is_in_order,
-    one_by_one,
-)
-from checker.explore.symmetry.sequence_places import place_matters
+from checker.frontend.inference.fields import FieldTypes, Types
 from checker.lang import source
+from checker.lang.reading import names_in, nested_code
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     FiniteType,
+    MapType,
     RecordType,
     SeqType,
     SortType,
     TupleType,
+    UnionType,
 )
 
 BY_KEY = {"min", "max", "sorted"}
@@ -51,86 +45,45 @@ COUNTS_OFF = {
 }  # fmt: skip
 """Functions that give each item a place, or take them one after the other."""
 
+
 CHOOSING = {"next", "pop", "list", "tuple", *BY_KEY, *COUNTS_OFF}
-"""The names without which, and without a loop, nothing is chosen."""
+"""The functions through which code without a loop can choose by order."""
 
-BY_ORDER = {opmap[name] for name in ("FOR_ITER", "UNPACK_SEQUENCE", "UNPACK_EX", "LIST_EXTEND")}
-"""The instructions of loops, of names that are given to several values at once, and of `[*nodes]`."""
+ITERATING = {opmap[name] for name in ("FOR_ITER", "UNPACK_SEQUENCE", "UNPACK_EX", "LIST_EXTEND")}
+"""The instructions of loops, of unpacking assignments, and of `[*nodes]`."""
 
-WITHOUT_PLACES = {"<dictcomp>", "<genexpr>", "<setcomp>"}
-"""Code that goes through something and makes no sequence of it."""
-
-SEQUENCE: Kinds = (SeqType(TupleType(()), None),)
-"""For a sequence whose items are unknown."""
+UNORDERED_CODE = {"<dictcomp>", "<genexpr>", "<setcomp>"}
+"""Code that iterates without building a sequence."""
 
 
-@frozen
-class Picks:
-    """Finds such choices, given the types of all fields by their names."""
-
-    fields: dict[str, Kinds] = field(factory=dict)
-
-    def know(self, kinds: Iterable[FiniteType]) -> None:
-        """Learn the fields of the records among some types."""
-        for kind in kinds:
-            for name, inner in kind.fields if isinstance(kind, RecordType) else ():
-                self.fields[name] = tuple(dict.fromkeys((*self.fields.get(name, ()), inner)))
-
-    def found(self, function: FunctionType) -> Iterator[tuple[str, int]]:
-        """The choices in a function and in what it defines: in words, with their lines."""
-        code = function.__code__
-        if not _may_choose(code):
-            return
-        known = source.lambda_node(function) if code.co_name == "<lambda>" else source.function_node(function)
-        if known is None:
+def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> Iterator[tuple[str, int]]:
+    """Yield a description and a line for each choice by order in a function, given the types of fields by name."""
+    code = function.__code__
+    definition = source.code_node(code)
+    if definition is None:
+        if _may_choose(code):
             yield (
                 "may take one of several by their order, and has no source to look into",
                 code.co_firstlineno,
             )
-            return
-        reader = _Reader(self.fields, known[1])
-        for node in ast.walk(known[1]):
-            words = reader.choice(node) or reader.arrangement(node)
-            if words is not None:
-                yield words, getattr(node, "lineno", code.co_firstlineno)
+        return
+    reader = _Reader(fields, definition)
+    for node in ast.walk(definition):
+        description = reader.choice(node) or reader.arrangement(node)
+        if description is not None:
+            yield description, getattr(node, "lineno", code.co_firstlineno)
 
 
 def _may_choose(code: CodeType) -> bool:
-    """Whether a function uses a name, or has a loop, by which a choice can be made."""
-    inner = [constant for constant in code.co_consts if isinstance(constant, CodeType)]
-    loops = code.co_name not in WITHOUT_PLACES and not BY_ORDER.isdisjoint(code.co_code[::2])
-    return loops or bool(CHOOSING.intersection(code.co_names)) or any(map(_may_choose, inner))
+    """True if a code object has a loop, or uses a name, through which it could choose by order."""
+    return not CHOOSING.isdisjoint(names_in(code)) or any(
+        inner.co_name not in UNORDERED_CODE and not ITERATING.isdisjoint(inner.co_code[::2])
+        for inner in nested_code(code)
+    )
 
 
-class _Reader:
+class _Reader(FieldTypes):
     """Reads one function: what its expressions go through, and in which order."""
-
-    def __init__(self, fields: dict[str, Kinds], function: ast.AST) -> None:
-        self.fields = fields
-        self.bound: dict[str, list[tuple[ast.expr, bool]]] = {}
-        """For each local name what is stored there, and whether it is gone through for that."""
-        self.given: dict[str, ast.expr | None] = {}
-        """The parameters, with their annotations."""
-        self._asked: set[str] = set()
-        for node in ast.walk(function):
-            self._bind(node)
-
-    def _bind(self, node: ast.AST) -> None:
-        match node:
-            case ast.arg():
-                self.given[node.arg] = node.annotation
-            case (
-                ast.comprehension(target=ast.Name(id=name), iter=value)
-                | ast.For(target=ast.Name(id=name), iter=value)
-            ):
-                self.bound.setdefault(name, []).append((value, True))
-            case (
-                ast.Assign(targets=[ast.Name(id=name)], value=value)
-                | ast.NamedExpr(target=ast.Name(id=name), value=value)
-            ):
-                self.bound.setdefault(name, []).append((value, False))
-            case ast.Name(id=name, ctx=ast.Store()):
-                self.bound.setdefault(name, [])
 
     # -- what chooses --
 
@@ -163,7 +116,7 @@ class _Reader:
     def arrangement(self, node: ast.AST) -> str | None:
         """How a node depends on the places in a sequence that was made of what has no order, in words."""
         for part in ast.iter_child_nodes(node):
-            use = place_matters(node, part)
+            use = _position_matters(node, part)
             if use == "never" or not isinstance(part, ast.expr) or not self.is_arranged(part):
                 continue
             if use == "always" or self.has_none(part):
@@ -196,19 +149,23 @@ class _Reader:
             case ast.Call(func=ast.Name(id=name), args=given) if name in KEEPS_ORDER:
                 return all(self.in_order(one) for one in given if not isinstance(one, ast.Lambda))
             case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
-                kinds = self.kinds(owner)
-                return bool(kinds) and not any(have_identities(deciding(kind)) for kind in kinds)
+                kinds = self.types(owner)
+                return bool(kinds) and not any(map(_is_ordered_by_name, kinds))
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self.in_order(left) and self.in_order(right)
             case _:
                 kinds = self._collections(node)
-                return bool(kinds) and all(map(is_in_order, kinds))
+                return bool(kinds) and all(
+                    isinstance(kind, SeqType | TupleType) or not _is_ordered_by_name(kind) for kind in kinds
+                )
 
     def are_members(self, node: ast.expr) -> bool:
         """Whether what an expression gives one by one is known to be members of a sort."""
         match node:
             case ast.GeneratorExp(elt=ast.Name(id=name)) | ast.ListComp(elt=ast.Name(id=name)):
-                return any(through and self.are_members(value) for value, through in self.bound.get(name, ()))
+                return any(
+                    through and self.are_members(value) for value, through in self.assigned.get(name, ())
+                )
             case ast.Call(func=ast.Attribute(attr="every")):
                 return True
             case ast.Call(func=ast.Attribute(value=owner, attr="items" | "keys" | "pairs"), args=[]):
@@ -217,7 +174,7 @@ class _Reader:
                 return self.are_members(given)
             case ast.BinOp(left=left):
                 return self.are_members(left)
-        items = each(self.kinds(node), one_by_one)
+        items = self.item_types(node)
         return not self.in_order(node) and any(isinstance(item, SortType) for item in items)
 
     def has_none(self, node: ast.expr) -> bool:
@@ -239,7 +196,7 @@ class _Reader:
                 return self.has_none(owner)
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self.has_none(left) or self.has_none(right)
-            case ast.Name(id=name) if self._any_stored(name, self.has_none):
+            case ast.Name(id=name) if self.any_assigned(name, self.has_none):
                 return True
         return bool(self._collections(node)) and not self.in_order(node)
 
@@ -247,7 +204,7 @@ class _Reader:
         """Whether an expression gives a sequence that was made of something which is not known to have an order."""
         match node:
             case ast.Name(id=name):
-                return self._any_stored(name, self.is_arranged)
+                return self.any_assigned(name, self.is_arranged)
             case ast.Subscript(value=owner, slice=ast.Slice()):
                 return self.is_arranged(owner)
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
@@ -256,51 +213,17 @@ class _Reader:
                 return not self.in_order(node)
         return False
 
-    def _any_stored(self, name: str, asked: Callable[[ast.expr], bool]) -> bool:
-        """Whether something is true of a value that is stored under a local name."""
-        if name in self._asked:
-            return False
-        self._asked.add(name)
-        try:
-            return any(asked(value) for value, through in self.bound.get(name, ()) if not through)
-        finally:
-            self._asked.discard(name)
-
-    def _collections(self, node: ast.expr) -> Kinds:
+    def _collections(self, node: ast.expr) -> Types:
         """The types that an expression may have, without those that have no items."""
-        return tuple(kind for kind in self.kinds(node) if not isinstance(kind, RecordType | SortType))
+        return tuple(kind for kind in self.types(node) if not isinstance(kind, RecordType | SortType))
 
-    def kinds(self, node: ast.expr) -> Kinds:
-        """The types that an expression may have, by the names of the fields that it reads."""
-        match node:
-            case ast.Attribute(attr=name):
-                return self.fields.get(name, ())
-            case ast.Subscript(value=owner, slice=ast.Slice()):
-                return self.kinds(owner)
-            case ast.Subscript(value=owner):
-                return each(self.kinds(owner), at_a_place)
-            case ast.Name(id=name):
-                return self._named(name)
-            case _:
-                return ()
 
-    def _named(self, name: str) -> Kinds:
-        """The types of a local name: all that is stored there, or what its annotation says."""
-        if name in self.given:
-            hint = self.given[name]
-            text = "" if hint is None else ast.unparse(hint).strip("'\"")
-            return SEQUENCE if text.startswith("tuple[") and name not in self.bound else ()
-        if name in self._asked:
-            return ()
-        self._asked.add(name)
-        try:
-            stored = [
-                each(self.kinds(value), one_by_one) if through else self.kinds(value)
-                for value, through in self.bound.get(name, ())
-            ]
-        finally:
-            self._asked.discard(name)
-        return tuple(kind for kinds in stored for kind in kinds) if all(stored) else ()
+def _is_ordered_by_name(collection: FiniteType) -> bool:
+    """True if the members of a collection, or the keys of a map, may contain members of a sort."""
+    if isinstance(collection, UnionType):
+        return any(map(_is_ordered_by_name, collection.options))
+    keys = collection.key if isinstance(collection, MapType) else collection
+    return any(isinstance(part, SortType) for part in all_parts(keys))
 
 
 def _is_name(node: ast.expr, name: str) -> bool:
@@ -313,3 +236,31 @@ def _whatever_comes(body: Iterable[ast.stmt], item: str) -> Iterator[ast.stmt]:
         yield node
         if isinstance(node, ast.If) and not any(_is_name(one, item) for one in ast.walk(node.test)):  # type: ignore[arg-type]
             yield from _whatever_comes([*node.body, *node.orelse], item)
+
+
+_POSITIONAL_METHODS = {"index", "pop"}
+"""Methods of a sequence that say or take a place."""
+
+_UNORDERED_CLASSES = {"Bag", "Map"}
+"""Classes that forget the places of what they are made of; a record keeps them."""
+
+
+def _position_matters(user: ast.AST, part: ast.AST) -> Literal["always", "perhaps", "never"]:
+    """Whether the places of items in a part of an expression or a statement matter to the whole.
+
+    They do in `nodes[0]`, and do not in `len(nodes)` or `n in nodes`. A sequence that is returned or passed to a function
+    is not followed: a node sends one message to each of the others, in any order.
+    """
+    match user:
+        case ast.Subscript(value=value) if value is part:
+            return "always"
+        case ast.Attribute(attr=name):
+            return "always" if name in _POSITIONAL_METHODS else "never"
+        case ast.Compare(ops=[ast.Eq() | ast.NotEq()], left=left, comparators=[right]):
+            other = right if part is left else left
+            return "never" if isinstance(other, ast.Tuple | ast.List) and not other.elts else "perhaps"
+        case ast.keyword():
+            return "perhaps"
+        case ast.Call(func=ast.Name(id=name)) if name[:1].isupper() and name not in _UNORDERED_CLASSES:
+            return "perhaps"
+    return "never"

@@ -13,6 +13,8 @@ import attrs
 import pytest
 
 from checker.api import check
+from checker.explore.symmetry.naming import Naming
+from checker.lang.declarations import declare
 from checker.lang.model import Model
 from checker.result.result import Result
 from specs.transactions.two_phase_commit import TwoPhaseCommit
@@ -362,6 +364,76 @@ def test_the_note_says_who_and_where(model: Callable[..., Model[Any]]) -> None:
     note = assert_told_apart(model(ALWAYS.format(first="Client(1)")))
     assert note.startswith("no symmetry over `Client`: `asked` names `Client(1)` (climb_")
     assert note.endswith("), so states that differ in their names only are all explored.")
+
+
+SETTINGS = """
+    @always
+    def asked(self, s: State) -> bool:
+        return {claim}
+
+
+class Settings(dict):
+    def __init__(self, **items):
+        super().__init__(**items)
+        self.values = self.keys = (0, 1)
+
+
+SETTINGS = Settings(limit=2, favourite={favourite})
+"""
+
+
+def test_a_dict_subclass_may_have_an_attribute_called_values(model: Callable[..., Model[Any]]) -> None:
+    """Its items are still inspected."""
+    claim = "len(s.log) <= SETTINGS['limit']"
+    assert named_in_property(model(SETTINGS.format(claim=claim, favourite=None))) == {}
+    (how,) = named_in_property(model(SETTINGS.format(claim=claim, favourite="FIRST"))).values()
+    assert how == "names `Client(1)`"
+
+
+HIDDEN = {
+    "no source": (
+        "helper(s)",
+        "exec('def helper(s): return len(s.log) < 9')",
+        "runs `helper`, whose source cannot be read",
+    ),
+    "no source and no module": (
+        "helper(s)",
+        "helper = eval('lambda s: len(s.log) < 9', {})",
+        "runs `<lambda>`, whose source cannot be read",
+    ),
+    "a module as a value": (
+        "all(module.FIRST not in s.log for module in MODULES)",
+        "import sys\nMODULES = [sys.modules[__name__]]",
+        "names `Client(1)`",
+    ),
+    "an import that has not run yet": (
+        "helper(s)",
+        "def helper(s):\n    from not_loaded_yet import first\n    return first not in s.log",
+        "imports `not_loaded_yet` when it runs",
+    ),
+    "a decorator's wrapper": (
+        "helper(self.every(Client)) not in s.log",
+        "from functools import wraps\ndef pick(f):\n    @wraps(f)\n    def wrapper(clients):\n"
+        "        return next(iter(f(clients)))\n    return wrapper\n@pick\ndef helper(clients):\n    return clients",
+        "takes one of several by `next`",
+    ),
+}
+"""For each way to hide a member: the claim, the code after the model, and the expected reason."""
+
+
+@pytest.mark.parametrize("way", HIDDEN)
+def test_hidden_code_rules_out_symmetry(model: Callable[..., Model[Any]], way: str) -> None:
+    claim, code, reason = HIDDEN[way]
+    body = f"\n    @always\n    def asked(self, s: State) -> bool:\n        return {claim}\n\n{code}\n"
+    assert reason in named_in_property(model(body)).values()
+
+
+def named_in_property(model: Model[Any]) -> dict[type[Any], str]:
+    """Return how the property `asked` names members, for each sort."""
+    declaration = declare(model)
+    naming = Naming.of(declaration)
+    naming.look(next(prop.function for prop in declaration.properties if prop.name == "asked"), "`asked`")
+    return {sort: named.how for sort, named in naming.found.items()}
 
 
 SOMEBODY = ("c", "c", "c", *WAYS)

@@ -10,10 +10,21 @@ from typing import Any, get_args
 
 import attrs
 
+from checker.frontend.inference.hints import (
+    Hint,
+    Lazy,
+    Named,
+    Uncalled,
+    View,
+    class_of,
+    joined,
+    made,
+    of_value,
+)
+from checker.frontend.per_class import once_per_class
+from checker.frontend.references import MISSING
 from checker.lang.hints import field_hints, readable_hints, substitute, type_arguments
 from checker.lang.values import Bag, Map
-from checker.lint.hints import Hint, Lazy, Named, Uncalled, View, class_of, joined, made, of_value
-from checker.lint.names import MISSING
 
 
 def attribute(option: Hint, name: str) -> Hint:
@@ -36,14 +47,10 @@ def attribute(option: Hint, name: str) -> Hint:
 _METHODS = ("method_descriptor", "wrapper_descriptor", "_lru_cache_wrapper", "builtin_function_or_method")
 
 
+@once_per_class
 def _fields(cls: type[Any]) -> dict[str, Hint]:
     """The annotations of a record class."""
-    if cls not in _annotated:
-        _annotated[cls] = field_hints(cls) if attrs.has(cls) else {}
-    return _annotated[cls]
-
-
-_annotated: dict[Any, dict[str, Hint]] = {}
+    return field_hints(cls) if attrs.has(cls) else {}
 
 
 def _filled(hint: Hint, cls: type[Any], option: Hint) -> Hint:

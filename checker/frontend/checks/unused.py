@@ -8,34 +8,42 @@ from __future__ import annotations
 
 import inspect
 import re
+import sys
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
+from pathlib import Path
 from types import FunctionType, ModuleType
 from typing import Any, Never, TypeVar, get_args, get_origin
 
 import attrs
 
+from checker.frontend.checks.node_protocols import written
+from checker.frontend.classes import domains_of, methods_in, modules_of, unwrap, user_classes
+from checker.frontend.per_class import once_per_class
 from checker.lang import source
-from checker.lang.errors import SpecError
+from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.marks import Marked
-from checker.lang.model import Model
-from checker.lang.node_rules import HANDLERS, written
-from checker.lang.protocol import C, M, NodeProtocol, T
-from checker.lang.reading import is_of_spec, modules_of, names_read, read_beside, spec_classes
+from checker.lang.model import Model, Universe
+from checker.lang.protocol import HANDLERS, C, M, NodeProtocol, T
+from checker.lang.reading import names_in
+from checker.lang.spec_files import is_quorate_module, is_user_class
 from checker.lang.temporal import Formula
 
 CLOSE = 0.75
 """How alike two names are, from 0 to 1, for one to be a slip of the other."""
 
 
-def unread(cls: type[Model[Any]], state: type[Any], marked: Marked) -> Iterator[str]:
-    """A note for each name in a model that looks as if something read it, and nothing does."""
-    forgotten = dict(_methods(cls, state, marked))
-    yield from forgotten.values()
-    if not any("did you mean the handler" in note for note in forgotten.values()):
+MISSPELT_HANDLER = "unused/misspelt-handler"
+
+
+def find_unused(cls: type[Model[Any]], state: type[Any], marked: Marked) -> Iterator[Problem]:
+    """Yield a note for each name in a model that looks as if it had an effect, but is never used."""
+    methods = list(_methods(cls, state, marked))
+    yield from methods
+    if not any(problem.code == MISSPELT_HANDLER for problem in methods):
         yield from _handlers(cls)
     yield from _outside(cls, state)
     yield from _never_called(cls)
@@ -44,30 +52,68 @@ def unread(cls: type[Model[Any]], state: type[Any], marked: Marked) -> Iterator[
     yield from _other_states(cls, state, marked)
 
 
+# -- which names are used --
+
+
+@once_per_class
+def _used_names(cls: type[Any]) -> frozenset[str]:
+    """Return the names that a model's methods, and the functions and classes in its modules, use.
+
+    Another model counts only if it shares a base with this one: the base may have a method that only the other calls.
+    """
+    bases = set(user_classes(cls))
+    functions = [function for base in bases for function in methods_in(base).values()]
+    for module in modules_of(cls):
+        for value in list(vars(module).values()):
+            if getattr(value, "__module__", None) != module.__name__:
+                continue
+            if not isinstance(value, type):
+                functions += filter(None, [unwrap(value)])
+            elif value not in bases and not (issubclass(value, Universe) and bases.isdisjoint(value.__mro__)):
+                functions += methods_in(value).values()
+    names = {name for function in functions for name in names_in(function.__code__)}
+    return frozenset(names | {domain.__name__ for function in functions for domain in domains_of(function)})
+
+
+def _is_used_by_sibling(cls: type[Any], name: str) -> bool:
+    """Whether another file in the folder of a class reads an attribute of that name, or imports the name.
+
+    A base in a file of its own serves models of other files, which need not be loaded.
+    """
+    file = getattr(sys.modules.get(cls.__module__), "__file__", None)
+    if file is None:
+        return False
+    others = (other for other in Path(file).parent.glob("*.py") if other != Path(file))
+    return any(
+        re.search(rf"(\.|import .*){name}\b", other.read_text(encoding="utf-8", errors="replace"))
+        for other in others
+    )
+
+
 # -- methods --
 
 
-def _methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[tuple[str, str]]:
+def _methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Methods that nothing calls, and that look like a handler, an override, or what a mark belongs above."""
-    read = names_read(cls)
-    for owner in reversed(spec_classes(cls)):
+    read = _used_names(cls)
+    for owner in reversed(user_classes(cls)):
         for name, function in vars(owner).items():
             if name.startswith("_") or not inspect.isfunction(function) or name in marked or name in read:
                 continue
-            above = [base for base in cls.__mro__ if not is_of_spec(base) and name in vars(base)]
+            above = [base for base in cls.__mro__ if not is_user_class(base) and name in vars(base)]
             if above or inspect.getattr_static(cls, name) is not function:
                 continue
-            note = _slip(owner, name, function) or _unmarked(cls, name, function, state)
+            problem = _misspelt(owner, name, function) or _unmarked(cls, name, function, state)
             elsewhere = owner.__module__ != cls.__module__
-            if note and not (elsewhere and read_beside(owner, name)):
-                yield name, note
+            if problem and not (elsewhere and _is_used_by_sibling(owner, name)):
+                yield problem
 
 
-def _slip(owner: type[Any], name: str, function: FunctionType) -> str:
+def _misspelt(owner: type[Any], name: str, function: FunctionType) -> Problem | None:
     """What a method must have been meant to be, by its name: a handler, or an override."""
     if issubclass(owner, NodeProtocol):
         for meant in get_close_matches(name, HANDLERS, n=1, cutoff=CLOSE):
-            return f"nothing calls `{name}`: did you mean the handler `{meant}`?"
+            return _misspelt_handler(owner, name, meant)
     inherited = {
         other: base
         for base in reversed(owner.__mro__[1:])
@@ -75,30 +121,46 @@ def _slip(owner: type[Any], name: str, function: FunctionType) -> str:
         if inspect.isfunction(value) and not other.startswith("_")
     }
     if name in inherited:
-        return ""
+        return None
     for meant in get_close_matches(name, inherited, n=3, cutoff=CLOSE):
         if _arity(getattr(owner, meant)) != _arity(function):
             continue
-        return (
+        return note(
+            "unused/misspelt-override",
             f"nothing calls `{name}` of `{owner.__name__}`: did you mean to override `{meant}` of "
-            f"`{inherited[meant].__name__}`?"
+            f"`{inherited[meant].__name__}`?",
+            source.at_function(function),
         )
-    return ""
+    return None
+
+
+def _misspelt_handler(cls: type[Any], name: str, handler: str) -> Problem:
+    what = f"nothing calls `{name}`: did you mean the handler `{handler}`?"
+    return note(MISSPELT_HANDLER, what, source.at_function(getattr(cls, name)))
 
 
 def _arity(function: Callable[..., Any]) -> int:
     return len(signature(function).parameters)
 
 
-def _unmarked(cls: type[Any], name: str, function: FunctionType, state: type[Any]) -> str:
+def _unmarked(cls: type[Any], name: str, function: FunctionType, state: type[Any]) -> Problem | None:
     """What a method must have been meant to be, by its types."""
     mark = likely_mark(cls, function, state)
     if not mark:
-        return ""
+        return None
+    at = source.at_function(function)
     if getattr(function, "__final__", False):
-        return f"`{name}` is marked with `final` of typing, which says nothing here: import final from checker.lang"
+        return note(
+            "unused/typing-final",
+            f"`{name}` is marked with `final` of typing, which says nothing here: import final from checker.lang",
+            at,
+        )
     what = {"action": "an action", "initial": "an initial state", "temporal": "a temporal property"}
-    return f"`{name}` looks like {what.get(mark, 'a property')}, and nothing calls it: is @{mark} missing?"
+    return note(
+        "unused/unmarked-method",
+        f"`{name}` looks like {what.get(mark, 'a property')}, and nothing calls it: is @{mark} missing?",
+        at,
+    )
 
 
 def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str:
@@ -122,17 +184,21 @@ def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str
     return "action" if takes_state else "initial"
 
 
-def _never_called(cls: type[Any]) -> Iterator[str]:
+def _never_called(cls: type[Any]) -> Iterator[Problem]:
     """Methods that another library than attrs would call."""
-    for owner in spec_classes(cls):
-        if "__post_init__" in vars(owner) and "__post_init__" not in names_read(cls):
-            yield f"nothing calls `__post_init__` of `{owner.__name__}`: did you mean `__attrs_post_init__`?"
+    for owner in user_classes(cls):
+        if "__post_init__" in vars(owner) and "__post_init__" not in _used_names(cls):
+            yield note(
+                "unused/post-init",
+                f"nothing calls `__post_init__` of `{owner.__name__}`: did you mean `__attrs_post_init__`?",
+                source.at_class(owner),
+            )
 
 
 # -- handlers --
 
 
-def _handlers(cls: type[Any]) -> Iterator[str]:
+def _handlers(cls: type[Any]) -> Iterator[Problem]:
     """Events that a node protocol has types for, and no handler."""
     if not issubclass(cls, NodeProtocol):
         return
@@ -144,11 +210,13 @@ def _handlers(cls: type[Any]) -> Iterator[str]:
         if silent and kind is not Never and not isinstance(kind, TypeVar):
             meant = _like_handler(cls, handler)
             if meant:
-                yield f"nothing calls `{meant}`: did you mean the handler `{handler}`?"
+                yield _misspelt_handler(cls, meant, handler)
                 continue
-            yield (
+            yield note(
+                "unused/no-handler",
                 f"`{cls.__name__}` has {what} (`{written(kind)}`) and no handler `{handler}`, so nothing ever "
-                "comes of them: write one, even if it only returns what the node is"
+                "comes of them: write one, even if it only returns what the node is",
+                source.at_class(cls),
             )
 
 
@@ -156,39 +224,49 @@ def _like_handler(cls: type[Any], handler: str) -> str:
     """A method that takes what a handler does, and that nothing calls."""
     given = type_arguments(cls, NodeProtocol)
     expected = [given.get(one, one) for one in HANDLERS[handler]]
-    for owner in spec_classes(cls):
+    for owner in user_classes(cls):
         for name, function in vars(owner).items():
-            if inspect.isfunction(function) and name not in HANDLERS and name not in names_read(cls):
+            if inspect.isfunction(function) and name not in HANDLERS and name not in _used_names(cls):
                 hints = readable_hints(function)
                 if [hints.get(one) for one in list(signature(function).parameters)[1:]] == expected:
                     return str(name)
     return ""
 
 
-def _kept(cls: type[Any], state: type[Any]) -> Iterator[str]:
+def _kept(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
     """Marks for crashes in the state of a model that has none."""
     if not issubclass(cls, NodeProtocol):
         for name, durable in durability(state).items():
-            yield (
+            yield note(
+                "unused/durability",
                 f"`{name}` of `{state.__name__}` is marked {'durable' if durable else 'volatile'}, which says nothing "
-                f"here: `{cls.__name__}` is no node protocol, so no crash looks at it"
+                f"here: `{cls.__name__}` is no node protocol, so no crash looks at it",
+                source.at_field(state, name),
             )
 
 
 # -- functions outside of models --
 
 
-def _outside(cls: type[Any], state: type[Any]) -> Iterator[str]:
+def _outside(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
     """Unmarked functions beside a model that look like a property."""
     for module in modules_of(cls):
         for name, value in list(vars(module).items()) if module.__name__ == cls.__module__ else ():
             if _is_predicate(module, value, state) and _idle(cls, name):
-                yield f"`{name}` looks like a property outside of any class, and nothing calls it: move it into the model"
+                yield note(
+                    "unused/predicate",
+                    f"`{name}` looks like a property outside of any class, and nothing calls it: move it into the model",
+                    source.at_function(value),
+                )
 
 
 def _idle(cls: type[Any], name: str) -> bool:
     """Whether nothing in the file of a model, or beside that file, uses a name."""
-    return name not in names_read(cls) and not _written_elsewhere(cls, name) and not read_beside(cls, name)
+    return (
+        name not in _used_names(cls)
+        and not _written_elsewhere(cls, name)
+        and not _is_used_by_sibling(cls, name)
+    )
 
 
 def _is_predicate(module: ModuleType, value: Any, state: type[Any]) -> bool:
@@ -202,16 +280,20 @@ def _is_predicate(module: ModuleType, value: Any, state: type[Any]) -> bool:
 # -- constants and annotations --
 
 
-def _constants(cls: type[Any]) -> Iterator[str]:
+def _constants(cls: type[Any]) -> Iterator[Problem]:
     """Constants that nothing reads, and that are nearly called like an inherited one."""
     owners = {one.name: _owner(cls, one.name) for one in attrs.fields(cls)}
     for name, owner in owners.items():
-        if not is_of_spec(owner) or name in names_read(cls):
+        if not is_user_class(owner) or name in _used_names(cls):
             continue
         inherited = [other for other, base in owners.items() if base is not owner and issubclass(owner, base)]
         meant = get_close_matches(name, inherited, n=1, cutoff=0.8)
         if meant and not _written_elsewhere(cls, name):
-            yield f"nothing reads the constant `{name}` of `{owner.__name__}`: did you mean `{meant[0]}`?"
+            yield note(
+                "unused/constant",
+                f"nothing reads the constant `{name}` of `{owner.__name__}`: did you mean `{meant[0]}`?",
+                source.at_field(owner, name),
+            )
 
 
 def _owner(cls: type[Any], name: str) -> type[Any]:
@@ -224,19 +306,21 @@ def _written_elsewhere(cls: type[Any], name: str) -> bool:
     return not all(texts) or sum(len(re.findall(rf"\b{name}\b", text)) for text in texts) > 1
 
 
-def _other_states(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[str]:
+def _other_states(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Annotations of the state with other type arguments than the state of the model has."""
     whole = next(iter(type_arguments(cls, Model).values()), None)
     if not get_args(whole):
         return
     for name, (function, _) in marked.items():
-        if function.__module__.startswith("checker."):
+        if is_quorate_module(function.__module__):
             continue
         for parameter, known in method_hints(cls, function).items():
             if parameter == "return" or get_origin(known) is not state or known == whole:
                 continue
             if Any not in get_args(known):
-                yield (
+                yield note(
+                    "unused/type-arguments",
                     f"`{parameter}` of `{name}` is annotated as another `{state.__name__}` than that of "
-                    f"`{cls.__name__}`: nothing reads its type arguments, so they may mislead"
+                    f"`{cls.__name__}`: nothing reads its type arguments, so they may mislead",
+                    source.at_parameter(function, parameter),
                 )

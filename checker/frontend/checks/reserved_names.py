@@ -10,6 +10,7 @@ import inspect
 from collections.abc import Callable, Iterator
 from typing import Any, get_origin
 
+from checker.frontend.classes import user_classes
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
@@ -17,7 +18,7 @@ from checker.lang.hints import readable_hints
 from checker.lang.introspection import signature
 from checker.lang.marks import Marked, role_of
 from checker.lang.protocol import NodeProtocol
-from checker.lang.reading import is_of_spec, spec_classes
+from checker.lang.spec_files import is_user_class
 from checker.lang.world import World
 
 HOOKS = ("begin_history", "remember", "may_fire", "lanes", "lane_event")
@@ -29,7 +30,7 @@ DRAWING = ("lane_state", "label")
 
 def check_names(cls: type[Any], marked: Marked) -> None:
     """Raise SpecError where a method takes the place of one of the language, and cannot be meant to."""
-    for owner in spec_classes(cls):
+    for owner in user_classes(cls):
         for name, function, base in _overrides(cls, owner):
             if name in DRAWING:
                 continue
@@ -57,7 +58,7 @@ def _overrides(cls: type[Any], owner: type[Any]) -> Iterator[tuple[str, Callable
     for name, value in vars(owner).items():
         if name.startswith("__") or not inspect.isfunction(value):
             continue
-        base = next((one for one in after if not is_of_spec(one) and name in vars(one)), None)
+        base = next((one for one in after if not is_user_class(one) and name in vars(one)), None)
         if base is not None and inspect.isfunction(vars(base)[name]):
             yield name, value, base
 

@@ -11,19 +11,21 @@ from collections.abc import Iterable
 from types import FunctionType, ModuleType
 from typing import Any
 
+from checker.frontend.classes import modules_of, user_classes
+from checker.frontend.references import static_value
 from checker.lang import source
-from checker.lang.errors import SpecError
+from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import records_in_type_arguments
 from checker.lang.marks import role_of
 from checker.lang.model import Universe
-from checker.lang.reading import is_of_spec, modules_of, spec_classes
+from checker.lang.spec_files import is_user_class
 from checker.lang.temporal import Always, Formula, Now
 from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType, SortType
 from checker.lang.wrappers import inside
 
 
-def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[str]:
+def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Problem]:
     """Raise SpecError for a mark in the classes of a model's values, or in its files, that no model picks up.
 
     Returns a note for each marked mixin and named formula that no model in the file uses, since one in another file may.
@@ -31,11 +33,11 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[str]:
     values = [kind.cls for kind in all_parts(*types) if isinstance(kind, RecordType | EnumType | SortType)]
     values += sorted(records_in_type_arguments(cls), key=lambda record: record.__qualname__)
     modules = modules_of(cls)
-    classes = _with_nested([*spec_classes(cls), *(value for one in modules for value in vars(one).values())])
+    classes = _with_nested([*user_classes(cls), *(value for one in modules for value in vars(one).values())])
     model_bases = {base for one in classes if issubclass(one, Universe) for base in one.__mro__}
     attached = {id(inside(value)) for base in model_bases for value in vars(base).values()}
 
-    for owner in dict.fromkeys(base for value in values for base in spec_classes(value)):
+    for owner in dict.fromkeys(base for value in values for base in user_classes(value)):
         if not issubclass(owner, Universe):
             _check_class(cls, owner, attached if owner in cls.__mro__ else set(), is_value=True)
     notes = []
@@ -46,8 +48,12 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[str]:
             _check_class(cls, owner, attached, is_value=False)
         elif names := [name for name, value in vars(owner).items() if role_of(value) is not None]:
             notes.append(
-                f"`{owner.__name__}` is no base class of `{cls.__name__}`, so this check ignores its marked methods "
-                f"({', '.join(names)}): add it to the bases if it belongs to this model"
+                note(
+                    "unused/mixin",
+                    f"`{owner.__name__}` is no base class of `{cls.__name__}`, so this check ignores its marked methods "
+                    f"({', '.join(names)}): add it to the bases if it belongs to this model",
+                    source.at_class(owner),
+                )
             )
     for module in modules:
         notes += _check_module(cls, module, attached)
@@ -56,7 +62,7 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[str]:
 
 def _with_nested(values: Iterable[Any]) -> list[type[Any]]:
     """The classes of specs among some values, and the classes defined inside them."""
-    classes = list(dict.fromkeys(one for one in values if isinstance(one, type) and is_of_spec(one)))
+    classes = list(dict.fromkeys(one for one in values if isinstance(one, type) and is_user_class(one)))
     nested = [
         inner
         for outer in classes
@@ -86,7 +92,7 @@ def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_val
         )
 
 
-def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> list[str]:
+def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> list[Problem]:
     notes = []
     for name, value in list(vars(module).items()):
         role = role_of(value) if isinstance(inside(value), FunctionType) else None
@@ -96,7 +102,11 @@ def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> lis
             continue
         elif function.__name__ != name:  # `name = always(...)`, and no decorator
             notes.append(
-                f"`{name}` is a formula that `{cls.__name__}` does not check: return it from a @temporal method"
+                note(
+                    "unused/formula",
+                    f"`{name}` is a formula that `{cls.__name__}` does not check: return it from a @temporal method",
+                    source.at_function(function) or source.at_class(cls),
+                )
             )
             continue
         else:
@@ -141,18 +151,10 @@ def _unused_invariant(cls: type[Any], value: Any) -> FunctionType | None:
 def _loaded_values(module: ModuleType) -> Iterable[Any]:
     """The globals that the source of a module reads, also those of other modules; without a source, all of its own."""
     tree = source.module_tree(getattr(module, "__file__", None) or "")
-    return vars(module).values() if tree is None else (_global_value(module, node) for node in ast.walk(tree))
-
-
-def _global_value(module: ModuleType, node: ast.AST) -> Any:
-    match node:
-        case ast.Name(id=name, ctx=ast.Load()):
-            return vars(module).get(name)
-        case ast.Attribute(value=inner, attr=name) if isinstance(
-            owner := _global_value(module, inner), ModuleType
-        ):
-            return vars(owner).get(name)
-    return None
+    if tree is None:
+        return vars(module).values()
+    loads = (node for node in ast.walk(tree) if isinstance(getattr(node, "ctx", None), ast.Load))
+    return (static_value(node, vars(module).get) for node in loads)
 
 
 _WHY = "Actions and properties are looked up on the model only, so this one would never run."

@@ -10,18 +10,19 @@ from __future__ import annotations
 import ast
 import sys
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
+from checker.frontend.per_class import once_per_class
+from checker.frontend.references import static_value
 from checker.lang import source
-from checker.lang.errors import SpecError
+from checker.lang.errors import Problem, SpecError, note
 from checker.lang.marks import KINDS, role_of
-from checker.lang.reading import for_each_class
 
 _Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef | ast.AnnAssign | ast.Assign
 
 
-@for_each_class
+@once_per_class
 def check_body(cls: type[Any]) -> None:
     """Raise SpecError for a definition in the body of a class that has no effect; its bases are not looked at."""
     found = source.class_node(cls)
@@ -151,25 +152,20 @@ def _marks_above(cls: type[Any], function: ast.FunctionDef | ast.AsyncFunctionDe
     names = vars(sys.modules.get(cls.__module__, sys))
     found = []
     for decorator in function.decorator_list:
-        known = _value(decorator.func if isinstance(decorator, ast.Call) else decorator, names)
+        known = static_value(decorator.func if isinstance(decorator, ast.Call) else decorator, names.get)
         if getattr(known, "__module__", "") == "checker.lang.model" and known.__name__ in KINDS:
             found.append(known.__name__)
     return found
 
 
-def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
-    """What a name, or an attribute of one, stands for in a module; None where it is not known there."""
-    if isinstance(node, ast.Attribute):
-        return getattr(_value(node.value, names), node.attr, None)
-    return names.get(node.id) if isinstance(node, ast.Name) else None
-
-
-def hidden(file: str) -> Iterator[str]:
+def find_shadowed(file: str) -> Iterator[Problem]:
     """Notes about classes and functions of a file that a later one of the same name hides."""
     tree = source.module_tree(file)
     for first, second in _twice(tree.body) if tree else ():
         if isinstance(first, ast.ClassDef) or isinstance(second, ast.ClassDef):
-            yield (
+            yield note(
+                "unused/shadowed",
                 f"`{_name(second)}` is defined in line {first.lineno} and again in line {second.lineno}: the "
-                "first is gone, and nothing checks it"
+                "first is gone, and nothing checks it",
+                source.at_name(file, second, _name(second)),
             )

@@ -8,8 +8,10 @@ from typing import Any
 
 import attrs
 
+from checker.lang import source
+from checker.lang.errors import Problem, note
 from checker.lang.introspection import own_annotations
-from checker.lang.reading import is_of_spec
+from checker.lang.spec_files import is_user_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType
 
@@ -22,35 +24,39 @@ def classes_of(kinds: Iterable[FiniteType]) -> dict[type[Any], None]:
     return {kind.cls: None for kind in all_parts(*kinds) if isinstance(kind, RecordType | EnumType)}
 
 
-def value_notes(classes: Iterable[type[Any]]) -> Iterator[str]:
+def value_notes(classes: Iterable[type[Any]]) -> Iterator[Problem]:
     """A note for each part of these classes that looks like more than it is."""
     for cls in classes:
-        if not is_of_spec(cls):
+        if not is_user_class(cls):
             continue
         yield from _aliases(cls) if issubclass(cls, Enum) else _no_fields(cls)
 
 
-def _aliases(cls: type[Enum]) -> Iterator[str]:
+def _aliases(cls: type[Enum]) -> Iterator[Problem]:
     """Members of an Enum with the value of an earlier one: Python takes both names for one member."""
     for name, member in cls.__members__.items():
         if name != member.name:
-            yield (
+            yield note(
+                "unused/enum-alias",
                 f"`{cls.__name__}.{name}` and `{cls.__name__}.{member.name}` are one member, since both have the "
-                f"value {member.value!r}: give each a value of its own"
+                f"value {member.value!r}: give each a value of its own",
+                source.at_class(cls),
             )
 
 
-def _no_fields(cls: type[Any]) -> Iterator[str]:
+def _no_fields(cls: type[Any]) -> Iterator[Problem]:
     """Values in the body of a record that have no type, so that no state holds them."""
     fields = {one.name for one in attrs.fields(cls)}
     for owner in cls.__mro__:
-        if not is_of_spec(owner):
+        if not is_user_class(owner):
             continue
         for name, value in vars(owner).items():
             typed = name in fields or name in own_annotations(owner) or name == _SHOWN
             constant = name.startswith("_") or name.isupper() or callable(value) or hasattr(value, "__get__")
             if not typed and not constant:
-                yield (
+                yield note(
+                    "unused/untyped-field",
                     f"`{name}` of `{owner.__name__}` has no type, so it is no field and always {value!r}: write "
-                    f"{name}: ... = {value!r}, or {name}: ClassVar[...] if that is meant"
+                    f"{name}: ... = {value!r}, or {name}: ClassVar[...] if that is meant",
+                    source.at_class(owner),
                 )

@@ -7,17 +7,13 @@ value is true at every place.
 from __future__ import annotations
 
 import ast
-import builtins
 from collections.abc import Callable, Iterable, Mapping
-from types import ModuleType
 from typing import Any
 
 from attrs import evolve, field, frozen
 
-from checker.lint.hints import Hint, Uncalled, element, item, joined
-
-MISSING = object()
-"""Stands for a name that nothing outside the function defines."""
+from checker.frontend.inference.hints import Hint, Uncalled, element, item, joined
+from checker.frontend.references import MISSING, lookup, static_value
 
 Value = Callable[[], Hint]
 """The type of something that is assigned, found out when it is asked for."""
@@ -56,25 +52,11 @@ class Names:
             self.types[name] = joined(value() for value in self.known[name])
         return self.types[name]
 
-    def outside(self, name: str) -> Any:
-        """What a name stands for that no function here gives a value to; MISSING where there is none."""
-        free = self.function.__code__.co_freevars
-        if name in free and self.function.__closure__ is not None:
-            try:
-                return self.function.__closure__[free.index(name)].cell_contents
-            except ValueError:
-                return MISSING
-        return self.function.__globals__.get(name, getattr(builtins, name, MISSING))
-
     def static(self, node: ast.expr) -> Any:
-        """The object that a name, or a path from a module or a class, stands for; MISSING for all else."""
-        if isinstance(node, ast.Name):
-            return MISSING if self.is_local(node.id) else self.outside(node.id)
-        if isinstance(node, ast.Attribute):
-            owner = self.static(node.value)
-            if isinstance(owner, type | ModuleType):
-                return getattr(owner, node.attr, MISSING)
-        return MISSING
+        """Return the value of a name or dotted name; MISSING if it starts with a local, or is another expression."""
+        return static_value(
+            node, lambda name: MISSING if self.is_local(name) else lookup(self.function, name)
+        )
 
 
 # -- what gives names a value ---------------------------------------------------------------------

@@ -1,6 +1,6 @@
 """What a class that extends a record of its bases must take care of, so that no inherited method loses what was added.
 
-Each mistake is a located error.  That a class extends a type at all is checked in `checker.lang.node_rules`.
+Each mistake is a located error.  That a class extends a type at all is checked in `checker.frontend.checks.node_protocols`.
 """
 
 from __future__ import annotations
@@ -13,6 +13,9 @@ from typing import Annotated, Any, get_origin
 
 import attrs
 
+from checker.frontend.checks.node_protocols import written
+from checker.frontend.classes import user_classes
+from checker.frontend.references import lookup
 from checker.lang import source
 from checker.lang.bounds import Kept
 from checker.lang.errors import SpecError
@@ -20,8 +23,6 @@ from checker.lang.extensions import extended_types, is_larger_record
 from checker.lang.hints import extends, field_hints
 from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Role
-from checker.lang.node_rules import written
-from checker.lang.reading import spec_classes
 
 
 def check_extensions(cls: type[Any]) -> None:
@@ -72,7 +73,7 @@ def _inherited(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
 
     A refinement mapping is none of them: it leads to the states of another model, whose records may be the smaller ones.
     """
-    for owner in spec_classes(cls):
+    for owner in user_classes(cls):
         for name, value in vars(owner).items():
             role = getattr(value, ROLE, None)
             if isinstance(role, Role) and role.kind == "refines":
@@ -83,9 +84,7 @@ def _inherited(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
 
 def _records_made(function: FunctionType) -> Iterator[tuple[ast.Call, type[Any]]]:
     """The calls in a function that make a record, and its class; what `extend` is given is made to be extended."""
-    code = function.__code__
-    tree = source.module_tree(code.co_filename)
-    definition = source.definitions(tree).get((code.co_name, code.co_firstlineno)) if tree else None
+    definition = source.code_node(function.__code__)
     if definition is None:
         return
     waiting: list[ast.AST] = [definition]
@@ -94,7 +93,7 @@ def _records_made(function: FunctionType) -> Iterator[tuple[ast.Call, type[Any]]
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
             if node.func.id == "extend":
                 continue
-            made = function.__globals__.get(node.func.id)
+            made = lookup(function, node.func.id)
             if isinstance(made, type) and attrs.has(made):
                 yield node, made
         waiting.extend(ast.iter_child_nodes(node))

@@ -9,10 +9,7 @@ from typing import Any, cast, get_args
 
 import attrs
 
-from checker.lang import collections, records
-from checker.lang.model import Universe
-from checker.lang.values import Bag, Map
-from checker.lint.hints import (
+from checker.frontend.inference.hints import (
     Hint,
     Lazy,
     Named,
@@ -25,8 +22,12 @@ from checker.lint.hints import (
     of_value,
     options,
 )
-from checker.lint.members import attribute, result_of, returned
-from checker.lint.names import MISSING, Bindings, Names
+from checker.frontend.inference.members import attribute, result_of, returned
+from checker.frontend.inference.scope import Bindings, Names
+from checker.frontend.references import MISSING
+from checker.lang import collections, records
+from checker.lang.model import Universe
+from checker.lang.values import Bag, Map
 
 
 def infer(node: ast.expr, names: Names) -> Hint:
@@ -46,7 +47,7 @@ def infer(node: ast.expr, names: Names) -> Hint:
 def _name(node: ast.Name, names: Names) -> Hint:
     if names.is_local(node.id):
         return names.hint(node.id)
-    found = names.outside(node.id)
+    found = names.static(node)
     return (
         Any if found is MISSING or found is None else of_value(found)
     )  # None may be there for the time being

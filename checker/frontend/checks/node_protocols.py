@@ -1,7 +1,7 @@
 """What a node protocol must say, and the mistakes in it that would make events or crashes do nothing.
 
 Each is a located error at the class, method or field that is to change.  What can be meant is no error; it is
-in `checker.lang.unread`.
+in `checker.frontend.checks.unused`.
 """
 
 from __future__ import annotations
@@ -9,15 +9,20 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Iterator
 from difflib import get_close_matches
-from typing import Annotated, Any, Never, TypeVar, get_origin
+from typing import Annotated, Any, Never, TypeVar, get_args, get_origin
+
+import attrs
+from attrs import frozen
 
 from checker.lang import source
+from checker.lang.bounds import Kept
 from checker.lang.cluster import Cluster
-from checker.lang.durability import check_durability
 from checker.lang.errors import SpecError
 from checker.lang.extensions import has_a_name, method_hints
 from checker.lang.hints import (
+    durability,
     extends,
+    field_hints,
     given_to_bases,
     members,
     own_arguments,
@@ -27,17 +32,7 @@ from checker.lang.hints import (
 )
 from checker.lang.introspection import signature
 from checker.lang.model import Model
-from checker.lang.protocol import C, H, M, N, NodeProtocol, R, S, T
-
-HANDLERS: dict[str, tuple[TypeVar, ...]] = {
-    "boot": (N,),
-    "start": (N, S),
-    "receive": (N, S, N, M),
-    "timeout": (N, S, T),
-    "request": (N, S, C),
-    "recover": (N, S),
-}
-"""The handlers of a node protocol, with the types of what each takes after self."""
+from checker.lang.protocol import HANDLERS, C, H, M, N, NodeProtocol, R, S, T
 
 _NAMES = {
     N: "the nodes",
@@ -56,7 +51,7 @@ def check_node_protocol(cls: type[Any]) -> None:
     _must_boot(cls)
     for name, types in HANDLERS.items():
         _handler(cls, name, types)
-    check_durability(cls)
+    _check_durability(cls)
 
 
 def _must_boot(cls: type[Any]) -> None:
@@ -203,3 +198,61 @@ def written(hint: Any) -> str:
     if len(members(hint)) > 1:
         return " | ".join(written(part) for part in members(hint))
     return getattr(hint, "__name__", None) or str(hint)
+
+
+@frozen
+class Mark:
+    """A mark somewhere inside the type of a field: what it says, and the field that it stands at."""
+
+    durable: bool
+    cls: type[Any]
+    field: str
+
+
+def _check_durability(cls: type[Any]) -> None:
+    """Check that each field of a node's state says whether it survives a crash, once, and nothing inside differs."""
+    hint = type_arguments(cls, NodeProtocol).get(S)
+    state = get_origin(hint) or hint
+    if not (isinstance(state, type) and attrs.has(state)):
+        return
+    marks = durability(state)
+    hints = field_hints(state)
+    for attribute in attrs.fields(state):
+        name = attribute.name
+        if name not in marks:
+            raise SpecError(
+                "protocol/unmarked-field",
+                f"field `{name}` of `{state.__name__}` is marked neither durable nor volatile",
+                why="A crash keeps the durable fields of a node and resets the volatile ones.",
+                instead=f"Write {name}: Durable[...] or Volatile[...] around its type.",
+                at=source.at_field(state, name),
+            )
+        for mark in _inside(hints[name], state, name, ()):
+            if mark.durable != marks[name]:
+                raise _without_effect(mark, state, name)
+
+
+def _inside(hint: Any, cls: type[Any], name: str, around: tuple[Any, ...]) -> Iterator[Mark]:
+    """Every mark in the type of a field, also in the fields of records there."""
+    if get_origin(hint) is Annotated:
+        yield from (Mark(one.durable, cls, name) for one in hint.__metadata__ if isinstance(one, Kept))
+        hint = hint.__origin__
+    for part in get_args(hint):
+        yield from _inside(part, cls, name, around)
+    record = get_origin(hint) or hint
+    if isinstance(record, type) and attrs.has(record) and record not in around:
+        given = own_arguments(hint)
+        for field, inner in field_hints(record).items():
+            yield from _inside(substitute(inner, given), record, field, (*around, record))
+
+
+def _without_effect(mark: Mark, state: type[Any], name: str) -> SpecError:
+    said, outside = ("durable", "volatile") if mark.durable else ("volatile", "durable")
+    what = f"field `{mark.field}` of `{mark.cls.__name__}`" if mark.cls is not state else "a part of its type"
+    return SpecError(
+        "protocol/mark-inside",
+        f"field `{name}` of `{state.__name__}` is {outside}, and {what} is marked {said}",
+        why=f"A crash keeps or resets whole fields of a node's state, so all of `{name}` is {outside}.",
+        instead=f"Make it a field of `{state.__name__}` of its own, marked {said.capitalize()}[...].",
+        at=source.at_field(mark.cls, mark.field),
+    )

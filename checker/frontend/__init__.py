@@ -1,0 +1,12 @@
+"""The front end for user code: reads a model's classes and functions, inside and outside the compiled subset.
+
+    declarations   what a model declares; `checks` has the rules that run whenever a model is declared
+    definitions    the source of a function
+    bytecode       the names and attributes that a function uses; `references` resolves them to values
+    walker         everything that a function can reach; `methods` resolves calls on the model exactly
+    owners         whether code is the user's
+    inference      the approximate type of an expression
+    same_code      whether two functions mean the same across versions; `identity`, within one formula
+
+Lint, purity, symmetry, `diff` and the verdict cache are rules on top of these modules.
+"""

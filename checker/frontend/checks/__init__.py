@@ -1,0 +1,1 @@
+"""The rules that run whenever a model is declared. `review` applies them."""

@@ -1,0 +1,153 @@
+"""Rejects a model whose functions depend on more than their arguments: the clock, randomness, files or the environment.
+
+A search calls a function twice and compares the results, but that misses a clock that has not advanced in between. So
+this rule looks for such calls in the code of each marked method, and in the methods and global functions that it calls.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from types import FunctionType, ModuleType
+from typing import Any
+
+from attrs import frozen
+
+from checker.frontend.classes import domains_of, unwrap, user_classes
+from checker.frontend.references import lookup
+from checker.frontend.walker import Namespace, Origin, Walker
+from checker.lang.errors import Location, SpecError
+from checker.lang.marks import Marked
+from checker.lang.reading import names_in, scan
+from checker.lang.spec_files import is_quorate_module
+
+_MODULES = {
+    "time": "the clock",
+    "random": "chance",
+    "secrets": "chance",
+    "numpy.random": "chance",
+    "os": "the operating system",
+    "posix": "the operating system",
+    "nt": "the operating system",
+    "io": "a file",
+    "_io": "a file",
+    "pathlib": "a file",
+    "tempfile": "a file",
+    "socket": "the network",
+    "subprocess": "another program",
+    "urllib.request": "the network",
+    "http.client": "the network",
+    "requests": "the network",
+}
+"""What each module lets a function know of the world."""
+
+
+_FUNCTIONS = {
+    ("builtins", "id"): "where Python keeps a value",
+    ("builtins", "hash"): "a hash, which differs from run to run",
+    ("builtins", "input"): "the user",
+    ("datetime", "now"): "the clock",
+    ("datetime", "today"): "the clock",
+    ("datetime", "utcnow"): "the clock",
+    ("uuid", "uuid1"): "the clock",
+    ("uuid", "uuid4"): "chance",
+}
+"""Single functions that do, of modules that are harmless otherwise."""
+
+
+_HARMLESS = {("random", "Random"), ("time", "sleep")}
+"""A generator of numbers with a seed gives the same ones again, and `sleep` returns no information."""
+
+
+@frozen
+class ExternalRead:
+    """An expression that reads something outside the model: what it reads, its text, and its location."""
+
+    what: str
+    text: str
+    at: Location
+
+
+def check_purity(cls: type[Any], marked: Marked, value_classes: Iterable[type[Any]]) -> None:
+    """Raise SpecError if a marked method, or a function that it calls, depends on more than its arguments."""
+    walker = _PurityWalker(cls, marked)
+    for namespace in (cls, *value_classes):
+        walker.add_namespace(namespace)
+    for name, (function, _) in marked.items():
+        walker.walk(function, Origin(name))
+
+
+class _PurityWalker(Walker):
+    """Follows only methods and global functions: a finding is an error, so it must not come from code that never runs."""
+
+    def __init__(self, model: type[Any], marked: Marked) -> None:
+        super().__init__()
+        self._model, self._marked = model, marked
+
+    def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
+        assert isinstance(namespace, type)
+        owners = namespace.__mro__ if namespace is self._model else user_classes(namespace)
+        methods = [method for owner in owners if (method := unwrap(vars(owner).get(name)))]
+        return methods[:1] if namespace is self._model else methods  # a variant may replace an impure method
+
+    def visit(self, value: Any, origin: Origin) -> None:
+        if not isinstance(value, FunctionType):
+            return
+        for domain in domains_of(value):
+            self.follow(self.find_attribute(self._model, domain.__name__) or [domain], origin)
+        for name in names_in(value.__code__):
+            self.read_attribute(name, origin)
+        if is_quorate_module(value.__module__):  # such as `Cluster`, which calls the handlers of a protocol
+            return
+        for read in external_reads(value):
+            raise self._error(origin.root, value, read)
+        references = scan(value.__code__).references
+        self.follow([lookup(value, use.name) for use in references if use.scope == "global"], origin)
+
+    def _error(self, name: str, function: FunctionType, read: ExternalRead) -> SpecError:
+        root, role = self._marked[name]
+        kind = "action" if role.kind in ("action", "initial") else "property"
+        through = "" if function is root else f", through `{function.__name__}`"
+        return SpecError(
+            f"{kind}/nondeterministic",
+            f"`{name}` depends on {read.what}{through}: `{read.text}`",
+            why="What a marked method returns follows from the model, the state and its parameters alone, so "
+            "that it is the same at every run.",
+            instead="Let a parameter range over the values that are possible, or keep the value in the state.",
+            at=read.at,
+        )
+
+
+def external_reads(function: FunctionType) -> Iterator[ExternalRead]:
+    """Yield the expressions in a function's own code that read something outside the model."""
+    for reference in scan(function.__code__).references:
+        value = lookup(function, reference.name) if reference.scope == "global" else None
+        if not _is_suspect(value):
+            continue
+        for depth in range(len(reference.path) + 1):
+            value = getattr(value, reference.path[depth - 1], None) if depth else value
+            if not isinstance(value, ModuleType) and (what := _outside(value)):
+                yield ExternalRead(
+                    what, ".".join((reference.name, *reference.path[:depth])), reference.location(depth)
+                )
+                break
+
+
+def _is_suspect(value: Any) -> bool:
+    """True if a global, or one of its attributes, may read something outside the model."""
+    if isinstance(value, ModuleType):
+        return value.__name__ in _MODULES or value.__name__ in ("datetime", "uuid", "numpy")
+    return _outside(value) != "" or getattr(value, "__module__", None) == "datetime"
+
+
+def _outside(value: Any) -> str:
+    """What a value lets a function know of the world; "" for nothing."""
+    owner = getattr(value, "__self__", None)
+    home = getattr(value, "__module__", None)
+    if home is None and owner is not None:
+        home = owner.__name__ if isinstance(owner, ModuleType) else getattr(owner, "__module__", None)
+    if not isinstance(home, str):
+        return ""
+    name = getattr(value, "__name__", "")
+    if (home, name) in _HARMLESS:
+        return ""
+    return _FUNCTIONS.get((home, name)) or _MODULES.get(home, "")

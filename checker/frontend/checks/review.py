@@ -1,0 +1,49 @@
+"""What is wrong or doubtful in the classes of a model, whatever its constants are: looked at once for each class."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from checker.frontend.checks.class_bodies import check_body, find_shadowed
+from checker.frontend.checks.extensions import check_extensions
+from checker.frontend.checks.node_protocols import check_node_protocol
+from checker.frontend.checks.purity import check_purity
+from checker.frontend.checks.reserved_names import check_names
+from checker.frontend.checks.stray_marks import check_stray_marks
+from checker.frontend.checks.unused import find_unused
+from checker.frontend.checks.value_classes import classes_of, value_notes
+from checker.frontend.classes import modules_of
+from checker.lang.errors import Problem
+from checker.lang.marks import Marked
+from checker.lang.model import Model
+from checker.lang.spec_files import is_user_class
+from checker.lang.types import FiniteType, RecordType
+
+_diagnostics: dict[type[Any], tuple[Problem, ...]] = {}
+
+
+def review(
+    cls: type[Model[Any]], state: RecordType, marked: Marked, types: Sequence[FiniteType]
+) -> tuple[Problem, ...]:
+    """Notes about a model and the classes of its values; SpecError for what can only be a mistake.
+
+    `types` are those of constants and parameters.
+    """
+    if cls not in _diagnostics:
+        values = classes_of([state, *types])
+        mixin_notes = check_stray_marks(cls, [state, *types])
+        check_node_protocol(cls)
+        check_extensions(cls)
+        check_names(cls, marked)
+        for one in filter(is_user_class, values):
+            check_body(one)
+        check_purity(cls, marked, values)
+        files = [file for module in modules_of(cls) if (file := getattr(module, "__file__", None))]
+        _diagnostics[cls] = (
+            *mixin_notes,
+            *find_unused(cls, state.cls, marked),
+            *value_notes(values),
+            *(note for file in files for note in find_shadowed(file)),
+        )
+    return _diagnostics[cls]

@@ -1,0 +1,69 @@
+"""The classes that make up a model, and the methods and attributes that each of them defines."""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections.abc import Iterator
+from enum import Enum
+from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
+from typing import Any
+
+from checker.lang.introspection import own_attributes
+from checker.lang.model import Choice
+from checker.lang.records import FieldOfClass
+from checker.lang.spec_files import is_generated, is_user_class
+from checker.lang.values import Sort
+from checker.lang.wrappers import inside
+
+
+def user_classes(cls: type[Any]) -> tuple[type[Any], ...]:
+    """Return a class and its bases in resolution order, without those of Python and Quorate."""
+    return tuple(filter(is_user_class, cls.__mro__))
+
+
+def modules_of(cls: type[Any]) -> tuple[ModuleType, ...]:
+    """Return the modules that define `user_classes(cls)`, in the same order."""
+    names = dict.fromkeys(owner.__module__ for owner in user_classes(cls))
+    return tuple(sys.modules[name] for name in names if name in sys.modules)
+
+
+def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
+    """The methods and values that a class itself has, without fields and what Python, attrs and `Sort` add."""
+    for name, value in own_attributes(cls).items():
+        function = inside(value)
+        if isinstance(function, FunctionType):
+            if not is_generated(function) and not (function.__module__ or "").startswith("attr."):
+                yield name, value
+        elif not (
+            isinstance(value, MemberDescriptorType | GetSetDescriptorType | FieldOfClass)
+            or (name.startswith("__") and name.endswith("__") and name != "__match_args__")
+            or (issubclass(cls, Enum) and (name in cls.__members__ or name[0] == name[-1] == "_"))
+            or (issubclass(cls, Sort) and name == "_members")
+            or name == "_abc_impl"
+        ):
+            yield name, value
+
+
+def functions_in(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
+    """The functions that a class defines itself, also those in wrappers."""
+    for name, value in declared_attributes(cls):
+        if isinstance(inside(value), FunctionType):
+            yield name, inside(value)
+
+
+def unwrap(value: Any) -> FunctionType | None:
+    """Return the function inside any wrappers and decorators, or None if there is none."""
+    function = inspect.unwrap(inside(value)) if callable(inside(value)) else None
+    return function if isinstance(function, FunctionType) else None
+
+
+def methods_in(cls: type[Any]) -> dict[str, FunctionType]:
+    """Return the methods that a class itself defines, as they were before any decorator replaced them."""
+    return {name: function for name, value in declared_attributes(cls) if (function := unwrap(value))}
+
+
+def domains_of(function: FunctionType) -> list[FunctionType]:
+    """The functions that compute what the parameters of an action range over."""
+    chosen = [one.domain for one in function.__defaults__ or () if isinstance(one, Choice)]
+    return [domain for domain in chosen if isinstance(domain, FunctionType)]

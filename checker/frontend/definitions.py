@@ -1,0 +1,39 @@
+"""The source of a function, for analyses. `checker.lang.source` parses the files, since the language locates errors too."""
+
+from __future__ import annotations
+
+import ast
+import linecache
+from collections.abc import Iterator
+from functools import lru_cache
+from types import CodeType, FunctionType
+
+from checker.lang import source
+from checker.lang.reading import nested_code
+
+
+def definition(function: FunctionType) -> ast.FunctionDef | ast.Lambda | None:
+    """Return the source of a function; None if there is none, or if a decorator has replaced the function."""
+    return None if hasattr(function, "__wrapped__") else source.code_node(function.__code__)
+
+
+def matches_file(code: CodeType) -> bool:
+    """True if compiling the file of a code object still gives that code."""
+    linecache.checkcache(code.co_filename)
+    tree = source.module_tree(code.co_filename)
+    return tree is not None and code in _compile(tree, code.co_filename)
+
+
+@lru_cache(maxsize=64)
+def _compile(tree: ast.Module, file: str) -> frozenset[CodeType]:
+    return frozenset(nested_code(compile(tree, file, "exec", dont_inherit=True)))
+
+
+def body_nodes(node: ast.FunctionDef | ast.Lambda) -> Iterator[tuple[ast.AST, ast.AST]]:
+    """Each node of the body of a function, after its parent."""
+    waiting: list[tuple[ast.AST, ast.AST]] = [
+        (node, part) for part in (node.body if isinstance(node.body, list) else [node.body])
+    ]
+    for parent, child in waiting:
+        yield parent, child
+        waiting += [(child, inner) for inner in ast.iter_child_nodes(child)]

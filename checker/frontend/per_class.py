@@ -1,0 +1,31 @@
+"""Caches an analysis for each model class.
+
+Invariant: a cached analysis does not depend on the values of constants.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Any, TypeVar
+from weakref import WeakKeyDictionary
+
+from checker.lang.declared import Declaration
+
+Subject = TypeVar("Subject", bound=type[Any] | Declaration)
+T = TypeVar("T")
+
+
+def once_per_class(analyse: Callable[[Subject], T]) -> Callable[[Subject], T]:
+    """Cache a function of a class, or of a declaration by the class of its model. Exceptions are not cached."""
+    results: WeakKeyDictionary[type[Any], T] = WeakKeyDictionary()
+
+    @wraps(analyse)
+    def cached(subject: Subject) -> T:
+        cls = type(subject.model) if isinstance(subject, Declaration) else subject
+        assert isinstance(cls, type)
+        if cls not in results:
+            results[cls] = analyse(subject)
+        return results[cls]
+
+    return cached

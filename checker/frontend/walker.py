@@ -1,0 +1,207 @@
+"""Walks everything that a function can reach: the functions that it may call, and the values that they refer to.
+
+The type of a local value is not known, so `x.name` may mean the attribute `name` of any class or module that the walk
+has found. The walk therefore covers more than can run. A rule subclasses `Walker`, and overrides a `visit_` method to
+inspect a value or to follow fewer edges.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
+from functools import cached_property, partial
+from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
+from typing import Any, TypeVar, get_args
+
+import attrs
+from attrs import frozen
+
+from checker.frontend.classes import user_classes
+from checker.frontend.references import MISSING, resolve
+from checker.lang.errors import Location
+from checker.lang.hints import is_alias
+from checker.lang.introspection import own_attributes
+from checker.lang.model import Universe
+from checker.lang.reading import Reference, scan
+from checker.lang.spec_files import is_quorate_module, is_trusted_module, is_user_class, is_user_function
+from checker.lang.values import Bag, Map
+
+Namespace = type[Any] | ModuleType
+
+_ATOMS = (bool, int, float, str, bytes, type(None), MemberDescriptorType, TypeVar)
+"""Types whose values refer to nothing."""
+
+_BY_NAME = {"attrgetter", "getattr", "methodcaller"}
+"""Functions that take the name of an attribute as a string."""
+
+_FORMATTERS = {"__format__", "__repr__", "__str__"}
+"""Special methods that run only when a value is formatted."""
+
+_WRAPPERS: dict[type[Any], tuple[str, ...]] = {
+    BuiltinFunctionType: ("__self__",),
+    MethodType: ("__func__", "__self__"),
+    cached_property: ("func",),
+    classmethod: ("__func__",),
+    partial: ("func", "args", "keywords"),
+    property: ("fget",),
+    staticmethod: ("__func__",),
+}
+"""The attributes in which each type of callable keeps its function and bound arguments."""
+
+
+@frozen
+class Origin:
+    """How the walk reached a value: a description of the root, and the last reference on the way if it is known."""
+
+    root: str = ""
+    at: Location | None = None
+
+    def in_line(self, function: FunctionType, line: int) -> Origin:
+        """Return the origin of a reference in a function that was reached from the same root."""
+        return Origin(self.root, Location(function.__code__.co_filename, line))
+
+
+class Walker:
+    """Visits each reachable value once, however many roots lead to it."""
+
+    def __init__(self) -> None:
+        self._namespaces: dict[Namespace, None] = {}
+        self._attributes: dict[str, Origin] = {}
+        self._seen: dict[int, Any] = {}  # holds the values, so that their ids are not reused
+        self._pending: list[tuple[Any, Origin]] = []
+
+    def walk(self, root: Any, origin: Origin) -> None:
+        """Visit a value and everything that it reaches."""
+        self._pending.append((root, origin))
+        self.run()
+
+    def run(self) -> None:
+        """Visit the scheduled values and everything that they reach."""
+        while self._pending:
+            value, origin = self._pending.pop()
+            if id(value) not in self._seen:
+                self._seen[id(value)] = value
+                self.visit(value, origin)
+
+    def follow(self, values: Iterable[Any], origin: Origin) -> None:
+        """Schedule values for a visit."""
+        self._pending.extend((value, origin) for value in values)
+
+    # -- attributes --
+
+    def add_namespace(self, namespace: Namespace) -> None:
+        """Register a class or module whose attributes any `x.name` may mean."""
+        if namespace not in self._namespaces:
+            self._namespaces[namespace] = None
+            for name, origin in self._attributes.items():
+                self.follow(self.find_attribute(namespace, name), origin)
+
+    def add_class(self, cls: type[Any]) -> None:
+        """Register a user's class, and follow the special methods that Python calls without naming them."""
+        if cls in self._namespaces or not is_user_class(cls):
+            return
+        for owner in user_classes(cls):
+            special = [
+                value
+                for name, value in own_attributes(owner).items()
+                if name.startswith("__") and name not in _FORMATTERS and isinstance(value, FunctionType)
+            ]
+            self.follow(special, Origin(f"`{cls.__name__}`"))
+        self.add_namespace(cls)
+
+    def read_attribute(self, name: str, origin: Origin) -> None:
+        """Follow an attribute in all namespaces, including those that are registered later."""
+        if name not in self._attributes:
+            self._attributes[name] = origin
+            for namespace in self._namespaces:
+                self.follow(self.find_attribute(namespace, name), origin)
+
+    def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
+        """Return every definition of an attribute, since `super()` reaches overridden ones too."""
+        owners = namespace.__mro__ if isinstance(namespace, type) else (namespace,)
+        return [vars(owner)[name] for owner in owners if name in vars(owner)]
+
+    # -- edges --
+
+    def visit(self, value: Any, origin: Origin) -> None:
+        """Dispatch on the type of a value."""
+        if isinstance(value, FunctionType):
+            self.visit_function(value, origin)
+        elif isinstance(value, type):
+            self.visit_class(value, origin)
+        else:
+            self.visit_object(value, origin)
+
+    def visit_function(self, function: FunctionType, origin: Origin) -> None:
+        """Follow what a function uses. Of Quorate's own functions only attributes matter: they call a spec's handlers."""
+        code = function.__code__
+        if is_user_function(function):
+            defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+            self.follow(defaults, origin.in_line(function, code.co_firstlineno))
+            for reference in scan(code).references:
+                if not reference.name.startswith("@"):  # pytest adds such names to assertions
+                    self.visit_reference(function, reference, origin.in_line(function, reference.line))
+        elif not is_quorate_module(function.__module__):
+            return
+        for name, line in attributes_read(function):
+            self.read_attribute(name, origin.in_line(function, line))
+
+    def visit_reference(self, function: FunctionType, reference: Reference, origin: Origin) -> None:
+        """Follow an outer name, and the attributes that are read of its value."""
+        value, path = resolve(function, reference)
+        if value is not MISSING:
+            for name in path:
+                self.read_attribute(name, origin)
+            self.follow([value], Origin(origin.root) if reference.scope == "closure" else origin)
+
+    def visit_class(self, cls: type[Any], origin: Origin) -> None:
+        """Follow what instantiating a class may run."""
+        self.add_class(cls)
+        if is_user_class(cls) and attrs.has(cls) and not issubclass(cls, Universe):
+            defaults = [field.default for field in attrs.fields(cls)]
+            self.follow([getattr(default, "factory", default) for default in defaults], origin)
+
+    def visit_object(self, value: Any, origin: Origin) -> None:
+        """Follow the class and the contents of an object. The constants of a model are known from its declaration."""
+        if isinstance(value, _ATOMS):
+            return
+        if isinstance(value, ModuleType):
+            if not is_trusted_module(value.__name__):
+                self.add_namespace(value)
+            return
+        self.add_class(type(value))
+        if not isinstance(value, Universe):
+            self.follow(contents(value), origin)
+
+
+def attributes_read(function: FunctionType) -> list[tuple[str, int]]:
+    """Return the attributes that a function may read of local values, with their lines; `getattr` may take any string."""
+    code = function.__code__
+    uses = scan(code)
+    strings = uses.strings if any(reference.name in _BY_NAME for reference in uses.references) else ()
+    return [*uses.attributes, *((name, code.co_firstlineno) for text in strings for name in text.split("."))]
+
+
+def contents(value: Any) -> list[Any]:
+    """Return the values that an object holds: items, attributes and type arguments."""
+    parts = [getattr(value, name) for name in _WRAPPERS.get(type(value), ())]
+    if isinstance(value, dict):  # a subclass may have attributes called `keys` or `values`
+        parts += [*dict.keys(value), *dict.values(value)]
+    elif isinstance(value, Mapping | Map):
+        parts += [*value, *(value[key] for key in value)]
+    elif isinstance(value, Collection | Bag):
+        parts += value
+    parts += [getattr(value, name) for name in _slots(type(value)) if hasattr(value, name)]
+    attributes = getattr(value, "__dict__", None)
+    parts += dict.values(attributes) if isinstance(attributes, dict) else ()
+    parts += get_args(value)  # some versions of Python do not expose the members of a union as attributes
+    if is_alias(value):
+        with suppress(NameError):  # code that evaluated the alias would fail too
+            parts.append(value.__value__)
+    return parts
+
+
+def _slots(cls: type[Any]) -> Iterator[str]:
+    for owner in cls.__mro__:
+        slots = vars(owner).get("__slots__", ())
+        yield from (slots,) if isinstance(slots, str) else slots
