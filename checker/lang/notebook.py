@@ -1,19 +1,34 @@
-"""A mixin that displays a result in a notebook; it imports the report lazily, so results do not depend on reports.
-
-A notebook asks the value itself, by the method `_repr_html_`.  Rooms that hold results import no reports, so the
-report is found by its name, and only when a notebook is there to ask.
-"""
+"""Lets a notebook display a result as HTML, without making results depend on reports."""
 
 from __future__ import annotations
 
-from importlib import import_module
+from collections.abc import Callable
+from html import escape
+from typing import Any
+
+_renderer: Callable[[Any], str] | None = None
 
 
 class InNotebook:
-    """Derive a result from this, and add what it looks like to `checker.report.notebook`."""
+    """A mixin for results that `checker.report.notebook` can draw."""
 
     __slots__ = ()
 
     def _repr_html_(self) -> str:
-        html: str = import_module("checker.report.notebook").html(self)
-        return html
+        return f"<pre>{escape(repr(self))}</pre>" if _renderer is None else _renderer(self)
+
+
+def set_renderer(render: Callable[[Any], str]) -> None:
+    """Set the function that draws results. Importing `checker` does this."""
+    global _renderer
+    _renderer = render
+
+
+# TEMPORARY: `checker/__init__.py` will register the renderer.
+def _render(result: Any) -> str:
+    from importlib import import_module
+
+    return str(import_module("checker.report.notebook").html(result))
+
+
+set_renderer(_render)
