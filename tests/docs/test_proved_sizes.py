@@ -1,8 +1,9 @@
-"""The pages of protocols say which promises are proved and for which sizes, in the words of `specs/models.toml`.
+"""The protocol pages state which properties are proved and for which sizes, as recorded in `specs/models.toml`.
 
-Under a comment `<!-- proved for any size: SPEC -->`, `<!-- proved: SPEC -->` or `<!-- not proved: SPEC -->` stands a
-paragraph that follows from the manifest and the spec.  `test_any_size.py`, `test_proofs.py` and `test_obstacles.py` in
-`tests/specs` hold the manifest against the prover.  `pytest --rewrite` brings the paragraphs up to date.
+The paragraph under each `<!-- proved for any size: SPEC -->`, `<!-- proved: SPEC -->` or `<!-- not proved:
+SPEC -->` comment is generated from the manifest and the spec. `test_any_size.py`, `test_proofs.py` and
+`test_obstacles.py` in `tests/specs` check the manifest against the prover. `pytest --rewrite` regenerates the
+paragraphs.
 """
 
 from __future__ import annotations
@@ -32,23 +33,23 @@ PARAGRAPH = re.compile(
     re.MULTILINE | re.DOTALL,
 )
 ELSEWHERE = {"consensus", "voting", "transaction-commit", "mutex"}
-"""Specs that others refine, and whose promises stand on no page."""
+"""Abstract specs that others refine. No page lists their proofs."""
 
 
 def promises(spec: str) -> list[str]:
-    """What a spec promises of states and steps."""
+    """Return the names of a spec's safety properties and refinements."""
     declaration = declare(find(spec)())
     safety = [one.name for one in declaration.properties if one.kind != "sometimes"]
     return [*safety, *(one.name for one in declaration.refinements)]
 
 
 def in_code(names: list[str]) -> str:
-    """Names in a sentence."""
+    """Format names as a list of code spans."""
     return listed([f"`{name}`" for name in names])
 
 
 def command(entry: dict[str, Any]) -> str:
-    """The command for an instance."""
+    """Format the command that proves a manifest entry."""
     constants = "".join(f" -c {name}={str(value).lower()}" for name, value in entry["constants"].items())
     return (
         f"`quorate prove {entry['spec']}{constants}{'' if entry.get('deadlock', True) else ' --no-deadlock'}`"
@@ -56,7 +57,7 @@ def command(entry: dict[str, Any]) -> str:
 
 
 def sizes(entry: dict[str, Any]) -> str:
-    """The numbers among the constants of an instance."""
+    """Format the integer constants of a manifest entry."""
     model: Any = find(entry["spec"])(**entry["constants"])
     return in_code(
         [f"{name}={value}" for name, value in asdict(model, recurse=False).items() if type(value) is int]
@@ -64,54 +65,52 @@ def sizes(entry: dict[str, Any]) -> str:
 
 
 def for_any_size(spec: str) -> str:
-    """What is proved of a spec for any size."""
+    """Describe what is proved about a spec for any size."""
     entry = PROOFS[spec]
     quoted = [f"`{name}`" for name in entry["any"]]
     conditions = "".join(f" and `{one}`" for one in entry.get("provided", ())).replace(
         " and", ", as long as", 1
     )
-    text = f"`quorate prove {spec} --any-size` proves what `{spec}` promises of states and steps, for all values of {listed(quoted)}{conditions}."
+    text = f"`quorate prove {spec} --any-size` proves the safety properties of `{spec}` for all values of {listed(quoted)}{conditions}."
     for name, reason in entry.get("not_proved", {}).items():
         text += f" It does not prove `{name}`: {reason}."
     return text
 
 
 def for_one_size(spec: str) -> str:
-    """What is proved of a spec for the constants of its instances."""
+    """Describe what is proved about a spec for fixed constants."""
     entry, *others = [one for one in OF_ONE_SIZE if one["spec"] == spec]
     parts = [name for name in entry.get("not_proved", {}) if name.endswith(".fairness")]
-    assert parts == list(entry.get("not_proved", {})), (
-        "a promise without a proof needs its obstacle on the page"
-    )
+    assert parts == list(entry.get("not_proved", {})), "the page must say why a property has no proof"
     proved = [f"{name}.steps" if f"{name}.fairness" in parts else name for name in promises(spec)]
-    text = f"{command(entry)} proves {in_code(proved)}, for {sizes(entry)}."
+    text = f"{command(entry)} proves {in_code(proved)} for {sizes(entry)}."
     if entry["bounds_left"]:
-        text += " The proof is about the states within the bounds of the spec, and the report names the steps that may leave them."
+        text += " The proof covers the states within the spec's bounds, and the report lists the steps that may exceed them."
     if parts:
-        text += f" It does not prove {in_code(parts)}: `quorate check` decides what happens in the end."
+        text += f" It does not prove {in_code(parts)}: use `quorate check` for liveness."
     for other in others:
         assert other.get("not_proved") == entry.get("not_proved")
         assert other["bounds_left"] <= entry["bounds_left"]
     if others:
-        text += f" The same is proved by {listed([command(other) for other in others])}."
+        text += f" The same properties are proved by {listed([command(other) for other in others])}."
     return f"{text} {entry.get('note', '')}"
 
 
 def harm(conjuncts: list[str], promised: list[str]) -> str:
-    """What the counterexamples to induction do, with the shorter list of names."""
+    """Describe what the counterexamples to induction violate, using the shorter list of names."""
     rest = [name for name in promised if name not in conjuncts]
     if conjuncts == [WELL_DEFINED]:
         return "raise an exception"
     if len(conjuncts) > len(rest) > 0:
-        return f"violate each of them but {in_code(rest)}"
+        return f"violate each of them except {in_code(rest)}"
     return f"violate {in_code(conjuncts)}"
 
 
 def not_proved(spec: str) -> str:
-    """What stands in the way of a proof."""
+    """Describe why a spec has no proof."""
     entry = OBSTACLES[spec]
     if "like" in entry:
-        return f"`{spec}` has no proof: it derives from `{entry['like']}`, and adds no lemma."
+        return f"`{spec}` has no proof: it extends `{entry['like']}` and adds no lemmas."
     lemmas = len(declare(find(spec)()).lemmas)
     inherited = promises("raft") if lemmas and issubclass(find(spec), find("raft")) else []
     names = in_code([name for name in promises(spec) if name not in inherited])
@@ -122,9 +121,9 @@ def not_proved(spec: str) -> str:
     )
     effect = harm(entry["conjuncts"], promises(spec))
     return (
-        f"`{spec}` has no proof of {'the promises that it inherits from `raft`, nor of ' if inherited else ''}{names}. Lemmas are missing:"
+        f"`{spec}` has no proof of {'the properties that it inherits from `raft`, nor of ' if inherited else ''}{names}. Lemmas are missing:"
         f"{f' with {constants},' if constants else ''} `{entry['action']}` can {effect} from a state that satisfies all"
-        f" its promises{' and lemmas' if lemmas else ''}. {entry.get('note', '')}"
+        f" its properties{' and lemmas' if lemmas else ''}. {entry.get('note', '')}"
     )
 
 
@@ -132,12 +131,12 @@ WORDS = {"proved for any size": for_any_size, "proved": for_one_size, "not prove
 
 
 def paragraph(kind: str, spec: str) -> str:
-    """What stands under a comment."""
+    """Generate the paragraph that follows a marker comment."""
     return textwrap.fill(WORDS[kind](spec), 120, break_long_words=False, break_on_hyphens=False) + "\n"
 
 
 def shown(kind: str) -> set[str]:
-    """The specs of which some page has such a paragraph."""
+    """Return the specs that have a paragraph of this kind on some page."""
     return {found[3] for page in PAGES for found in PARAGRAPH.finditer(page.read_text()) if found[2] == kind}
 
 

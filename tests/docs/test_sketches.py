@@ -1,4 +1,4 @@
-"""The page on introductory texts, in both languages: nothing is missing, and both show the same runs."""
+"""The page on introductory texts covers every sketch, and its two translations show the same commands."""
 
 from __future__ import annotations
 
@@ -16,32 +16,32 @@ BLOCK = re.compile(r"^```\w+\n.*?^```$", re.MULTILINE | re.DOTALL)
 
 
 def anchor(heading: str) -> str:
-    """The anchor that a heading gets: lower case, hyphens for spaces, no punctuation."""
+    """Return a heading's anchor: lower case, hyphens for spaces, no punctuation."""
     return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
 
 
 def anchors(page: Path) -> set[str]:
-    """The headings of a page, as links name them."""
+    """Return the anchors of all headings on a page."""
     text = BLOCK.sub("", page.read_text(encoding="utf-8"))
     return {anchor(heading) for heading in re.findall(r"^#+ (.*)$", text, re.MULTILINE)}
 
 
 @pytest.mark.parametrize("page", [ENGLISH, CHINESE], ids=["english", "chinese"])
 def test_every_sketch_of_the_library_is_on_the_page(page: Path) -> None:
-    """Each with a command that checks it."""
+    """Each sketch appears in a `quorate check` command."""
     checked = set(re.findall(r"^quorate check ([\w-]+)", page.read_text(encoding="utf-8"), re.MULTILINE))
     assert checked == {entry.id for entry in library()[0] if "sketch" in entry.id}
 
 
 def test_both_languages_show_the_same_runs() -> None:
-    """The English page is run, so the Chinese one is right as well."""
+    """Only the English page is executed, so the Chinese page must have identical blocks."""
     english, chinese = (BLOCK.findall(page.read_text(encoding="utf-8")) for page in (ENGLISH, CHINESE))
     assert english == chinese
 
 
 @pytest.mark.parametrize("page", [ENGLISH, CHINESE], ids=["english", "chinese"])
 def test_every_link_leads_somewhere(page: Path) -> None:
-    """To a page that is there, and to a heading on it."""
+    """Each link points to an existing page and heading."""
     for link in re.findall(r"\]\(([^)]+)\)", BLOCK.sub("", page.read_text(encoding="utf-8"))):
         file, _, heading = link.partition("#")
         target = page.parent / file if file else page
