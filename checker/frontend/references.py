@@ -11,18 +11,19 @@ from enum import Enum
 from types import CellType, FunctionType, ModuleType
 from typing import Any
 
+from attrs import frozen
+
 from checker.lang.closures import OWN_CLASS
 from checker.lang.reading import Reference, names_in, scan
 from checker.lang.spec_files import is_trusted_module
 
 
-class Missing(Enum):
-    """A sentinel that compares and prints the same in both versions."""
+@frozen
+class Missing:
+    """The type of `MISSING`. It is no Enum, because analyses test whether a value is a member of one."""
 
-    MISSING = 1
 
-
-MISSING: Any = Missing.MISSING
+MISSING: Any = Missing()
 """The value of a name that is not defined."""
 
 
