@@ -62,7 +62,7 @@ def test_every_lecture_has_each_kind_that_it_needs() -> None:
         ("lost-update", "run", "is neither a file nor a link"),
         ("lost-update", "http://127.0.0.1/#xyz", "the link does not contain a valid trace"),
         ("what-it-rests-on", "7", "there is no assumption 7"),
-        ("who-must-be-asked", "two-phase-commit", "is no subclass of `TwoPhaseCommitDecidesEarly`"),
+        ("who-must-be-asked", "two-phase-commit", "is not a subclass of `TwoPhaseCommitDecidesEarly`"),
     ],
 )
 def test_an_answer_of_another_form_is_told(name: str, given: str, said: str) -> None:

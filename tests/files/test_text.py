@@ -66,7 +66,7 @@ def test_a_text_is_the_same_however_it_was_saved(tmp_path: Path, content: bytes)
 @pytest.mark.parametrize(
     ("content", "words"),
     [
-        (TEXT.splitlines()[0].encode("latin-1"), "byte 0xf6 is no UTF-8"),
+        (TEXT.splitlines()[0].encode("latin-1"), "byte 0xf6 is not UTF-8"),
         (gzip.compress(TEXT.encode())[:-9], "ended before"),
         (b"\x1f\x8b\x01no gzip", "Unknown compression method"),
         (b"PK\x03\x04no zip", "a ZIP archive that cannot be unpacked"),

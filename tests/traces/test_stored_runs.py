@@ -86,7 +86,7 @@ def test_a_run_does_not_leave_the_bounds_of_the_spec() -> None:
 def test_a_trace_has_states_and_a_run_has_actions() -> None:
     """What has neither is refused, and so is a trace from which states are missing."""
     data = json.loads(FIGURE_8.read_text())
-    with pytest.raises(CallError, match="no object with an action and a state"):
+    with pytest.raises(CallError, match="not an object with an action and a state"):
         read_trace({**data, "schema": "quorate.trace/1"})
     with pytest.raises(CallError, match=r"steps\[1\]. has neither an action nor a state"):
         read_trace({**data, "steps": [data["steps"][0], {"action": None}]})
