@@ -65,8 +65,8 @@ def functions_of(declaration: Declaration) -> Iterator[Looked]:
     linecache.checkcache()  # a file may have changed since it was last read
     collector = _Collector(cls)
     for name in dict.fromkeys(name for base in cls.__mro__ for name in own_attributes(base)):
-        home = owner_of(cls, name)
-        collector.add(vars(home)[name], cls, home)
+        definer = owner_of(cls, name)
+        collector.add(vars(definer)[name], cls, definer)
     for part in all_parts(declaration.state):
         if isinstance(part, RecordType):
             collector.visit_class(part.cls, Origin())
