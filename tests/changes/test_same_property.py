@@ -153,8 +153,7 @@ def test_the_explanation_uses_the_old_values(tmp_path: Path) -> None:
         (folder := tmp_path / str(index)).mkdir()
         (lost,) = compare(folder, lock(way, 1), lock(way, 2, BUG), "Lock").lost
         assert lost.new is not None
-        assert lost.new.why[0] == f"false: len(s.inside) <= {WAYS[way]['LIMIT']}"
-        assert any(line.endswith(f"{WAYS[way]['LIMIT']} = 1") for line in lost.new.why)
+        assert lost.new.why[0] == f"false: len(s.inside) <= {WAYS[way]['LIMIT']}   (2 <= 1)"
 
 
 PLAIN = edited(LOCK, ("LIMIT", "1"))
