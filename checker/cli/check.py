@@ -84,13 +84,14 @@ from checker.cli.streams import Command
     help="Resume the search in DIR. SPEC and its constants are known from there.",
 )
 @options.ray
-@click.option(
+@options.option_with_alias(
     "--ray-workers",
+    "ray_workers",
+    alias="--keepers",
     type=options.POSITIVE,
     metavar="N",
     help="With --ray: the number of processes that keep states. [default: one on each machine]",
 )
-@click.option("--keepers", type=options.POSITIVE, hidden=True)  # an alias of --ray-workers
 @click.option(
     "--no-symmetry",
     is_flag=True,
@@ -141,8 +142,6 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     from checker.cli.project import requests
 
     specs = given.pop("spec")
-    keepers = given.pop("keepers")
-    given["ray_workers"] = given["ray_workers"] or keepers
     if given["ray_workers"] and not given["ray"]:
         raise click.UsageError("--ray-workers goes with --ray")
     if given["disk"] or given["resume"]:

@@ -34,6 +34,14 @@ class Finite(click.FloatRange):
 
 POSITIVE_REAL = Finite(min=0, min_open=True)
 
+
+def option_with_alias(option: str, name: str, *, alias: str, **settings: Any) -> Callable[[F], F]:
+    """Declare an option with a second spelling that --help omits. Both spellings set the parameter `name`."""
+    visible = click.option(option, name, **settings)
+    hidden = click.option(alias, name, **settings, hidden=True)
+    return lambda command: visible(hidden(command))
+
+
 spec: Callable[[F], F] = click.argument("spec")
 
 constants: Callable[[F], F] = click.option(
@@ -175,9 +183,10 @@ plain_form: Callable[[F], F] = click.option(
     help="The format of the report.",
 )
 
-trace: Callable[[F], F] = click.option(
-    "--trace",
+trace: Callable[[F], F] = option_with_alias(
+    "--save-trace",
     "trace_file",
+    alias="--trace",
     type=click.Path(dir_okay=False),
     metavar="FILE",
     help="Write the first counterexample to FILE, for `quorate replay`; with --witnesses, otherwise the first witness. "
