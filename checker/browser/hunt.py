@@ -15,8 +15,9 @@ from attrs import define, evolve, field
 
 from checker.browser.playing import Moment
 from checker.browser.recorded_runs import step_taken
-from checker.checking.one_check import CheckOptions, run_check
+from checker.checking.one_check import run_check
 from checker.explore.budget import Budget, Progress, ProgressSink
+from checker.explore.options import CheckOptions
 from checker.explore.reference.watchdog import Watchdog
 from checker.lang.declarations import declare
 from checker.lang.errors import QuorateError, counted

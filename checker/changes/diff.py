@@ -31,7 +31,6 @@ from checker.changes.newly_needed import newly_needed
 from checker.changes.observation import observers
 from checker.changes.old_properties import check_old_properties
 from checker.changes.one_sided_steps import OneSidedSteps
-from checker.changes.precompile import compiling
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_code import SameCode
 from checker.changes.same_program import same_steps
@@ -117,8 +116,7 @@ class _Comparison:
         same = same_steps(*self.declared) and (
             self.larger is None or same_steps(self.larger.old, self.larger.new)
         )
-        with compiling(self._coming() if not same else iter(())):
-            return self._difference(same)
+        return self._difference(same)
 
     @cached_property
     def larger(self) -> PropertyMatcher | None:
@@ -175,17 +173,6 @@ class _Comparison:
         if found.exit_code != 1 and not same and not found.gained:
             found = self._with_evidence(found)
         return attrs.evolve(found, seconds=time.monotonic() - self.searching.began)
-
-    def _coming(self) -> Iterator[Model[Any]]:
-        """The models that will be searched; those with larger bounds in reverse, to meet the search half-way."""
-        yield self.new_model
-        if self.declared[0].state == self.declared[1].state:
-            yield self.one_sided.asked_for_steps(self.old_model, self.new_model)
-        yield from reversed([*larger_models(self.new_model, self.free)])
-        yield self.old_model
-        if self.asked.rolling:
-            methods = changed_methods(self.old.cls, self.new.cls, self.same)
-            yield from self._rolling(()).coming(_released(methods))
 
     # -- properties --
 

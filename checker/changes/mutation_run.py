@@ -25,10 +25,10 @@ from checker.changes.survival import Constants, MutationLimits, Usual, refuted, 
 from checker.changes.survival import tried as as_tried
 from checker.checking.choice import select
 from checker.compiler.ir.program import RUNNING
+from checker.frontend.per_class import once_per_class
 from checker.lang.declarations import declare
 from checker.lang.errors import CallError
 from checker.lang.marks import marked_methods
-from checker.lang.reading import for_each_class
 from checker.library.constants import instantiate
 from checker.library.finding import find, is_path
 from checker.library.imports import ROOT
@@ -43,7 +43,7 @@ LIBRARY_BASELINE = Path(ROOT, "specs", "mutants.toml")
 
 T = TypeVar("T")
 
-every_mutant = for_each_class(mutants_of)
+every_mutant = once_per_class(mutants_of)
 
 Progress = Callable[[Tried, int, int], None]
 """Told each mutant, its number, and how many there are."""

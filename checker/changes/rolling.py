@@ -69,10 +69,6 @@ class Rolling:
             return mixture
         return self._upgraded(lambda: self._upgrades(self.old, self.new), mixture)
 
-    def coming(self, methods: Sequence[str]) -> Iterator[Model[Any]]:  # TEMPORARY
-        """Yield nothing."""
-        yield from ()
-
     def order(self, methods: Sequence[str], broken: PropertyResult) -> tuple[Release, ...]:
         """Split the changed methods into two releases that can each be rolled out node by node; return () if
         no split is safe.

@@ -18,7 +18,7 @@ from checker.checking.judge import judge
 from checker.checking.task import Task
 from checker.checking.way_to_error import telling_the_way
 from checker.diagnostics import Diagnostic, WarningCode
-from checker.explore.options import CheckOptions as CheckOptions  # TEMPORARY
+from checker.explore.options import CheckOptions
 from checker.explore.symmetry.naming import chosen_by_order
 from checker.lang.declarations import Declaration, declare
 from checker.lang.model import Model, identify

@@ -14,7 +14,6 @@ from checker.diagnostics import Diagnostic, NoteCode, all_with_code
 from checker.explore.budget import Meter
 from checker.explore.exploration import ActionCount, Exploration
 from checker.explore.options import CheckOptions
-from checker.explore.options import Engine as Engine  # TEMPORARY
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
 from checker.explore.symmetry.reduction import Reduction, reduction_of

@@ -94,19 +94,12 @@ def run(
 
 
 def _write_site(spec: str | None, folder: Path, pyodide: Path | None) -> None:
-    from checker.browser.bytecode import add_bytecode
     from checker.browser.site import write_site
     from checker.exercises.site_page import files_of_course
 
     if spec is not None:
         raise click.UsageError("--site writes all protocols of the library: leave out SPEC.")
     write_site(folder, pyodide, files_of_course)
-    click.echo(
-        "Python for browsers compiles the library, so that pages open fast. That takes some seconds …",
-        err=True,
-    )
-    if why := add_bytecode(folder):
-        click.echo(f"The site works, and its pages take twice as long to open: {why}.", err=True)
     click.echo(
         f"The site is in {folder}. Copy it to any web server, or look at it here:\n"
         f"  python3 -m http.server --bind 127.0.0.1 --directory {folder}"

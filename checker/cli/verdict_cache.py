@@ -28,10 +28,10 @@ from attrs import evolve
 
 from checker.diagnostics import StopReason, stop_reason_of
 from checker.lang.model import Model
+from checker.lang.spec_files import Owner, location_of, owner_of
 from checker.library.dependencies import Dependencies
 from checker.library.imports import ROOT
 from checker.library.inputs import Aspect, Input
-from checker.library.owners import Owner, location_of, owner_of
 
 if TYPE_CHECKING:
     from checker.result.result import Result

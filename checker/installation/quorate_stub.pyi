@@ -5,6 +5,10 @@ from checker.api import check as check
 from checker.api import prove as prove
 from checker.api import simulate as simulate
 from checker.browser.stepper import Stepper as Stepper
+from checker.diagnostics import Diagnostic as Diagnostic
+from checker.diagnostics import NoteCode as NoteCode
+from checker.diagnostics import StopReason as StopReason
+from checker.diagnostics import WarningCode as WarningCode
 from checker.history import Budget as _HistoryBudget
 from checker.history import Judgement as _HistoryResult
 from checker.history import Operation as Operation

@@ -18,11 +18,8 @@ from typing import Literal
 
 from attrs import field, frozen
 
-from checker.frontend.per_class import once_per_class
 from checker.lang import source
 from checker.lang.errors import Location
-
-for_each_class = once_per_class  # TEMPORARY: for checker.changes.mutation_run
 
 Scope = Literal["global", "closure", "import"]
 

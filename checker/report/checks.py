@@ -9,9 +9,9 @@ from attrs import frozen
 
 from checker.lang.errors import Location, Problem, QuorateError, counted
 from checker.lang.show import show
-from checker.report import as_json, junit, junit_findings, text
+from checker.report import as_json, junit, text
 from checker.report.behaviour import size_of
-from checker.report.findings import WIDTH, Finding, Level, Report, place
+from checker.report.findings import WIDTH, Finding, Level, Report, build_junit_suite, place
 from checker.report.reservations import origin, reservations
 from checker.report.sequence import Run
 from checker.result.result import Evidence, PropertyResult, Result
@@ -116,7 +116,7 @@ class CheckReport(Report):
             [
                 junit.suite(one.result, one.exit_code)
                 if isinstance(one, Checked)
-                else junit_findings.suite(one.spec, findings_of(one))
+                else build_junit_suite(one.spec, findings_of(one))
                 for one in self.outcomes
             ]
         )

@@ -8,13 +8,16 @@ from __future__ import annotations
 
 import os
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
+from xml.etree import ElementTree as ET
 
 from attrs import frozen
 
 from checker.lang.errors import Location
+from checker.report import junit
 
 if TYPE_CHECKING:
     from checker.report.sequence import Run
@@ -90,6 +93,35 @@ class Report(ABC):
 
     def junit(self) -> str:
         """The findings as test cases."""
-        from checker.report.junit_findings import render
+        return render_junit(self.findings)
 
-        return render(self.findings)
+
+def render_junit(findings: Iterable[Finding]) -> str:
+    """Format findings as JUnit XML, with one suite per subject."""
+    subjects: dict[str, list[Finding]] = {}
+    for finding in findings:
+        subjects.setdefault(finding.subject, []).append(finding)
+    return junit.joined([build_junit_suite(subject, group) for subject, group in subjects.items()])
+
+
+def build_junit_suite(subject: str, findings: Sequence[Finding]) -> ET.Element:
+    """Create a uniquely named test case for each finding. Notes are not tests, so they become the suite's output."""
+    cases: dict[str, ET.Element] = {}
+    notes = []
+    for finding in findings:
+        if finding.level == "note":
+            notes.append(f"{finding.title}: {finding.message}")
+            continue
+        names = (finding.title if number == 1 else f"{finding.title} ({number})" for number in count(1))
+        name = next(name for name in names if name not in cases)
+        case = cases[name] = junit.build_case(finding.subject, name)
+        message = f"{finding.verdict}: {finding.message}"
+        if finding.level == "pass":
+            junit.add_output(case, f"{message}\n{finding.details}".rstrip())
+        else:
+            tag = "failure" if finding.level == "error" else "error"
+            junit.add_problem(case, tag, finding.level, message, finding.details)
+    element = junit.build_suite(subject, list(cases.values()))
+    if notes:
+        junit.add_output(element, "\n".join(notes))
+    return element

@@ -27,7 +27,6 @@ from typing import Any
 
 import attrs
 
-from checker.lang.containers import sorted_members
 from checker.lang.errors import CallError, suggestion
 from checker.lang.types import (
     BagType,
@@ -43,6 +42,7 @@ from checker.lang.types import (
     SortType,
     TupleType,
     UnionType,
+    sorted_members,
 )
 from checker.lang.values import Bag, Map, order
 from checker.result.tags import NOTHING, UNITS, is_nothing, itf_tags, option_of_tag, optional, tags

@@ -126,7 +126,7 @@ def test_all_lemmas_are_judged_after_the_promises(engine: Any) -> None:
     refuted = result["n_stays_small"]
     assert refuted.trace is not None
     assert [step.state.n for step in refuted.trace.steps] == [0, 2, 4, 6]
-    assert refuted.why[0] == "false: s.n < self.limit()"
+    assert refuted.why[0].startswith("false: s.n < self.limit()   (")
     assert refuted.why[-1].startswith("true until step 3")
 
 

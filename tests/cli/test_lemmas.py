@@ -61,7 +61,7 @@ def test_all_lemmas_can_be_checked_and_a_false_one_has_a_trace(quorate, specs, t
     assert kinds(result.stdout)["is_even"] == "lemma"
     refuted = next(prop for prop in data["properties"] if prop["verdict"] == "violated")
     assert (refuted["name"], refuted["kind"]) == ("stays_below_six", "lemma")
-    assert refuted["why"].startswith("false: s.n < 6\n")
+    assert refuted["why"].startswith("false: s.n < 6   (6 < 6)")
     assert result.exit_code == 1
     again = quorate("replay", specs / "lemmas.py", trace)
     assert "`stays_below_six` is false in the last state" in again.stdout

@@ -104,7 +104,7 @@ def test_a_step_that_changes_nothing_is_no_step_of_a_lasso(quorate, tmp_path):
     trace = tmp_path / "idle.json"
     trace.write_text(json.dumps({"steps": [{"action": None, **step}, {"action": "wait", **step}], "loop": 0}))
     result = quorate("replay", spec, trace)
-    assert "wait() changes nothing, so it is no step of a lasso" in result.stdout
+    assert "wait() changes nothing, so it cannot be a step of a lasso" in result.stdout
     assert "nothing is available" not in result.stdout
     assert result.exit_code == 1
     data = data_of(trace)

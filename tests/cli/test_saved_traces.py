@@ -130,7 +130,7 @@ LOOKS = {
     '{"counterexample": {"state": [], "action": []}}': "a trace of TLC",
     '[{"action": "x"}]': "a JSON array",
     '{"a": 1}': "an object with `a`",
-    '{"states": 3}': "its `states` are no list",
+    '{"states": 3}': "`states` is not a list",
     '{"schema": "quorate.trace/1", "steps": [': "the file was cut",
     '{"process": 0, "type": "invoke"}\n{"process": 0, "type": "ok"}\n': "begins with a history",
     '{"action": "tm_commits", "state": {}}\n{"action": "tm_aborts"}\n': "begins with a line of a log, and more follows",

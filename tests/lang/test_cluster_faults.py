@@ -7,7 +7,7 @@ from typing import Annotated, Any
 import pytest
 
 from checker.api import check, prove
-from checker.checking.task import Engine
+from checker.explore.options import Engine
 from checker.lang import (
     Between,
     Cluster,

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from checker.checking.choice import select
-from checker.checking.one_check import CheckOptions
 from checker.explore.budget import Budget
+from checker.explore.options import CheckOptions
 from checker.lang.declarations import declare
 from checker.lang.model import Model
 from checker.proofs.api import ProofRequest, proof_of

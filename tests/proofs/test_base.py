@@ -7,10 +7,10 @@ from typing import Annotated, Literal, cast
 import pytest
 
 from checker.api import prove
-from checker.checking.one_check import CheckOptions
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Predicate, Program
 from checker.explore.budget import Budget
+from checker.explore.options import CheckOptions
 from checker.lang import Between, Model, action, always, evolve, frozen, initial
 from checker.lang.declarations import declare
 from checker.lang.errors import SpecError

@@ -9,8 +9,8 @@ from xml.etree import ElementTree as ET
 import jsonschema
 import pytest
 
-from checker.report import github, junit_findings, markdown, sarif
-from checker.report.findings import Finding
+from checker.report import github, markdown, sarif
+from checker.report.findings import Finding, render_junit
 
 BAD = Finding("lock", "one_holder", "error", "violated", "two hold it", "specs/lock.py", 12, "step 1\nstep 2")
 GOOD = Finding("lock", "a_lock_is_taken", "pass", "exhaustive for this size", "reached", "specs/lock.py", 20)
@@ -119,7 +119,7 @@ def test_markdown_fits_into_a_comment_and_says_what_it_leaves_out(number):
 
 
 def test_junit_counts_findings_and_names_each_test_once():
-    root = ET.fromstring(junit_findings.render([BAD, BAD, GOOD]))
+    root = ET.fromstring(render_junit([BAD, BAD, GOOD]))
     assert root.attrib | {"tests": "3", "failures": "2", "errors": "0"} == root.attrib
     assert [case.get("name") for case in root.iter("testcase")] == [
         "one_holder",

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from checker.api import prove
-from checker.checking.one_check import CheckOptions
+from checker.explore.options import CheckOptions
 from checker.lang.declarations import declare
 from checker.library.finding import find
 from checker.proofs.any_size import ONE_SIZE, claims_of

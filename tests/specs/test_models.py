@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from checker import check
-from checker.checking.task import Engine
+from checker.explore.options import Engine
 from checker.lang.declarations import declare
 from checker.library.finding import Entry, library
 from checker.result.result import Result

@@ -20,7 +20,7 @@ from checker.lang.show import call, show
 from checker.result.proof import TO_INDUCTION
 from checker.result.trace import Counterpart, Step, Trace
 from checker.result.why.explain import explain_disabled
-from checker.result.why.unguarded import without_guards
+from checker.result.why.walker import without_guards
 from checker.temporal.refinement.mapping import Mapping
 
 MOST_TRIED = 2_000
