@@ -1,4 +1,4 @@
-"""Requests of clients inside a node: the client waits until the node answers or refuses."""
+"""Client requests inside a node: submit a command, then wait until the node replies or rejects it."""
 
 from __future__ import annotations
 
@@ -14,21 +14,21 @@ from impl.monitoring.metrics import Figures
 from impl.node import Input, Instance
 
 PATIENCE_S = 5.0
-"""Seconds for which a request may wait for its answer."""
+"""Request timeout in seconds."""
 
 
 class Caller(Protocol):
-    """A client that waits for the answer to a request."""
+    """A client that is waiting for the reply to a request."""
 
     def answer(self, answer: Any) -> None:
-        """The request is done, with this answer."""
+        """Deliver the reply to a completed request."""
 
     def refuse(self, *, done: bool | None) -> None:
-        """There is no answer.  `done` is False if the request had no effect, and None if that is not known yet."""
+        """Report that the request failed. `done` is False if it had no effect, and None if the outcome is unknown."""
 
 
 class Refused(Exception):
-    """There is no answer.  `done` is as in `Caller.refuse`; `instead` is the URL of the node to ask."""
+    """Raised when a request gets no reply. `done` is as in `Caller.refuse`; `instead` is the URL to redirect to."""
 
     def __init__(self, *, done: bool | None, instead: str | None = None) -> None:
         super().__init__()
@@ -37,79 +37,79 @@ class Refused(Exception):
 
 
 class Pending:
-    """A request whose answer a coroutine awaits."""
+    """A caller that delivers the reply through a future."""
 
     def __init__(self, instead: Callable[[], str | None]) -> None:
         self.future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
-        self._instead = instead
+        self._redirect = instead
 
     def answer(self, answer: Any) -> None:
-        """Pass the answer on, if the coroutine still waits."""
+        """Resolve the future, unless it is already done or cancelled."""
         if not self.future.done():
             self.future.set_result(answer)
 
     def refuse(self, *, done: bool | None) -> None:
-        """Raise `Refused` in the coroutine."""
+        """Fail the future with `Refused`, unless it is already done or cancelled."""
         if not self.future.done():
-            self.future.set_exception(Refused(done=done, instead=self._instead()))
+            self.future.set_exception(Refused(done=done, instead=self._redirect()))
 
 
 class Patient:
-    """A client that waits for an answer, and is told after `PATIENCE_S` that the outcome is unknown."""
+    """Wraps a caller with a timeout: after `REQUEST_TIMEOUT_S` the outcome is reported as unknown."""
 
-    __slots__ = ("_began", "_caller", "_ended", "_figures", "_gives_up")
+    __slots__ = ("_caller", "_metrics", "_on_done", "_started", "_timeout")
 
-    def __init__(self, caller: Caller, figures: Figures, ended: Callable[[], None]) -> None:
-        """`ended` is called once, when the client waits no more."""
+    def __init__(self, caller: Caller, metrics: Figures, on_done: Callable[[], None]) -> None:
+        """`on_done` is called once, when the client stops waiting."""
         self._caller: Caller | None = caller
-        self._figures = figures
-        self._ended = ended
-        self._began = time.perf_counter()  # the clock of the event loop is too coarse
-        self._gives_up = asyncio.get_running_loop().call_later(PATIENCE_S, partial(self.refuse, done=None))
+        self._metrics = metrics
+        self._on_done = on_done
+        self._started = time.perf_counter()  # the clock of the event loop is too coarse
+        self._timeout = asyncio.get_running_loop().call_later(PATIENCE_S, partial(self.refuse, done=None))
 
     def answer(self, answer: Any) -> None:
-        """Pass the answer on, and count how long it took."""
+        """Forward the reply and record the latency."""
         if caller := self.leave():
             caller.answer(answer)
-            self._figures.answers.took(time.perf_counter() - self._began)
+            self._metrics.answers.took(time.perf_counter() - self._started)
 
     def refuse(self, *, done: bool | None) -> None:
-        """Tell the client that there is no answer."""
+        """Forward the failure to the caller."""
         if caller := self.leave():
             caller.refuse(done=done)
 
     def leave(self) -> Caller | None:
-        """Wait no more.  Returns the client, unless it has left already."""
+        """Stop waiting. Return the wrapped caller, or None if it was already detached."""
         caller, self._caller = self._caller, None
         if caller is not None:
-            self._gives_up.cancel()
-            self._ended()
+            self._timeout.cancel()
+            self._on_done()
         return caller
 
 
 def give(
-    host: Host, instance: Instance, command: Any, caller: Caller, ended: Callable[[], None] = lambda: None
+    host: Host, instance: Instance, command: Any, caller: Caller, on_done: Callable[[], None] = lambda: None
 ) -> Patient:
-    """Give a node a client's command.  The caller hears the answer, or that there is none."""
-    patient = Patient(caller, host.figures, ended)
+    """Submit a client command to a node. The caller receives either the reply or a failure."""
+    timed = Patient(caller, host.figures, on_done)
     try:
-        host.ask(Input(instance, Request(command), patient))
+        host.ask(Input(instance, Request(command), timed))
     except Busy:
-        patient.refuse(done=False)
-    return patient
+        timed.refuse(done=False)
+    return timed
 
 
 async def ask(
     host: Host, instance: Instance, command: Any, instead: Callable[[], str | None] = lambda: None
 ) -> Any:
-    """Give a node a client's command, and wait for the answer.
+    """Submit a client command to a node and wait for the reply.
 
     Raises:
-        Refused: if there is none.
+        Refused: if the request is rejected or times out.
     """
     pending = Pending(instead)
-    patient = give(host, instance, command, pending)
+    timed = give(host, instance, command, pending)
     try:
         return await pending.future
     finally:
-        patient.leave()
+        timed.leave()

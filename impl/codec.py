@@ -1,15 +1,15 @@
-"""Values of a protocol as plain data and as bytes, for frames between nodes, records on disk, and logs.
+"""Encodes protocol values as plain data and as MessagePack, for the network, the disk and logs.
 
     record           {"field": …}
     Enum             its value
-    member of a sort its name in this cluster, or as `values` says
+    member of a sort its name in this cluster, unless `values` overrides it
     sequence, set    […]; a set in canonical order
     Map              [[key, value], …]
     X | None         the data of X, or null
     other unions     {"Vote": …}
 
-cattrs converts attrs classes by their annotations, as `checker.lang.hints` evaluates them.  The bounds of the model do not apply: a term may grow without
-limit.  Data that do not fit the annotations raise `Malformed`.
+cattrs converts attrs classes using their annotations, as evaluated by `checker.lang.hints`. Model bounds do not
+apply: a term can grow without limit. Decoding raises `Malformed` if the data does not match the annotations.
 """
 
 from __future__ import annotations
@@ -36,20 +36,23 @@ from impl.tables import Table
 V = TypeVar("V")
 
 Names = Mapping[Sort, str]
-"""The names of the members of sorts in this cluster."""
+"""Maps each sort member to its name in this cluster."""
 
 
 class Malformed(ValueError):
-    """Some data do not fit the expected type.  The message says why."""
+    """Raised when data does not match the expected type."""
 
 
 class NotYet(Exception):
-    """A value is so large that it takes a while to pack it.  Try again later."""
+    """Raised while a large value is still being encoded in the background. The caller should retry later."""
 
 
 @frozen
 class Divided(Generic[V]):
-    """How a large value is stored in pieces: `pieces` returns the changes against an older value, and `joined` returns the value."""
+    """Functions that store a large value as many separate records.
+
+    `split` returns the records that changed since an older value. `join` rebuilds the value from its records.
+    """
 
     pieces: Callable[[V, V], Mapping[str, bytes | None]]
     joined: Callable[[Mapping[str, bytes]], V]
@@ -57,59 +60,61 @@ class Divided(Generic[V]):
 
 @frozen
 class Values(Generic[V]):
-    """How values are written whose real type differs from the annotation.
+    """Custom conversion for values whose runtime type differs from their annotation.
 
-    In a model, for example, commands are members of a sort; in a running system they are bytes.
+    For example, commands are members of a sort in a model, but bytes in a running system.
     """
 
     to_data: Callable[[V], Any]
     from_data: Callable[[Any], V]
-    divided: Divided[V] | None = None  # how they are stored, if not in one piece
+    divided: Divided[V] | None = None  # None if the value is stored as one record
 
 
 @frozen
 class Form(Generic[V]):
-    """A record with other fields, as which values of a type are written."""
+    """A substitute record type that a class is serialised as, with conversions in both directions."""
 
     record: type[Any]
     written: Callable[[V], Any]
     read: Callable[[Any], V]
 
 
-def exactly(kind: type[V], data: Any, _: Any = None) -> V:
-    """The data, if they are of the type itself: nothing is converted."""
-    if type(data) is not kind:
-        raise TypeError(f"{kind.__name__} expected, not {type(data).__name__}")
+def exactly(type_: type[V], data: Any, _: Any = None) -> V:
+    """Return `data` if it has exactly the given type, and raise `TypeError` otherwise. Never coerces."""
+    if type(data) is not type_:
+        raise TypeError(f"{type_.__name__} expected, not {type(data).__name__}")
     return data
 
 
 BYTES: Values[bytes] = Values(to_data=lambda value: value, from_data=partial(exactly, bytes))
-"""A sort whose members are bytes in a running system."""
+"""Conversion for a sort whose members are bytes at runtime."""
 TEXT: Values[str] = Values(to_data=lambda value: value, from_data=partial(exactly, str))
-"""A sort whose members are texts in a running system."""
+"""Conversion for a sort whose members are strings at runtime."""
 
 
 class Hooks:
-    """The functions that convert one type.  Each is made on first use: some types are only written, or only read."""
+    """The cattrs hooks for one type. Each is built on first use, because some types are only encoded or only
+    decoded.
+    """
 
-    def __init__(self, converter: cattrs.Converter, kind: Any) -> None:
+    def __init__(self, converter: cattrs.Converter, type_: Any) -> None:
         self._converter = converter
-        self._written = kind  # no other type gets its identity while the hooks are kept
-        self.kind = _evaluated(kind)
+        self._original = type_  # keeps the type alive, so its id() is not reused
+        self.kind = _evaluate(type_)
 
     @cached_property
     def to_data(self) -> Callable[[Any], Any]:
-        """From a value to plain data."""
+        """The hook that converts a value to plain data."""
         return self._converter.get_unstructure_hook(self.kind)
 
     @cached_property
     def from_data(self) -> Callable[[Any, Any], Any]:
-        """From plain data and the type to a value."""
+        """The hook that converts plain data, given its type, to a value."""
         return self._converter.get_structure_hook(self.kind)
 
 
 MOST_HOOKS = 1000
-"""Types whose hooks a codec keeps at hand.  An expression such as `Entry | None` makes another type each time."""
+"""Maximum number of types whose hooks are cached. Each evaluation of `Entry | None` creates a new type object."""
 
 
 class Codec:
@@ -123,83 +128,85 @@ class Codec:
     ) -> None:
         self._names = names
         self._members = {(type(member), name): member for member, name in names.items()}
-        self._values = {_evaluated(kind): form for kind, form in (values or {}).items()}
+        self._values = {_evaluate(type_): conversion for type_, conversion in (values or {}).items()}
         self._forms = forms or {}
-        self._hooks: dict[int, Hooks] = {}  # by the identity of a type, since the hash of a union takes long
-        self._generating: set[tuple[int, Any]] = set()  # the records whose hooks each thread is making
+        self._hooks: dict[int, Hooks] = {}  # keyed by id(), because hashing a union is slow
+        self._generating: set[tuple[int, Any]] = set()  # (thread, record type) of the hooks being built
 
     # -- values --
 
-    def plain(self, value: Any, kind: Any) -> Any:
-        """A value as plain data: dicts with text as keys, lists, text, numbers, truth values, bytes, None."""
-        return self.plainer(kind)(value)
+    def plain(self, value: Any, type_: Any) -> Any:
+        """Convert a value to plain data: dicts with string keys, lists, strings, numbers, booleans, bytes and None."""
+        return self.plainer(type_)(value)
 
-    def value(self, data: Any, kind: Any) -> Any:
-        """The value for some plain data.
+    def value(self, data: Any, type_: Any) -> Any:
+        """Convert plain data to a value of the given type.
 
         Raises:
-            Malformed: if they do not fit the type.
+            Malformed: if the data does not match the type.
         """
         try:
-            hooks = self._hooks_of(kind)
+            hooks = self._get_hooks(type_)
             return hooks.from_data(data, hooks.kind)
         except Exception as error:  # cattrs raises whatever its hooks and the classes raise
             raise Malformed(f"{type(error).__name__}: {error}") from error
 
-    def pack(self, value: Any, kind: Any) -> bytes:
-        """A value as bytes."""
-        return b"".join(self.parts(value, kind))
+    def pack(self, value: Any, type_: Any) -> bytes:
+        """Encode a value as MessagePack."""
+        return b"".join(self.parts(value, type_))
 
-    def parts(self, value: Any, kind: Any) -> Sequence[bytes]:
-        """A value as bytes: one part, unless the value contains `Parts`."""
-        plain = self.plain(value, kind)
+    def parts(self, value: Any, type_: Any) -> Sequence[bytes]:
+        """Encode a value as a list of MessagePack chunks. There is only one chunk unless the value contains
+        `Chunks`.
+        """
+        plain = self.plain(value, type_)
         try:
             return (msgpack.packb(plain),)
-        except TypeError:  # it knows no `Parts`
+        except TypeError:  # msgpack cannot encode `Chunks`
             return (*in_parts(plain),)
 
-    def plainer(self, kind: Any) -> Callable[[Any], Any]:
-        """`plain` for many values of a type."""
-        return self._hooks_of(kind).to_data
+    def plainer(self, type_: Any) -> Callable[[Any], Any]:
+        """Return a reusable function that converts values of one type to plain data."""
+        return self._get_hooks(type_).to_data
 
-    def packer(self, kind: Any) -> Callable[[Any], bytes]:
-        """`pack` for many values of a type, which contain no `Parts`.  Only one thread may use the result."""
-        plain, pack = self.plainer(kind), msgpack.Packer().pack
+    def packer(self, type_: Any) -> Callable[[Any], bytes]:
+        """Return a reusable function that encodes values of one type. It is not thread-safe and rejects `Chunks`."""
+        plain, pack = self.plainer(type_), msgpack.Packer().pack
         return lambda value: pack(plain(value))
 
-    def unpack(self, packed: bytes, kind: Any) -> Any:
-        """The value for some bytes.
+    def unpack(self, packed: bytes, type_: Any) -> Any:
+        """Decode MessagePack bytes to a value of the given type.
 
         Raises:
-            Malformed: if they do not fit the type.
+            Malformed: if the bytes do not match the type.
         """
-        return self.value(unpacked(packed), kind)
+        return self.value(unpacked(packed), type_)
 
-    def divided(self, kind: Any) -> Divided[Any] | None:
-        """How values of a type are stored in pieces; None if they are stored whole."""
-        values = self._values.get(kind)
+    def divided(self, type_: Any) -> Divided[Any] | None:
+        """Return how values of a type are split into records, or None if they are stored whole."""
+        values = self._values.get(type_)
         return None if values is None else values.divided
 
-    def form(self, kind: type[Any]) -> Form[Any]:
-        """The record as which values of a type are written: usually themselves."""
-        return self._forms.get(kind) or Form(kind, _itself, _itself)
+    def form(self, type_: type[Any]) -> Form[Any]:
+        """Return the record type that a class is serialised as. By default this is the class itself."""
+        return self._forms.get(type_) or Form(type_, _identity, _identity)
 
-    def _hooks_of(self, kind: Any) -> Hooks:
-        if (hooks := self._hooks.get(id(kind))) is None:
+    def _get_hooks(self, type_: Any) -> Hooks:
+        if (hooks := self._hooks.get(id(type_))) is None:
             if len(self._hooks) >= MOST_HOOKS:
                 self._hooks.clear()
-            hooks = self._hooks[id(kind)] = Hooks(self._converter, kind)
+            hooks = self._hooks[id(type_)] = Hooks(self._converter, type_)
         return hooks
 
-    # -- the types that cattrs does not know --
+    # -- types that cattrs does not support --
 
     @cached_property
     def _converter(self) -> cattrs.Converter:
-        """The converter, which is made on first use: that takes longer than a short simulation."""
+        """The cattrs converter. It is built lazily, because building it takes longer than a short simulation."""
         converter = cattrs.Converter(forbid_extra_keys=True, detailed_validation=False)
         converter.register_unstructure_hook_factory(is_record, self._record_to_data)
         converter.register_structure_hook_factory(is_record, self._record_from_data)
-        converter.register_unstructure_hook_factory(is_sort, lambda kind: self._names.__getitem__)
+        converter.register_unstructure_hook_factory(is_sort, lambda type_: self._names.__getitem__)
         converter.register_structure_hook_factory(is_sort, self._member_from_name)
         converter.register_unstructure_hook_factory(is_map, self._map_to_data)
         converter.register_structure_hook_factory(is_map, self._map_from_data)
@@ -207,31 +214,37 @@ class Codec:
         converter.register_structure_hook_factory(is_pair, self._pair_from_data)
         converter.register_unstructure_hook_factory(is_tagged, self._union_to_data)
         converter.register_structure_hook_factory(is_tagged, self._union_from_data)
-        for kind in (int, bool, str, bytes):
-            converter.register_structure_hook(kind, partial(exactly, kind))
-        for kind, values in self._values.items():
-            converter.register_unstructure_hook_func(partial(eq, kind), values.to_data)
-            converter.register_structure_hook_func(partial(eq, kind), _without_type(values.from_data))
-        for kind, form in self._forms.items():
-            converter.register_unstructure_hook(kind, partial(self._form_to_data, form))
-            converter.register_structure_hook(kind, partial(self._form_from_data, form))
+        for type_ in (int, bool, str, bytes):
+            converter.register_structure_hook(type_, partial(exactly, type_))
+        for type_, values in self._values.items():
+            converter.register_unstructure_hook_func(partial(eq, type_), values.to_data)
+            converter.register_structure_hook_func(partial(eq, type_), _without_type(values.from_data))
+        for type_, form in self._forms.items():
+            converter.register_unstructure_hook(type_, partial(self._form_to_data, form))
+            converter.register_structure_hook(type_, partial(self._form_from_data, form))
         return converter
 
-    def _record_to_data(self, kind: Any) -> Callable[[Any], Any]:
-        return self._record_hook(make_dict_unstructure_fn_from_attrs, kind)
+    def _record_to_data(self, type_: Any) -> Callable[[Any], Any]:
+        return self._record_hook(make_dict_unstructure_fn_from_attrs, type_)
 
-    def _record_from_data(self, kind: Any) -> Callable[[Any, Any], Any]:
-        return self._record_hook(make_dict_structure_fn_from_attrs, kind)
+    def _record_from_data(self, type_: Any) -> Callable[[Any, Any], Any]:
+        return self._record_hook(make_dict_structure_fn_from_attrs, type_)
 
-    def _record_hook(self, make: Callable[..., Callable[..., Any]], kind: Any) -> Callable[..., Any]:
-        """Generate a hook from evaluated field types: cattrs cannot read all annotations of all versions of Python."""
-        key = (get_ident(), kind)
+    def _record_hook(self, make: Callable[..., Callable[..., Any]], type_: Any) -> Callable[..., Any]:
+        """Generate a hook from evaluated field types, since cattrs cannot read every annotation on every
+        Python version.
+        """
+        key = (get_ident(), type_)
         if key in self._generating:
-            raise RecursionError  # tells cattrs to look up the hook of a record that contains itself at each call
+            raise RecursionError  # makes cattrs resolve the hook of a recursive record at call time
         self._generating.add(key)
         try:
-            names = {one.__name__: given for one, given in own_arguments(kind).items() if given is not one}
-            return make(typed_fields(kind), get_origin(kind) or kind, self._converter, names)
+            names = {
+                variable.__name__: argument
+                for variable, argument in own_arguments(type_).items()
+                if argument is not variable
+            }
+            return make(typed_fields(type_), get_origin(type_) or type_, self._converter, names)
         finally:
             self._generating.discard(key)
 
@@ -241,37 +254,37 @@ class Codec:
     def _form_from_data(self, form: Form[Any], data: Any, _: Any) -> Any:
         return form.read(self._converter.structure(data, form.record))
 
-    def _member_from_name(self, kind: type[Sort]) -> Callable[[Any, Any], Any]:
-        return lambda data, _: self._members[kind, data]
+    def _member_from_name(self, type_: type[Sort]) -> Callable[[Any, Any], Any]:
+        return lambda data, _: self._members[type_, data]
 
-    def _map_to_data(self, kind: Any) -> Callable[[Map[Any, Any]], Any]:
-        key, value = map(self._converter.get_unstructure_hook, get_args(kind))
+    def _map_to_data(self, type_: Any) -> Callable[[Map[Any, Any]], Any]:
+        key, value = map(self._converter.get_unstructure_hook, get_args(type_))
         return lambda table: [[key(k), value(v)] for k, v in table.items()]
 
-    def _map_from_data(self, kind: Any) -> Callable[[Any, Any], Map[Any, Any]]:
-        pairs: Any = tuple[tuple[get_args(kind)], ...]  # type: ignore[misc]  # the types of key and value
-        make = get_origin(kind)
+    def _map_from_data(self, type_: Any) -> Callable[[Any, Any], Map[Any, Any]]:
+        pairs: Any = tuple[tuple[get_args(type_)], ...]  # type: ignore[misc]  # the types of key and value
+        make = get_origin(type_)
         return lambda data, _: make(self._converter.structure(data, pairs))
 
-    def _pair_from_data(self, kind: Any) -> Callable[[Any, Any], tuple[Any, Any]]:
-        """Each message is a pair, and cattrs would look for the hooks of both parts each time."""
-        first, second = get_args(kind)
-        of_first, of_second = self._hooks_of(first), self._hooks_of(second)
+    def _pair_from_data(self, type_: Any) -> Callable[[Any, Any], tuple[Any, Any]]:
+        """Build the hook for a 2-tuple. Every message is a pair, and cattrs would look up both hooks on each call."""
+        first, second = get_args(type_)
+        first_hooks, second_hooks = self._get_hooks(first), self._get_hooks(second)
 
         def from_data(data: Any, _: Any) -> tuple[Any, Any]:
-            one, other = data
-            return of_first.from_data(one, first), of_second.from_data(other, second)
+            left, right = data
+            return first_hooks.from_data(left, first), second_hooks.from_data(right, second)
 
         return from_data
 
-    def _set_to_data(self, kind: Any) -> Callable[[frozenset[Any]], Any]:
-        member = self._converter.get_unstructure_hook(get_args(kind)[0])
-        return lambda members: [member(each) for each in sorted(members, key=order)]
+    def _set_to_data(self, type_: Any) -> Callable[[frozenset[Any]], Any]:
+        member = self._converter.get_unstructure_hook(get_args(type_)[0])
+        return lambda members: [member(item) for item in sorted(members, key=order)]
 
-    def _union_to_data(self, kind: Any) -> Callable[[Any], Any]:
+    def _union_to_data(self, type_: Any) -> Callable[[Any], Any]:
         hooks = {
-            get_origin(each) or each: self._converter.get_unstructure_hook(each)
-            for each in alternatives(kind)
+            get_origin(option) or option: self._converter.get_unstructure_hook(option)
+            for option in alternatives(type_)
         }
 
         def to_data(value: Any) -> Any:
@@ -279,37 +292,39 @@ class Codec:
 
         return to_data
 
-    def _union_from_data(self, kind: Any) -> Callable[[Any, Any], Any]:
-        named = {each.__name__: each for each in alternatives(kind)}
-        optional = NoneType in get_args(kind)
+    def _union_from_data(self, type_: Any) -> Callable[[Any, Any], Any]:
+        by_name = {option.__name__: option for option in alternatives(type_)}
+        optional = NoneType in get_args(type_)
 
         def from_data(data: Any, _: Any) -> Any:
             if data is None and optional:
                 return None
             if not isinstance(data, dict) or len(data) != 1:
-                raise ValueError(f"one of {', '.join(named)} expected")
+                raise ValueError(f"expected one of {', '.join(by_name)}")
             ((name, content),) = data.items()
-            if name not in named:
-                raise ValueError(f"there is no {name!r:.40}, only {', '.join(named)}")
-            return self._converter.structure(content, named[name])
+            if name not in by_name:
+                raise ValueError(f"unknown tag {name!r:.40}: expected one of {', '.join(by_name)}")
+            return self._converter.structure(content, by_name[name])
 
         return from_data
 
 
 def unpacked(packed: bytes) -> Any:
-    """Bytes as plain data.  Memory is limited to a small multiple of their length, also for hostile input."""
+    """Decode MessagePack to plain data. Memory use stays within a small multiple of the input size, even for
+    hostile input.
+    """
     try:
         return msgpack.unpackb(packed, strict_map_key=True)
-    except Exception as error:  # whatever a stranger has sent
+    except Exception as error:  # the input is untrusted
         raise Malformed(f"this is not MessagePack: {type(error).__name__} {error}") from error
 
 
-def _evaluated(kind: Any) -> Any:
-    """A type without `type` aliases, as the types of fields are."""
-    return evaluate_hint(kind, Place("a value to convert", lambda: None))
+def _evaluate(type_: Any) -> Any:
+    """Expand `type` aliases in a type, as is done for field annotations."""
+    return evaluate_hint(type_, Place("a value to convert", lambda: None))
 
 
-def _itself(value: V) -> V:
+def _identity(value: V) -> V:
     return value
 
 
@@ -317,44 +332,44 @@ def _without_type(from_data: Callable[[Any], Any]) -> Callable[[Any, Any], Any]:
     return lambda data, _: from_data(data)
 
 
-def is_record(kind: Any) -> bool:
-    """Whether a type is an attrs class, with or without type arguments."""
-    cls = get_origin(kind) or kind
+def is_record(type_: Any) -> bool:
+    """True if the type is an attrs class, with or without type arguments."""
+    cls = get_origin(type_) or type_
     return isinstance(cls, type) and attrs.has(cls)
 
 
-def typed_fields(kind: Any) -> list[Any]:
-    """The fields of a record, with evaluated types in which the type arguments are filled in."""
-    cls = get_origin(kind) or kind
-    hints = field_hints_of(kind)
+def typed_fields(type_: Any) -> list[Any]:
+    """Return the fields of a record, with their types evaluated and type arguments substituted."""
+    cls = get_origin(type_) or type_
+    hints = field_hints_of(type_)
     return [field.evolve(type=hints.get(field.name, field.type)) for field in attrs.fields(cls)]
 
 
-def is_sort(kind: Any) -> bool:
-    """Whether a type is a sort."""
-    return isinstance(kind, type) and issubclass(kind, Sort)
+def is_sort(type_: Any) -> bool:
+    """True if the type is a sort."""
+    return isinstance(type_, type) and issubclass(type_, Sort)
 
 
-def is_map(kind: Any) -> bool:
-    """Whether a type is a map with its types of keys and values."""
-    return get_origin(kind) in {Map, Table}
+def is_map(type_: Any) -> bool:
+    """True if the type is a parameterised `Map` or `Table`."""
+    return get_origin(type_) in {Map, Table}
 
 
-def is_set(kind: Any) -> bool:
-    """Whether a type is a set with its type of members."""
-    return get_origin(kind) is frozenset
+def is_set(type_: Any) -> bool:
+    """True if the type is a parameterised `frozenset`."""
+    return get_origin(type_) is frozenset
 
 
-def is_pair(kind: Any) -> bool:
-    """Whether a type is a tuple of two parts."""
-    return get_origin(kind) is tuple and len(get_args(kind)) == 2 and ... not in get_args(kind)
+def is_pair(type_: Any) -> bool:
+    """True if the type is a 2-tuple."""
+    return get_origin(type_) is tuple and len(get_args(type_)) == 2 and ... not in get_args(type_)
 
 
-def alternatives(kind: Any) -> Sequence[type[Any]]:
-    """The classes of a union, without None."""
-    return [each for each in get_args(kind) if each is not NoneType]
+def alternatives(type_: Any) -> Sequence[type[Any]]:
+    """Return the member types of a union, except None."""
+    return [option for option in get_args(type_) if option is not NoneType]
 
 
-def is_tagged(kind: Any) -> bool:
-    """Whether a type is a union in which values need the name of their class."""
-    return get_origin(kind) in {Union, UnionType} and len(alternatives(kind)) > 1
+def is_tagged(type_: Any) -> bool:
+    """True if the type is a union whose values must be tagged with their class name."""
+    return get_origin(type_) in {Union, UnionType} and len(alternatives(type_)) > 1

@@ -1,8 +1,8 @@
-"""MessagePack in parts, for values of many megabytes.
+"""Chunked MessagePack encoding for values of many megabytes.
 
-`msgpack` packs a value in one go, and copies it several times.  Meanwhile no other thread of the process runs: a leader
-that packs a snapshot would be silent for longer than the others wait.  So a large value is packed part by part, and stays
-in parts until it is sent.  The bytes are the same.
+`msgpack` encodes a value in one call and copies it several times, and no other thread runs meanwhile. A
+leader that encoded a snapshot this way would be silent for longer than the election timeout. Large values are
+therefore encoded chunk by chunk and stay in chunks until they are sent. The resulting bytes are the same.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ import msgpack
 from attrs import frozen
 
 PART = 1 << 16
-"""Bytes of a part, roughly.  A longer text or binary value stays whole."""
+"""Approximate chunk size in bytes. A longer string or binary value is not split."""
 MANY = 100
-"""The items of a long list, each of which is packed at once.  So none of them may contain `Parts`."""
+"""Length from which the items of a list are each encoded in one call, so they must not contain `Chunks`."""
 
 
 @frozen(eq=False)
 class Parts:
-    """A binary value in parts."""
+    """A binary value held as a sequence of chunks."""
 
     parts: Sequence[bytes]
 
@@ -29,38 +29,40 @@ class Parts:
         return sum(map(len, self.parts))
 
     def header(self) -> bytes:
-        """The first bytes of such a value in MessagePack: its type and its length."""
+        """Return the MessagePack header of this value: its type byte and its length."""
         length = len(self)
-        kind, size = next(
-            (kind, size) for kind, size in ((0xC4, 1), (0xC5, 2), (0xC6, 4)) if length < 1 << 8 * size
+        type_byte, size = next(
+            (type_byte, size)
+            for type_byte, size in ((0xC4, 1), (0xC5, 2), (0xC6, 4))
+            if length < 1 << 8 * size
         )
-        return bytes([kind]) + length.to_bytes(size, "big")
+        return bytes([type_byte]) + length.to_bytes(size, "big")
 
 
 @frozen(eq=False)
 class Rows:
-    """A long list whose items are made one after another, while it is packed."""
+    """A long list whose items are produced lazily during encoding."""
 
     length: int
     items: Iterator[Any]
 
 
 def in_parts(data: Any) -> Iterator[bytes]:
-    """Plain data, which may contain `Parts` and `Rows`, as MessagePack."""
+    """Encode plain data, which may contain `Chunks` and `LazyList`, and yield the MessagePack bytes in chunks."""
     packer = msgpack.Packer(autoreset=False)
-    for found in _packed(data, packer):
-        if found is not None:
-            yield packer.bytes() + found.header()
+    for chunks in _pack_into(data, packer):
+        if chunks is not None:
+            yield packer.bytes() + chunks.header()
             packer.reset()
-            yield from found.parts
+            yield from chunks.parts
         elif packer.getbuffer().nbytes >= PART:
             yield packer.bytes()
             packer.reset()
     yield packer.bytes()
 
 
-def _packed(data: Any, packer: msgpack.Packer) -> Iterator[Parts | None]:
-    """Pack data into the buffer of a packer, with a stop after each value.  What is in parts is left to the caller."""
+def _pack_into(data: Any, packer: msgpack.Packer) -> Iterator[Parts | None]:
+    """Encode data into the packer's buffer, yielding after each value. `Chunks` are yielded for the caller to emit."""
     match data:
         case Parts():
             yield data
@@ -73,12 +75,12 @@ def _packed(data: Any, packer: msgpack.Packer) -> Iterator[Parts | None]:
             packer.pack_map_header(len(data))
             for key, value in data.items():
                 packer.pack(key)
-                yield from _packed(value, packer)
+                yield from _pack_into(value, packer)
         case list() | tuple():
             packer.pack_array_header(len(data))
             for item in data:
                 if len(data) < MANY:
-                    yield from _packed(item, packer)
+                    yield from _pack_into(item, packer)
                 else:
                     packer.pack(item)
                     yield None

@@ -1,7 +1,7 @@
-"""Maps without a fixed set of keys, which know the keys that were set.
+"""Immutable maps with an open set of keys that track which keys were set.
 
-They stand for the total maps of a model.  A key that is absent has the value None.  A protocol that reads and sets
-single keys cannot tell the difference.
+They replace the total maps of a model at runtime. An absent key has the value None, so a protocol that reads
+and sets single keys cannot tell the difference.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ V = TypeVar("V")
 
 @define(eq=False)
 class Link:
-    """A key that was set, and the link to the key that was set before it."""
+    """A node in the linked list of keys that were set, newest first."""
 
     key: Any
     before: Link | None
@@ -41,7 +41,7 @@ class Table(Generic[K, V]):
         return self.content.get(key)
 
     def get(self, key: K, other: Any = None) -> Any:
-        """The value of a key, or `other` if the key is absent."""
+        """Return the value of a key, or `other` if the key is absent."""
         return self.content.get(key, other)
 
     def __contains__(self, key: object) -> bool:
@@ -54,7 +54,7 @@ class Table(Generic[K, V]):
         return len(self.content)
 
     def items(self) -> Iterable[tuple[K, V]]:
-        """All keys with their values."""
+        """Return all (key, value) pairs."""
         return self.content.items()
 
     def __eq__(self, other: object) -> bool:
@@ -67,40 +67,41 @@ class Table(Generic[K, V]):
         return f"Table({dict(self.content)!r})"
 
     def set(self, key: K, value: V | None) -> Self:
-        """The table with another value for a key."""
-        made = object.__new__(type(self))
+        """Return a copy of the table with `key` set to `value`."""
+        table = object.__new__(type(self))
         if value is not None:
-            made.content = self.content.set(key, value)
+            table.content = self.content.set(key, value)
         else:
-            made.content = self.content.delete(key) if key in self.content else self.content
-        made._latest = Link(key, self._latest)
-        made._origin = self._origin
-        return made
+            table.content = self.content.delete(key) if key in self.content else self.content
+        table._latest = Link(key, self._latest)
+        table._origin = self._origin
+        return table
 
     def set_after(self, older: Table[K, V]) -> list[K]:
-        """The keys that were set since an older table, in their order, each as often as it was set.
+        """Return the keys set since the table `older`, in order and with repeats.
 
-        The older table has to be the one from which this one was made, with no call of `set_since` between.
+        This table must derive from `older`, with no call to `set_since` in between.
         """
-        found: list[K] = []
+        keys: list[K] = []
         link = self._latest
         while link is not older._latest:
-            assert link is not None, "it was made from the older one"
-            found.append(link.key)
+            assert link is not None, "this table must derive from the older one"
+            keys.append(link.key)
             link = link.before
-        return found[::-1]
+        return keys[::-1]
 
     def set_since(self, older: Table[K, V]) -> Iterable[K]:
-        """The keys that were set since an older table, each once; all keys of both tables if that is not known.
+        """Return the distinct keys set since the table `older`, or all keys of both tables if the history is
+        unknown.
 
-        The table then forgets the keys that were set before, so that the list does not grow for ever.
+        This truncates the table's history, so that it does not grow forever.
         """
-        found: dict[K, None] = {}
+        keys: dict[K, None] = {}
         link = self._latest
         while self._origin is older._origin and link is not older._latest and link not in (None, FORGOTTEN):
-            found[link.key] = None
+            keys[link.key] = None
             link = link.before
         if self._latest is not None:
             self._latest.before = FORGOTTEN
-        known = self._origin is older._origin and link is older._latest
-        return found if known else {*older, *self}
+        is_tracked = self._origin is older._origin and link is older._latest
+        return keys if is_tracked else {*older, *self}

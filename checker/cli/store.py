@@ -1,7 +1,7 @@
-"""`quorate kv`, `quorate counter`, `quorate lock`: clients of a running store.
+"""`quorate kv`, `quorate counter` and `quorate lock`: command-line clients for a running store.
 
-Exit codes: 0 it is done, 1 it is not, and the answer says why, 2 the call is wrong, 3 no node has answered: then it says whether something
-may have been done.
+Exit codes: 0 success; 1 the store rejected the operation, and the reply says why; 2 invalid usage; 3 no node
+responded, and the message says whether the operation may have taken effect.
 """
 
 from __future__ import annotations
@@ -26,27 +26,27 @@ from checker.cli.streams import reports
 only_if = click.option(
     "--revision",
     type=click.IntRange(min=0),
-    help="Only if the entry still has this revision; 0: if there is none.",
+    help="Proceed only if the key is at this revision; 0 means it must not exist.",
 )
 
 
 @click.group("kv", short_help="Read and write a running key-value store.")
 def kv() -> None:
-    """Read and write a key-value store that `quorate cluster start` runs."""
+    """Read and write a key-value store started with `quorate cluster start`."""
 
 
 @kv.command("get", cls=Taking)
 @folder
 @click.argument("key")
-@click.option("--raw", is_flag=True, help="Print the value alone, without an end of the line.")
+@click.option("--raw", is_flag=True, help="Print the value without a trailing newline.")
 @at_node
 def get(folder: Path, key: str, node: str | None, raw: bool) -> None:
-    """Print the value under KEY."""
-    done = ask_store(folder, lambda store: store.get(key), node, KEEP)
-    if done.is_success:
-        click.echo(done.content, file=reports(), nl=not raw)
+    """Print the value of KEY."""
+    response = ask_store(folder, lambda store: store.get(key), node, KEEP)
+    if response.is_success:
+        click.echo(response.content, file=reports(), nl=not raw)
         return
-    finish(done, lacks_entry(done, key))
+    finish(response, lacks_entry(response, key))
 
 
 @kv.command("list", cls=Taking)
@@ -55,27 +55,27 @@ def get(folder: Path, key: str, node: str | None, raw: bool) -> None:
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
 @at_node
 def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
-    """Print the keys that begin with PREFIX in their order, each with its revision, if the service has any.
+    """List the keys that start with PREFIX in sorted order, with their revisions if the service has them.
 
-    A key that could be taken for another one, as with an end of a line in it, stands in quotes, as JSON has it.  With --format
-    json, all of them are objects in one list.
+    A key that would be ambiguous, such as one containing a newline, is printed as a quoted JSON string. With
+    --format json, the output is one array of objects.
     """
-    found: list[dict[str, Any]] = []
+    entries: list[dict[str, Any]] = []
     after, more = "", True
     while more:
-        done = ask_store(folder, lambda store, after=after: store.list(prefix, after), node, KEEP)  # type: ignore[misc]
-        if not done.is_success:
-            finish(done)
-        keys, more = done.json()["keys"], done.json()["more"]
+        response = ask_store(folder, lambda store, after=after: store.list(prefix, after), node, KEEP)  # type: ignore[misc]
+        if not response.is_success:
+            finish(response)
+        keys, more = response.json()["keys"], response.json()["more"]
         after = [*keys][-1] if keys else after
         if form == "json":
-            found += [{"key": key, "revision": revision} for key, revision in keys.items()]
+            entries += [{"key": key, "revision": revision} for key, revision in keys.items()]
             continue
         for key, revision in keys.items():
-            told = "" if revision is None else f"  revision {revision}"
-            click.echo(f"{shown(key)}{told}", file=reports())
+            suffix = "" if revision is None else f"  revision {revision}"
+            click.echo(f"{shown(key)}{suffix}", file=reports())
     if form == "json":
-        click.echo(json.dumps(found, indent=2), file=reports())
+        click.echo(json.dumps(entries, indent=2), file=reports())
 
 
 @kv.command("put", cls=Taking)
@@ -88,15 +88,15 @@ def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
 def put(
     folder: Path, key: str, value: str, revision: int | None, lease_s: float | None, node: str | None
 ) -> None:
-    """Store VALUE under KEY, and print the revision of the write.
+    """Set KEY to VALUE and print the revision of the write.
 
-    With - as VALUE, it is read from standard input: to store a hyphen alone, send one there.
+    If VALUE is -, the value is read from standard input. To store a single hyphen, pass it on standard input.
     """
     content = sys.stdin.buffer.read() if value == "-" else os.fsencode(value)
     lease_ms, services = milliseconds(lease_s), KEEP if lease_s is None else ("store",)
-    done = ask_store(folder, lambda store: store.put(key, content, revision, lease_ms), node, services)
-    gone = lacks_entry(done, key)
-    finish(done, f"{gone}: with --revision 0 it is made" if gone else None)
+    response = ask_store(folder, lambda store: store.put(key, content, revision, lease_ms), node, services)
+    missing = lacks_entry(response, key)
+    finish(response, f"{missing}: use --revision 0 to create it" if missing else None)
 
 
 kv.add_command(txn)
@@ -109,9 +109,9 @@ kv.add_command(watch)
 @click.argument("old")
 @click.argument("new")
 def swap(folder: Path, key: str, old: str, new: str) -> None:
-    """Compare and swap: store NEW under KEY if the value is OLD."""
-    done = ask_store(folder, lambda store: store.swap(key, old, new))
-    finish(done, lacks_entry(done, key))
+    """Compare and swap: set KEY to NEW if its value is OLD."""
+    response = ask_store(folder, lambda store: store.swap(key, old, new))
+    finish(response, lacks_entry(response, key))
 
 
 @kv.command("delete", cls=Taking)
@@ -120,14 +120,14 @@ def swap(folder: Path, key: str, old: str, new: str) -> None:
 @only_if
 @at_node
 def delete(folder: Path, key: str, revision: int | None, node: str | None) -> None:
-    """Delete the entry under KEY."""
-    done = ask_store(folder, lambda store: store.delete(key, revision), node, KEEP)
-    finish(done, lacks_entry(done, key))
+    """Delete KEY."""
+    response = ask_store(folder, lambda store: store.delete(key, revision), node, KEEP)
+    finish(response, lacks_entry(response, key))
 
 
 @click.group("counter", short_help="Read and change the counters of a running store.")
 def counter() -> None:
-    """Counters of a running store: no addition is lost."""
+    """Atomic counters in a running store."""
 
 
 @counter.command("add", cls=Taking)
@@ -135,7 +135,7 @@ def counter() -> None:
 @click.argument("name")
 @click.argument("amount", type=int, default=1)
 def add(folder: Path, name: str, amount: int) -> None:
-    """Add AMOUNT, which may be negative, to a counter, and print its value."""
+    """Add AMOUNT, which may be negative, to a counter and print the new value."""
     finish(ask_store(folder, lambda store: store.add(name, amount)))
 
 
@@ -147,18 +147,24 @@ def value(folder: Path, name: str) -> None:
     finish(ask_store(folder, lambda store: store.add(name, 0)))
 
 
-@click.group("lock", short_help="Take and release locks of a running store, with leases and fencing tokens.")
+@click.group(
+    "lock", short_help="Acquire and release locks in a running store, with leases and fencing tokens."
+)
 def lock() -> None:
-    """Locks with leases.  Give the token with each write to what is locked, which refuses lower ones."""
+    """Locks with leases. Send the fencing token with every write to the locked resource, which must reject
+    lower tokens.
+    """
 
 
 @lock.command("acquire", cls=Taking)
 @folder
 @click.argument("name")
-@click.option("--owner", required=True, help="Who asks.  The holder, if it asks again, has it for longer.")
-@click.option("--lease", "lease_s", type=Finite(0.001), default=10, show_default=True, help="Seconds.")
+@click.option("--owner", required=True, help="Name of the owner. Acquiring again extends the lease.")
+@click.option(
+    "--lease", "lease_s", type=Finite(0.001), default=10, show_default=True, help="Lease in seconds."
+)
 def acquire(folder: Path, name: str, owner: str, lease_s: float) -> None:
-    """Ask for a lock, and print its fencing token."""
+    """Acquire a lock and print its fencing token."""
     finish(ask_store(folder, lambda store: store.acquire(name, owner, int(lease_s * 1000))))
 
 
@@ -167,5 +173,5 @@ def acquire(folder: Path, name: str, owner: str, lease_s: float) -> None:
 @click.argument("name")
 @click.argument("token", type=int)
 def release(folder: Path, name: str, token: int) -> None:
-    """Give a lock back."""
+    """Release a lock."""
     finish(ask_store(folder, lambda store: store.release(name, token)))

@@ -1,7 +1,7 @@
-"""How the clients of a running store ask, and what they print and return: the exit codes of `quorate kv` and its like.
+"""Request handling, output and exit codes shared by `quorate kv` and the other store clients.
 
-Exit codes: 0 it is done, 1 it is not, and the answer says why, 2 the call is wrong, 3 no node has answered: then it says whether something
-may have been done.
+Exit codes: 0 success; 1 the store rejected the operation, and the reply says why; 2 invalid usage; 3 no node
+responded, and the message says whether the operation may have taken effect.
 """
 
 from __future__ import annotations
@@ -23,29 +23,29 @@ if TYPE_CHECKING:
     from impl.services.store.client import StoreClient
 
 KEEP = ("store", "causal-store", "failover")
-"""The services that keep keys."""
+"""Services that store keys and values."""
 
 WRONG = (400, 411, 414, 415, 422, 431)
-"""Statuses of requests that are wrong whatever the store holds."""
+"""HTTP statuses that mean the request is invalid regardless of the store's contents."""
 ADVICE = {
-    409: "Ask again once the lease is over, or its owner has released the lock.",
-    412: "Read what is there now, and decide anew.",
+    409: "Retry after the lease expires or its owner releases the lock.",
+    412: "Read the current value, then retry if the write still applies.",
 }
-"""What to do about an answer, by its status."""
+"""Hint to print for each HTTP status."""
 NOT_NOW = "not done"
-"""How reasons begin that lie in what is there, and not in the request."""
+"""Prefix of errors caused by the store's current state and not by the request."""
 
 
-at_node = click.option("--node", help="Ask this node alone, as a client near it would.")
+at_node = click.option("--node", help="Send the request only to this node, as a nearby client would.")
 
 
 def ask_store(
     folder: Path,
-    question: Callable[[StoreClient], httpx.Response],
+    send: Callable[[StoreClient], httpx.Response],
     node: str | None = None,
     services: tuple[str, ...] = ("store",),
 ) -> httpx.Response:
-    """Ask the store, or end with 3."""
+    """Send a request to the store. Exit with code 3 if no node responds."""
     from impl.cluster import local, settings
     from impl.services.store.client import StoreClient
 
@@ -54,11 +54,11 @@ def ask_store(
     if node is not None:
         local.chosen(cluster, [node])
     with unanswered(), StoreClient(folder, node=node) as store:
-        return question(store)
+        return send(store)
 
 
 def serves(service: str, *services: str) -> None:
-    """See that a cluster runs what a command is for."""
+    """Raise `CallError` unless the cluster runs one of the given services."""
     from checker.lang.errors import CallError
 
     if service not in services:
@@ -66,19 +66,19 @@ def serves(service: str, *services: str) -> None:
             "cluster/other-service",
             f"this cluster runs `{service}`",
             why=f"The command is for a cluster that runs {' or '.join(f'`{name}`' for name in services)}.",
-            instead="Name another one with --cluster, or make it: `quorate cluster init --service`.",
+            instead="Choose another cluster with --cluster, or create one: `quorate cluster init --service`.",
         )
 
 
-def _effect(error: Unanswered) -> str:
+def _describe_outcome(error: Unanswered) -> str:
     if error.done is None:
         return "The request may or may not have taken effect."
     return "The request had no effect."
 
 
 @contextmanager
-def unanswered(advice: Callable[[Unanswered], str] = _effect) -> Iterator[None]:
-    """End with 3 where no node answers.  `advice` is the line below the error, if it is not empty."""
+def unanswered(advice: Callable[[Unanswered], str] = _describe_outcome) -> Iterator[None]:
+    """Exit with code 3 if no node responds. A non-empty result of `advice` is printed below the error."""
     from impl.cluster.client import Unanswered
 
     try:
@@ -88,45 +88,47 @@ def unanswered(advice: Callable[[Unanswered], str] = _effect) -> Iterator[None]:
         click.get_current_context().exit(3)
 
 
-def lacks_entry(done: httpx.Response, key: str) -> str | None:
-    """What is said where nothing was done because there is no entry; None otherwise."""
-    gone = done.status_code == 404 or (done.status_code == 412 and done.json()["revision"] == 0)
-    return f"there is no `{shown(key)}`" if gone else None
+def lacks_entry(response: httpx.Response, key: str) -> str | None:
+    """Return an error message if the request failed because the key does not exist, else None."""
+    is_missing = response.status_code == 404 or (
+        response.status_code == 412 and response.json()["revision"] == 0
+    )
+    return f"there is no `{shown(key)}`" if is_missing else None
 
 
-def finish(done: httpx.Response, text: str | None = None) -> None:
-    """Print the answer; the exit code says whether it is done."""
-    words = told(done) if text is None else text
-    click.echo(words, file=reports() if done.is_success else None, err=not done.is_success)
-    if text is None and done.status_code in ADVICE:
-        click.echo(ADVICE[done.status_code], err=True)
-    refused = done.is_success and done.json() == {"released": False}
-    if refused:
-        click.echo(
-            "The lock does not have this token: its lease is over, or it was released before.", err=True
-        )
-    click.get_current_context().exit(2 if is_wrong(done) else 1 if refused or not done.is_success else 0)
+def finish(response: httpx.Response, text: str | None = None) -> None:
+    """Print the response and exit with the matching code."""
+    message = told(response) if text is None else text
+    click.echo(message, file=reports() if response.is_success else None, err=not response.is_success)
+    if text is None and response.status_code in ADVICE:
+        click.echo(ADVICE[response.status_code], err=True)
+    not_released = response.is_success and response.json() == {"released": False}
+    if not_released:
+        click.echo("This token does not hold the lock: the lease expired or was already released.", err=True)
+    click.get_current_context().exit(
+        2 if is_wrong(response) else 1 if not_released or not response.is_success else 0
+    )
 
 
-def is_wrong(done: httpx.Response) -> bool:
-    """Whether the request is wrong whatever the store holds."""
+def is_wrong(response: httpx.Response) -> bool:
+    """True if the request is invalid regardless of the store's contents."""
     from impl.cluster.client import reason
 
-    too_long = done.status_code == 413 and not reason(done).startswith(NOT_NOW)
-    return too_long or done.status_code in WRONG
+    too_long = response.status_code == 413 and not reason(response).startswith(NOT_NOW)
+    return too_long or response.status_code in WRONG
 
 
-def told(done: httpx.Response) -> str:
-    """What an answer holds, in a line."""
+def told(response: httpx.Response) -> str:
+    """Format a response as one line."""
     from impl.cluster.client import reason
 
-    if done.headers.get("Content-Type") != "application/json":
-        return reason(done)  # the answer of a proxy, or of a server that did not read the request
-    content = done.json()
-    content.pop("text", None)  # the value once more
-    why = [content.pop("error")] if "error" in content else []
-    return "  ".join([*why, *(f"{name} {_word(value)}" for name, value in content.items())])
+    if response.headers.get("Content-Type") != "application/json":
+        return reason(response)  # from a proxy, or from a server that did not read the request
+    content = response.json()
+    content.pop("text", None)  # duplicates `value`
+    errors = [content.pop("error")] if "error" in content else []
+    return "  ".join([*errors, *(f"{name} {_format_value(value)}" for name, value in content.items())])
 
 
-def _word(value: Any) -> str:
+def _format_value(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)

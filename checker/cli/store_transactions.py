@@ -1,4 +1,4 @@
-"""`quorate kv txn`: compares, writes and reads several keys of a running store at one moment."""
+"""`quorate kv txn`: atomically compare, write and read several keys of a running store."""
 
 from __future__ import annotations
 
@@ -27,22 +27,22 @@ expires = click.option(
     "lease_s",
     type=Finite(0.001, 30 * 24 * 3600),
     metavar="SECONDS",
-    help="What is written is gone after so many seconds, unless it is written again.",
+    help="Expire the written keys after this many seconds, unless they are written again.",
 )
 
 
 def milliseconds(lease_s: float | None) -> int | None:
-    """A lease as the store has it."""
+    """Convert a lease from seconds to whole milliseconds, at least 1."""
     return None if lease_s is None else max(1, round(lease_s * 1000))
 
 
 def pairs(name: str, metavar: str, help_: str, second: Any = str) -> Callable[[F], F]:
-    """An option for a key and something else, which may be repeated."""
+    """Define a repeatable option that takes a key and a second argument."""
     return click.option(name, type=(str, second), multiple=True, metavar=metavar, help=help_)
 
 
 def keys(name: str, help_: str) -> Callable[[F], F]:
-    """An option for a key, which may be repeated."""
+    """Define a repeatable option that takes a key."""
     return click.option(name, multiple=True, metavar="KEY", help=help_)
 
 
@@ -52,11 +52,11 @@ def keys(name: str, help_: str) -> Callable[[F], F]:
     "--if", "if_", type=(str, str), multiple=True, metavar="KEY VALUE", help="Only if the key has this value."
 )
 @pairs("--if-revision", "KEY REVISION", "Only if the key still has this revision.", click.IntRange(min=0))
-@keys("--if-exists", "Only if there is such a key.")
-@keys("--if-missing", "Only if there is no such key.")
-@pairs("--put", "KEY VALUE", "Store the value under the key.")
+@keys("--if-exists", "Only if the key exists.")
+@keys("--if-missing", "Only if the key does not exist.")
+@pairs("--put", "KEY VALUE", "Set the key to the value.")
 @keys("--delete", "Delete the key, if it exists.")
-@keys("--get", "Print what the key had before.")
+@keys("--get", "Print the key's value from before the transaction.")
 @expires
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
 def txn(
@@ -71,13 +71,13 @@ def txn(
     lease_s: float | None,
     form: str,
 ) -> None:
-    """Change several keys at once, if all conditions hold; otherwise change nothing, and say which does not.
+    """Atomically change several keys if all conditions hold; otherwise report which condition failed.
 
     All options may be repeated:
 
         quorate kv txn --if stock 5 --if-missing order/7 --put stock 4 --put order/7 ann
 
-    All writes happen together, with one revision.  The keys of --get are read at the same moment, whether the conditions hold or not.
+    All writes share one revision. The --get keys are read in the same atomic step, even if a condition fails.
     """
     from impl.services.store.operations import Condition
 
@@ -88,30 +88,30 @@ def txn(
         *(Condition(key, 0) for key in if_missing),
     ]
     if not (conditions or put or delete or get):
-        raise click.UsageError("say what to do: --put KEY VALUE, --delete KEY or --get KEY")
-    if twice := [key for place, (key, _) in enumerate(put) if key in [*dict(put[:place]), *delete]]:
-        raise click.UsageError(f"`{shown(twice[0])}` is written twice: a transaction writes a key once")
+        raise click.UsageError("the transaction is empty: add --put KEY VALUE, --delete KEY or --get KEY")
+    if duplicates := [key for index, (key, _) in enumerate(put) if key in [*dict(put[:index]), *delete]]:
+        raise click.UsageError(f"`{shown(duplicates[0])}` is written twice: a transaction writes a key once")
     values = {key: os.fsencode(value) for key, value in put}
-    done = ask_store(
+    response = ask_store(
         folder, lambda store: store.transact(conditions, values, delete, get, milliseconds(lease_s))
     )
-    if form == "json" and done.status_code in {200, 412}:
-        click.echo(json.dumps(done.json(), indent=2, ensure_ascii=False), file=reports())
-        click.get_current_context().exit(0 if done.is_success else 1)
-    _tell(done)
+    if form == "json" and response.status_code in {200, 412}:
+        click.echo(json.dumps(response.json(), indent=2, ensure_ascii=False), file=reports())
+        click.get_current_context().exit(0 if response.is_success else 1)
+    _print_result(response)
 
 
-def _tell(done: httpx.Response) -> None:
-    """Print what was read, and whether the rest was done."""
-    if done.status_code not in {200, 412}:
-        finish(done)
+def _print_result(response: httpx.Response) -> None:
+    """Print the values that were read and the outcome of the transaction."""
+    if response.status_code not in {200, 412}:
+        finish(response)
         return
-    content = done.json()
+    content = response.json()
     for key, entry in content["entries"].items():
-        there = "missing" if entry is None else f"revision {entry['revision']}  {_value(entry)}"
-        click.echo(f"{shown(key)}  {there}", file=reports())
-    finish(done, f"revision {content['revision']}" if done.is_success else content["error"])
+        description = "missing" if entry is None else f"revision {entry['revision']}  {_format_value(entry)}"
+        click.echo(f"{shown(key)}  {description}", file=reports())
+    finish(response, f"revision {content['revision']}" if response.is_success else content["error"])
 
 
-def _value(entry: dict[str, Any]) -> str:
+def _format_value(entry: dict[str, Any]) -> str:
     return shown(entry["value"]) if "value" in entry else f"base64 {entry['base64']}"

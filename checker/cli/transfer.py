@@ -17,7 +17,7 @@ from checker.cli.streams import reports
 @click.argument("payer", required=False)
 @click.argument("payee", required=False)
 @click.argument("amount", type=click.IntRange(1, 10**18 - 1), required=False)
-@click.option("--number", metavar="HEX", help="The number of an earlier call whose outcome is unknown.")
+@click.option("--number", metavar="HEX", help="Retry the transfer with this number after an unknown outcome.")
 @click.pass_context
 def command(
     ctx: click.Context,
@@ -27,10 +27,11 @@ def command(
     amount: int | None,
     number: str | None,
 ) -> None:
-    """Move AMOUNT from PAYER to PAYEE, which are accounts like ann@n1; without arguments, show all balances.
+    """Move AMOUNT from PAYER to PAYEE, which are accounts such as ann@n1. Without arguments, show all balances.
 
-    The account `cash` of a bank is where money comes from, and may be overdrawn.  Exit code 0: it is done; 1: it is
-    not, at neither end; 3: the outcome is unknown; repeat the call with --number, which never transfers twice.
+    Money enters through each bank's `cash` account, which may be overdrawn. Exit codes: 0 committed; 1
+    aborted at both ends; 3 outcome unknown. After exit code 3, retry with --number, which never transfers
+    twice.
     """
     from impl.cluster import local, settings
     from impl.cluster.client import Unanswered, reason
@@ -45,37 +46,37 @@ def command(
     )
     with unanswered(), BankClient(folder) as banks:
         if payer is None:
-            silent = _show(banks.balances())
-            if silent:
-                click.echo(f"no answer from {', '.join(silent)}: {banks.who_runs()}", err=True)
-            ctx.exit(3 if silent else 0)
+            unreachable = _print_balances(banks.balances())
+            if unreachable:
+                click.echo(f"no answer from {', '.join(unreachable)}: {banks.who_runs()}", err=True)
+            ctx.exit(3 if unreachable else 0)
         if payee is None or amount is None:
-            raise click.UsageError("say from which account, to which, and how much")
+            raise click.UsageError("a transfer needs PAYER, PAYEE and AMOUNT")
         if number is None:
             number = new_number(Transfer(payer, payee, amount))
         try:
-            done = banks.transfer(payer, payee, amount, number)
+            response = banks.transfer(payer, payee, amount, number)
         except Unanswered as error:
             if error.done is None:
                 click.echo(
-                    f"To learn how it ends, or have it done after all, add: --number {number}", err=True
+                    f"To get the outcome or complete the transfer, retry with: --number {number}", err=True
                 )
             raise
-    if done.status_code == 410:
-        click.echo(reason(done), err=True)
+    if response.status_code == 410:
+        click.echo(reason(response), err=True)
         ctx.exit(3)
-    if done.status_code not in {200, 409}:
-        raise click.UsageError(reason(done))
-    click.echo(done.json()["outcome"], file=reports())
-    if not done.is_success:
+    if response.status_code not in {200, 409}:
+        raise click.UsageError(reason(response))
+    click.echo(response.json()["outcome"], file=reports())
+    if not response.is_success:
         click.echo(
-            f"{payer} has too little, or one of the banks did not answer in time: all of them vote", err=True
+            f"{payer} has insufficient funds, or a bank did not respond in time (every bank votes)", err=True
         )
-    ctx.exit(0 if done.is_success else 1)
+    ctx.exit(0 if response.is_success else 1)
 
 
-def _show(banks: dict[str, dict[str, int] | None]) -> list[str]:
-    """Print what is in the accounts; returns the banks that do not answer."""
+def _print_balances(banks: dict[str, dict[str, int] | None]) -> list[str]:
+    """Print the account balances and return the banks that did not respond."""
     for account, balance in sorted(item for accounts in banks.values() for item in (accounts or {}).items()):
         click.echo(f"{account:20} {balance:>12}", file=reports())
     return [name for name, accounts in banks.items() if accounts is None]

@@ -1,4 +1,4 @@
-"""The parts that a service needs to run on a node."""
+"""The configuration and components that a service needs to run on a node."""
 
 from __future__ import annotations
 
@@ -27,23 +27,23 @@ S = TypeVar("S", bound=Sort)
 
 @frozen
 class Place:
-    """The place of a node in its cluster: its label, the names of the first nodes, and the URLs of all nodes for clients."""
+    """A node's view of its cluster: its own label, the names of the initial nodes, and every node's client URL."""
 
     name: str  # the label
     nodes: tuple[str, ...]
     urls: Mapping[str, str]
     timing: Timing
     token: str
-    journal: int = VERSION  # that of an earlier version is explained by the protocol of that time
-    cluster: str = ""  # the identity of the cluster
+    journal: int = VERSION  # journal version; an older one selects the protocol of its release
+    cluster: str = ""  # cluster ID
     log: Log = unread
 
     def members(self, sort: type[Sort]) -> dict[Sort, str]:
-        """The members of a sort, with the names of the first nodes, for which they stand."""
+        """Map the members of a sort to the names of the initial nodes that they represent."""
         return {sort(number): name for number, name in enumerate(self.nodes, 1)}
 
     def member(self, sort: type[S]) -> S:
-        """The member of a sort that this node is."""
+        """Return the member of a sort that represents this node."""
         return sort(number_in(self.name) or self.nodes.index(self.name) + 1)
 
 
@@ -57,43 +57,43 @@ class Assembly:
     names: Mapping[Sort, str]
     delays: Delays
     application: Callable[[Host], Any]  # the ASGI application
-    patient: Collection[Any] = ()  # timers that wait for messages: put off while a long message arrives
-    heartbeat: Any = None  # the timer for heartbeats, which a node also sends during a write
-    noted: Codec | None = None  # the codec for journals, if they need another one
-    brief: Codec | None = None  # the codec for digests of states, if they need another one
+    patient: Collection[Any] = ()  # timers that are postponed while a long message is arriving
+    heartbeat: Any = None  # the heartbeat timer; heartbeats are also sent during a disk write
+    noted: Codec | None = None  # codec for journals, if different from `codec`
+    brief: Codec | None = None  # codec for state digests, if different from `codec`
     for_released: Callable[[Any], Any] = lambda message: (
         message
-    )  # what released versions get in place of a message
-    leave: Callable[[Host], Coroutine[Any, Any, None]] | None = None  # what the node does before it stops
-    forgets: bool = False  # whether nodes may lose their disks, since they promise nothing
-    runs: type[Any] | None = None  # the most general protocol that the service runs, if not the usual one
-    roster: Roster | None = None  # who the nodes are, if that can change
+    )  # downgrades a message for a peer that runs an earlier version
+    leave: Callable[[Host], Coroutine[Any, Any, None]] | None = None  # shutdown hook
+    forgets: bool = False  # True if no state must be durable, so a node may lose its disk
+    runs: type[Any] | None = None  # the most general protocol supported, if not the default
+    roster: Roster | None = None  # the membership, if it can change
 
     @property
     def message(self) -> Any:
-        """The type of messages."""
+        """The protocol's message type."""
         return type_arguments(type(self.node.protocol), NodeProtocol)[M]
 
     def script(self) -> Script:
-        """How the journal of the node is written."""
+        """Return the codecs and types for writing this node's journal."""
         protocol = self.node.protocol
         kinds = Kinds.of(protocol, type(protocol.boot(self.node.me)))
         return Script(self.noted or self.codec, self.brief or self.codec, kinds)
 
 
-def fitting(spec: type[Any] | None, usual: type[P]) -> type[P]:
-    """The protocol for a service: the usual one, or a subclass of it.
+def fitting(spec: type[Any] | None, default: type[P]) -> type[P]:
+    """Return the protocol class for a service: `spec` if given, else the default.
 
     Raises:
-        CallError: if it is not a subclass.
+        CallError: if `spec` is not a subclass of the default.
     """
     if spec is None:
-        return usual
-    if not issubclass(spec, usual):
+        return default
+    if not issubclass(spec, default):
         raise CallError(
             "cluster/other-protocol",
-            f"`{spec.__name__}` is no {usual.__name__}",
-            why="A service runs on protocols whose nodes hold and say the same things.",
-            instead=f"Give a spec that derives from {usual.__name__}.",
+            f"`{spec.__name__}` is not a subclass of {default.__name__}",
+            why="A service can only run protocols with the same state and messages as its own.",
+            instead=f"Use a spec that derives from {default.__name__}.",
         )
     return spec

@@ -16,20 +16,20 @@ SERVICES = {
     "failover": "impl.services.replicas.failover:assemble",
     "failure-detector": "impl.services.replicas.detector:assemble",
 }
-"""The services by their names in `cluster.toml`, each with a function that makes an `Assembly` for a `Place`."""
+"""Maps each service name in `cluster.toml` to the function that builds its `Assembly` from a `NodeConfig`."""
 
 
 def check_service(service: str, nodes: int) -> None:
-    """Check that a service exists, and that it can run on this number of nodes.
+    """Check that a service exists and can run on this many nodes.
 
     Raises:
-        CallError: if not.
+        CallError: if the service is unknown or needs more nodes.
     """
     if service not in SERVICES:
         raise CallError(
             "cluster/no-service",
             f"there is no service `{service}`",
-            why="`service` in cluster.toml says what the nodes run.",
+            why="`service` in cluster.toml selects what the nodes run.",
             instead=suggestion(service, SERVICES),
         )
     if service == "failover" and nodes == 1:
@@ -37,17 +37,17 @@ def check_service(service: str, nodes: int) -> None:
             "cluster/alone",
             "one node alone cannot run `failover`",
             why="A primary needs another node that can take over.",
-            instead="Take two nodes or more; or `--service store`, which also one node runs.",
+            instead="Use at least two nodes, or `--service store`, which can run on one.",
         )
 
 
-def assemble(service: str, place: Place, spec: type[Any] | None = None) -> Assembly:
-    """The parts of a node.  With `spec`, the node runs that protocol in place of the usual one.
+def assemble(service: str, config: Place, spec: type[Any] | None = None) -> Assembly:
+    """Build the components of a node. If `spec` is given, the node runs it instead of the default protocol.
 
     Raises:
         CallError: if the service does not exist, or cannot run on this protocol.
     """
-    check_service(service, len(place.nodes))
+    check_service(service, len(config.nodes))
     module, _, function = SERVICES[service].partition(":")
-    made: Assembly = getattr(import_module(module), function)(place, spec)
-    return made
+    assembly: Assembly = getattr(import_module(module), function)(config, spec)
+    return assembly

@@ -1,1 +1,1 @@
-"""Banks with separate processes and databases, and transfers that happen at both ends or not at all."""
+"""Banks with separate processes and databases, and atomic transfers between them."""

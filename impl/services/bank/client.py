@@ -1,4 +1,4 @@
-"""A client of the banks."""
+"""Python client for the bank services."""
 
 from __future__ import annotations
 
@@ -11,26 +11,28 @@ from impl.services.bank.numbers import new_number
 
 
 class BankClient(Client):
-    """A client that transfers money, for one thread at a time."""
+    """A client that transfers money. Not thread-safe."""
 
     def transfer(self, payer: str, payee: str, amount: int, number: str | None = None) -> httpx.Response:
-        """Move money between two accounts (`owner@bank`); 409 if it was not done.
+        """Move money between two accounts (`owner@bank`). The status is 409 if the transfer aborted.
 
-        A transfer happens once, also if the request is sent again, or if several calls have the same hexadecimal number.
-        The answer is 410 if the number is a UUID of version 7, and older than those that the banks remember.
+        Transfers are idempotent: retries and other calls with the same hexadecimal number move the money only
+        once. The status is 410 if the number is a UUIDv7 older than any that the banks still remember.
         """
-        if number is None:  # an empty number is a mistake, and not a new transfer
+        if number is None:  # an empty number is an error, not a new transfer
             number = new_number(Transfer(payer, payee, amount))
         return self.persist(
             "PUT", f"/v1/transfers/{in_url(number)}", json={"payer": payer, "payee": payee, "amount": amount}
         )
 
     def balances(self) -> dict[str, dict[str, int] | None]:
-        """The accounts of each bank; None for a bank that does not answer.  During a transfer the banks may show different moments."""
-        found: dict[str, dict[str, int] | None] = {}
+        """Return each bank's balances, or None for a bank that does not respond. The result is not an atomic
+        snapshot.
+        """
+        by_bank: dict[str, dict[str, int] | None] = {}
         for name, url in self.urls.items():
             try:
-                found[name] = self._http.get(f"{url}/v1/balances").json()
+                by_bank[name] = self._http.get(f"{url}/v1/balances").json()
             except httpx.TransportError:
-                found[name] = None
-        return found
+                by_bank[name] = None
+        return by_bank

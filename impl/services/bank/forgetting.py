@@ -1,11 +1,12 @@
-"""Which transfers a bank has forgotten, and which it forgets next.
+"""Garbage collection of old transfer outcomes.
 
-The rule is that of `specs.transactions.forgotten_outcomes`: all banks vote on the end of the oldest transfers, in a
-transaction named `end:` and the last number that is forgotten.  A bank votes yes if none of them is undecided there.
-From then on it refuses numbers that are as old and that it does not know.  When the end commits, all that is as old is
-deleted, but for the end itself, which is the bank's memory of how far it has forgotten.
+This follows `specs.transactions.forgotten_outcomes`. All banks vote on an *end marker*: a transaction named
+`end:` plus the last transfer number to forget. A bank votes yes if it has no undecided transfer up to that
+number, and from then on rejects unknown numbers that old. When the marker commits, everything up to that
+number is deleted except the marker itself, which records how far the bank has forgotten.
 
-One bank begins all ends, so that no two of them meet and abort.  If it is down, no end could commit anyway.
+One bank proposes all end markers, so two of them never conflict and abort. If that bank is down, no marker
+could commit anyway.
 """
 
 from __future__ import annotations
@@ -14,89 +15,89 @@ from impl.node import Instance
 from impl.services.bank.numbers import DATED, date_of
 
 KEPT = 10_000
-"""Transfers with a dated number whose outcome a bank keeps, at least."""
+"""Minimum number of timestamped transfers whose outcome a bank retains."""
 STEP = 1_000
-"""So many more are there before some are forgotten."""
+"""Number of additional transfers that accumulate before the next garbage collection."""
 END = "end:"
 
 
 def last_of(instance: Instance) -> str | None:
-    """The last number that a transaction ends; None if it is no end."""
+    """Return the last transfer number that an end marker covers, or None for any other transaction."""
     date = instance.removeprefix(END)
     return date if date != instance and DATED.fullmatch(date) else None
 
 
 def age_of(instance: Instance) -> str | None:
-    """The date of a transfer or of an end; None if it is kept for ever."""
+    """Return the timestamped number of a transfer or end marker, or None if the transaction is kept forever."""
     return last_of(instance) or date_of(instance)
 
 
 class Forgetting:
-    """The dated transactions that a bank knows.  As a container, it holds those that the bank has forgotten."""
+    """Tracks a bank's timestamped transactions. `name in self` is true for transactions that were forgotten."""
 
     def __init__(self, *, begins_ends: bool = False, kept: int = KEPT, step: int = STEP) -> None:
         self._begins_ends = begins_ends
         self._kept = kept
         self._step = step
-        self._next = kept + step  # so many decided transactions lead to the next end
+        self._threshold = kept + step  # number of decided transactions that triggers the next marker
         self._undecided: dict[Instance, str] = {}
         self._decided: dict[Instance, str] = {}
-        self._over = ""  # all up to this date was forgotten
-        self._refused = ""  # nothing up to this date begins
+        self._forgotten_through = ""  # everything up to this number is forgotten
+        self._rejected_through = ""  # no transaction up to this number may start
 
     def __contains__(self, instance: object) -> bool:
         date = age_of(str(instance))
-        return date is not None and date <= self._over and not self._knows(str(instance))
+        return date is not None and date <= self._forgotten_through and not self._is_known(str(instance))
 
     def refuses(self, instance: Instance) -> bool:
-        """Whether a transaction is too old to begin."""
+        """True if a transaction is too old to start."""
         date = age_of(instance)
-        return date is not None and date <= self._refused and not self._knows(instance)
+        return date is not None and date <= self._rejected_through and not self._is_known(instance)
 
     def may_end(self, end: Instance) -> bool:
-        """Whether this bank waits for no decision about what an end would delete."""
+        """True if no transaction that this end marker would delete is still undecided here."""
         last = last_of(end)
         return last is not None and all(date > last for date in self._undecided.values())
 
     def begins(self, instance: Instance) -> None:
-        """The bank takes part in a transaction from now on."""
+        """Record that the bank is taking part in a transaction."""
         if date := age_of(instance):
             self._undecided[instance] = date
-            self._refuse(instance)
+            self._update_rejected(instance)
 
     def decides(self, instance: Instance, *, commit: bool) -> None:
-        """A transaction is decided, perhaps before this bank has started."""
+        """Record the decision of a transaction, which may date from before the last restart."""
         if date := age_of(instance):
             self._undecided.pop(instance, None)
             self._decided[instance] = date
             if commit and last_of(instance):
-                self._over = max(self._over, date)
-            self._refuse(instance)
+                self._forgotten_through = max(self._forgotten_through, date)
+            self._update_rejected(instance)
 
     def forgets(self) -> frozenset[Instance]:
-        """After an end has committed: forget all transactions that are as old, but for the end, and return them."""
-        gone = frozenset(
+        """Forget and return all transactions covered by the committed end marker, except the marker itself."""
+        forgotten = frozenset(
             name
             for name, date in self._decided.items()
-            if date <= self._over and name != f"{END}{self._over}"
+            if date <= self._forgotten_through and name != f"{END}{self._forgotten_through}"
         )
-        for name in gone:
+        for name in forgotten:
             del self._decided[name]
-        self._next = self._kept + self._step
-        return gone
+        self._threshold = self._kept + self._step
+        return forgotten
 
     def next_end(self) -> Instance | None:
-        """The end that this bank has to begin, if there are too many transfers."""
-        if not self._begins_ends or len(self._decided) < self._next:
+        """Return the end marker to propose if too many transfers have accumulated, else None."""
+        if not self._begins_ends or len(self._decided) < self._threshold:
             return None
-        self._next = len(self._decided) + self._step  # should it abort
+        self._threshold = len(self._decided) + self._step  # in case this marker aborts
         return f"{END}{sorted(self._decided.values())[-self._kept - 1]}"
 
-    def _knows(self, instance: Instance) -> bool:
+    def _is_known(self, instance: Instance) -> bool:
         return instance in self._undecided or instance in self._decided
 
-    def _refuse(self, instance: Instance) -> None:
-        """Refuse what an end would delete, until it is aborted."""
+    def _update_rejected(self, instance: Instance) -> None:
+        """Reject the transactions that an end marker would delete, unless it aborts."""
         if last_of(instance):
             ends = (date for name, date in self._undecided.items() if last_of(name))
-            self._refused = max(self._over, *ends, "")
+            self._rejected_through = max(self._forgotten_through, *ends, "")

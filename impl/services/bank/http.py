@@ -1,11 +1,11 @@
-"""A bank over HTTP.
+"""The HTTP API of a bank.
 
-Any bank accepts a request for a transfer, and coordinates it.  The client chooses the number of a transfer.  A second
-request with the same number returns the outcome of the first, and moves no money again.  Of two different transfers
-with the same number, at most one is done.
+Any bank accepts a transfer request and coordinates it. The client chooses the transfer number. Repeating a
+request with the same number returns the original outcome and moves no more money. If two different transfers
+share a number, at most one commits.
 
-Banks keep the outcomes of the last 10,000 transfers whose numbers are UUIDs of version 7, which begin with their time, and
-answer 410 to older ones.  They keep the outcome for any other number for ever.
+For numbers that are version 7 UUIDs, which start with a timestamp, banks retain the last 10,000 outcomes and
+return 410 for older ones. Outcomes for all other numbers are retained forever.
 """
 
 from __future__ import annotations
@@ -26,18 +26,18 @@ from impl.services.bank.service import BankService
 from specs.transactions.transaction_commit import Outcome
 
 FAST_S = 24 * 3600
-"""Seconds by which the clock of a client may be fast.  Numbers of the future would be kept in place of those of today."""
+"""Maximum seconds that a client's clock may be ahead. Numbers from the future would displace current ones."""
 FORGOTTEN = (
-    "this number is older than those that the banks remember, so nobody knows whether the transfer was done: look at the "
-    "balances.  If the number is new, the clock of the client is slow: set it, and take another number"
+    "this number is older than those that the banks remember, so the outcome is unknown: check the "
+    "balances. If the number is new, the client's clock is behind: correct it and use a new number"
 )
 
 Commit = Callable[[str], Awaitable[Outcome]]
-"""Runs a transaction, and returns the outcome."""
+"""Runs a transaction and returns its outcome."""
 
 
 class Bank:
-    """The routes of a bank."""
+    """The HTTP routes of a bank."""
 
     def __init__(self, commit: Commit, service: BankService, banks: Collection[str]) -> None:
         self._commit = commit
@@ -50,7 +50,7 @@ class Bank:
 
     async def transfer(self, request: Request) -> Response:
         """
-        summary: Move money from one account to another, at both ends or at none
+        summary: Atomically move money from one account to another
         body: {payer: {type: string, description: 'an account, like ann@n1'}, payee: string, amount: number or text}
         responses:
           200: {description: committed, fields: {outcome: {const: commit}, transaction: string}}
@@ -62,65 +62,65 @@ class Bank:
         """
         payer, payee, amount = await fields(request, payer=str, payee=str, amount=object)
         name = Transfer(payer, payee, integer(amount, "amount")).named(named(request))
-        there = {account.partition("@")[2] for account in (payer, payee)} <= {*self._banks}
-        if transfer_of(name) is None or not INSTANCE.fullmatch(name) or not there:
+        banks_exist = {account.partition("@")[2] for account in (payer, payee)} <= {*self._banks}
+        if transfer_of(name) is None or not INSTANCE.fullmatch(name) or not banks_exist:
             raise HTTPException(
                 422,
-                "a transfer has a hexadecimal number, accounts of banks that there are, like ann@n1, and an amount above 0",
+                "a transfer needs a hexadecimal number, accounts at existing banks (such as ann@n1) and a positive amount",
             )
-        if rival := self._service.rival(name):
-            raise HTTPException(422, f"another transfer has this number: {rival}")
-        found = self._service.outcomes.get(name)
-        if found is None:
+        if conflict := self._service.rival(name):
+            raise HTTPException(422, f"another transfer has this number: {conflict}")
+        outcome = self._service.outcomes.get(name)
+        if outcome is None:
             self._check_date(name)
-            found = await self._commit(name)
+            outcome = await self._commit(name)
         return JSONResponse(
-            {"outcome": found.value, "transaction": name}, 200 if found is Outcome.COMMIT else 409
+            {"outcome": outcome.value, "transaction": name}, 200 if outcome is Outcome.COMMIT else 409
         )
 
     async def outcome(self, request: Request) -> Response:
         """
-        summary: How the transfer with a number ended, as far as this bank knows
+        summary: Get the outcome of a transfer, as far as this bank knows
         responses:
           200:
-            description: null if it does not
+            description: the outcome, or null if this bank does not know it
             fields: {outcome: {enum: [commit, abort, null]}, transaction: string}
           410: the number is older than those that the banks remember
         """
         name = self._service.found(named(request))
-        found = self._service.outcomes.get(name)
-        if found is None and self._service.is_forgotten(name):
+        outcome = self._service.outcomes.get(name)
+        if outcome is None and self._service.is_forgotten(name):
             raise HTTPException(410, FORGOTTEN)
-        return JSONResponse({"outcome": found and found.value, "transaction": name})
+        return JSONResponse({"outcome": outcome and outcome.value, "transaction": name})
 
     def _check_date(self, name: str) -> None:
-        """Check that a transfer which this bank does not know may begin.
+        """Check that the timestamp of a new transfer is acceptable.
 
         Raises:
-            HTTPException: if its number is too old, or of a time to come.
+            HTTPException: if the number is too old or lies in the future.
         """
         if self._service.is_forgotten(name):
             raise HTTPException(410, FORGOTTEN)
         date = date_of(name)
         if date and seconds_of(date) > time.time() + FAST_S:
             raise HTTPException(
-                422, "the number is a UUID of version 7, and its time is to come: set the clock of the client"
+                422, "the number is a UUIDv7 with a timestamp in the future: correct the client's clock"
             )
 
     async def balances(self, request: Request) -> Response:
         """
-        summary: What is in this bank's accounts
+        summary: Get the balances of this bank's accounts
         parameters:
-          - {name: as, in: query, schema: {enum: [number, text]}, description: 'text for languages that round numbers beyond 2^53'}
+          - {name: as, in: query, schema: {enum: [number, text]}, description: 'use text in languages that round numbers beyond 2^53'}
         responses:
           200:
-            description: by account; cash is what came in by hand, and is below 0
+            description: balances by account; cash is negative by the amount paid in
             content: {application/json: {schema: {type: object, additionalProperties: {type: [integer, string]}}}}
           422:
         """
         form, balances = given(request, "as").get("as", "number"), self._service.balances
         if form not in {"number", "text"}:
-            raise HTTPException(422, "`as` is `number` or `text`")
+            raise HTTPException(422, "`as` must be `number` or `text`")
         return JSONResponse(
             balances if form == "number" else {name: str(sum_) for name, sum_ in balances.items()}
         )

@@ -1,9 +1,9 @@
-"""The service of a bank on atomic commitment: it holds money for transfers, and changes balances with the decision.
+"""The bank service on top of atomic commitment: reserves funds for a transfer and updates balances on the decision.
 
-It reads the last record in the log of a site.  A bank that cannot do its part votes no: its timer PATIENCE fires
-before the site is asked for its vote, and sites of `specs.transactions` then abort.
+The service reads the last record in a site's log. To vote no, it fires the PATIENCE timer before the site is
+asked for its vote, which makes the sites of `specs.transactions` abort.
 
-Old transfers are forgotten by transactions too: see `impl.services.bank.forgetting`.
+Old transfers are garbage-collected by transactions too: see `impl.services.bank.forgetting`.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ PREFIX = "balance/"
 class BankService(Service):
     """The service of one bank.
 
-    `patience` is the timer upon which a site that has not voted aborts.  `command` makes the protocol's command from the name of
-    a transaction.
+    `patience` is the timer that makes a site abort if it has not voted. `command` builds the protocol command
+    for a transaction name.
     """
 
     def __init__(
@@ -41,13 +41,13 @@ class BankService(Service):
         self.forgetting = forgetting or Forgetting()
         self._patience = patience
         self.outcomes: dict[str, Outcome] = {}  # of transfers
-        self.balances: dict[str, int] = {}  # as they are on the disk: clients see no others
+        self.balances: dict[str, int] = {}  # durable balances, the only ones that clients see
         self._names: dict[str, str] = {}  # transactions by number
-        self._ends: set[str] = set()  # that are decided
+        self._ends: set[str] = set()  # decided end markers
         self._waiting: dict[str, Caller] = {}
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
-        """Read the balances, and hold the money for undecided transfers again."""
+        """Load the balances and reserve the funds of undecided transfers again."""
         self._node = node
         node.over = self.forgetting
         for key, value in records.items():
@@ -61,24 +61,25 @@ class BankService(Service):
                 self._remember(name, site.log)
             else:
                 undecided.append(name)
-                self._take_part(name)
+                self._reserve(name)
         return [Input(name, Start()) for name in undecided]
 
     def timers_before(self, input_: Input) -> Iterable[Enum]:
-        """Hold the money before the site votes, or let the site abort.
+        """Reserve the funds before the site votes, or make the site abort.
 
-        The bank votes for only one transaction with the same number, so no two of them commit.
+        The bank votes yes for at most one transaction per transfer number, so two with the same number never
+        both commit.
         """
         name = input_.instance
         if self._node.states[name].log is not None:
             return ()
-        if not self._can(name):
+        if not self._votes_yes(name):
             return (self._patience,)
-        self._take_part(name)
+        self._reserve(name)
         return ()
 
-    def _can(self, name: str) -> bool:
-        """Whether this bank votes yes."""
+    def _votes_yes(self, name: str) -> bool:
+        """True if this bank should vote yes on the transaction."""
         if self.forgetting.refuses(name):
             return False
         if last_of(name):
@@ -86,15 +87,15 @@ class BankService(Service):
         transfer = transfer_of(name)
         return transfer is not None and not self.rival(name) and self.ledger.can(name, transfer)
 
-    def _take_part(self, name: str) -> None:
-        """Hold the money, and the number, for a transaction that is not decided."""
+    def _reserve(self, name: str) -> None:
+        """Reserve the funds and the transfer number of an undecided transaction."""
         self.forgetting.begins(name)
         if not last_of(name):
             self._names[number_of(name)] = name
             self.ledger.hold(name)
 
     def _remember(self, name: str, outcome: Outcome) -> None:
-        """A decision is on the disk."""
+        """Record a decision that is now durable."""
         if last_of(name):
             self._ends.add(name)
             return
@@ -105,7 +106,7 @@ class BankService(Service):
             self._names.setdefault(number_of(name), name)
 
     def _forget(self, name: str) -> None:
-        """The decision was deleted from the disk."""
+        """Drop a decision that was deleted from disk."""
         self._ends.discard(name)
         self.outcomes.pop(name, None)
         if self._names.get(number_of(name)) == name:
@@ -113,24 +114,26 @@ class BankService(Service):
 
     @property
     def undecided(self) -> int:
-        """The number of transactions that have begun and are not decided."""
+        """The number of transactions that have started but are not decided."""
         return len(self._node.states) - len(self.outcomes) - len(self._ends)
 
     def is_forgotten(self, transaction: str) -> bool:
-        """Whether a transfer is older than those that this bank remembers."""
+        """True if a transfer is older than any that this bank remembers."""
         return self.forgetting.refuses(transaction)
 
     def rival(self, transaction: str) -> str | None:
-        """Another transaction with the same number that has committed, or may still commit."""
+        """Return another transaction with the same number that has committed or may still commit, if any."""
         other = self._names.get(number_of(transaction), transaction)
         return None if other == transaction or self.outcomes.get(other) is Outcome.ABORT else other
 
     def found(self, name: str) -> str:
-        """The transaction with this number, or with this name."""
+        """Return the transaction name for a transfer number. Any other string is returned unchanged."""
         return self._names.get(name, name)
 
     def records(self, batch: Batch) -> Changes:
-        """The changed balances, which are written together with the decision.  What has ended is deleted."""
+        """Return the changed balances, to be written atomically with the decision, and mark old transactions
+        for deletion.
+        """
         changed: dict[str, int] = {}
         ended = False
         for step in filter(decides, batch.steps):
@@ -143,7 +146,7 @@ class BankService(Service):
         return {PREFIX + account: b"%d" % balance for account, balance in changed.items()}
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
-        """Tell clients the outcome, and begin to forget old transfers if there are too many."""
+        """Reply to waiting clients, and propose an end marker if too many transfers have accumulated."""
         self.balances = dict(self.ledger.balances)
         for step in batch.steps:
             name = step.instance
@@ -155,7 +158,7 @@ class BankService(Service):
                     self._waiting.pop(name).answer(step.after.log)
         for name in batch.forgotten:
             self._forget(name)
-        for refused in batch.refused:  # the transaction has begun before, or this bank cannot do its part
+        for refused in batch.refused:  # the transaction had already started, or this bank votes no
             if refused.instance in self.outcomes:
                 refused.caller.answer(self.outcomes[refused.instance])
             elif refused.caller:
@@ -165,5 +168,5 @@ class BankService(Service):
 
 
 def decides(step: Step) -> bool:
-    """Whether a site decides in a step."""
+    """True if the site reaches its decision in this step."""
     return isinstance(step.after.log, Outcome) and not isinstance(step.before.log, Outcome)

@@ -1,4 +1,4 @@
-"""The parts of a node that is a bank, with two- or three-phase commit."""
+"""Builds a bank node that uses two-phase or three-phase commit."""
 
 from __future__ import annotations
 
@@ -22,38 +22,38 @@ from specs.transactions import two_phase_commit_site as two_phase
 from specs.transactions.transaction_commit import RM, Outcome
 
 
-def assemble_two_phase(place: Place, spec: type[Any] | None = None) -> Assembly:
-    """A bank with two-phase commit: it waits for a coordinator that has failed."""
-    protocol = fitting(spec, two_phase.TwoPhaseCommitSite)(sites=len(place.nodes))
-    delays = {two_phase.Timer.PATIENCE: place.timing.patience}
-    return assembled(place, protocol, two_phase.Timer.PATIENCE, delays, lambda name: name)
+def assemble_two_phase(config: Place, spec: type[Any] | None = None) -> Assembly:
+    """Build a bank that uses two-phase commit. It blocks while a failed coordinator is down."""
+    protocol = fitting(spec, two_phase.TwoPhaseCommitSite)(sites=len(config.nodes))
+    delays = {two_phase.Timer.PATIENCE: config.timing.patience}
+    return assembled(config, protocol, two_phase.Timer.PATIENCE, delays, lambda name: name)
 
 
-def assemble_three_phase(place: Place, spec: type[Any] | None = None) -> Assembly:
-    """A bank with three-phase commit: the others go on without a coordinator that has failed."""
-    protocol = fitting(spec, three_phase.ThreePhaseCommitSite)(sites=len(place.nodes))
-    low, high = place.timing.patience
+def assemble_three_phase(config: Place, spec: type[Any] | None = None) -> Assembly:
+    """Build a bank that uses three-phase commit. It continues without a failed coordinator."""
+    protocol = fitting(spec, three_phase.ThreePhaseCommitSite)(sites=len(config.nodes))
+    low, high = config.timing.patience
     delays = {three_phase.Timer.ANSWERS: (low, low), three_phase.Timer.PATIENCE: (low + high, low + high)}
-    members = place.members(RM)
+    members = config.members(RM)
 
     def successors(name: str) -> tuple[Any, ...]:
-        """The banks that take over from a coordinator, in the order of the settings."""
-        return tuple(member for member, node in members.items() if node != place.name)
+        """Return the banks that take over from this coordinator, in configuration order."""
+        return tuple(member for member, node in members.items() if node != config.name)
 
-    return assembled(place, protocol, three_phase.Timer.PATIENCE, delays, successors)
+    return assembled(config, protocol, three_phase.Timer.PATIENCE, delays, successors)
 
 
 def assembled(
-    place: Place,
+    config: Place,
     protocol: NodeProtocol[Any, Any, Any, Any, Any, Any],
     patience: Any,
     delays: dict[Any, tuple[float, float]],
     command: Callable[[str], Any],
 ) -> Assembly:
-    """A bank on any protocol for atomic commitment.  `command` makes the protocol's command from the name of a transaction."""
-    names = place.members(RM)
-    forgetting = Forgetting(begins_ends=place.name == place.nodes[0])
-    service = BankService(Ledger(place.name), patience, command, forgetting)
+    """Build a bank on any atomic commitment protocol. `command` builds the protocol command for a transaction name."""
+    names = config.members(RM)
+    forgetting = Forgetting(begins_ends=config.name == config.nodes[0])
+    service = BankService(Ledger(config.name), patience, command, forgetting)
 
     def app(host: Host) -> Any:
         async def commit(name: str) -> Outcome:
@@ -68,8 +68,8 @@ def assembled(
                 "undecided": service.undecided,
             }
 
-        routes = http.Bank(commit, service, place.nodes).routes
-        return application("Quorate bank", http.__doc__ or "", routes, host, status, place.token)
+        routes = http.Bank(commit, service, config.nodes).routes
+        return application("Quorate bank", http.__doc__ or "", routes, host, status, config.token)
 
     codec = Codec(names, {two_phase.Transaction: TEXT})  # the name of a transaction describes the transfer
-    return Assembly(Node(protocol, place.member(RM)), service, codec, names, delays, app)
+    return Assembly(Node(protocol, config.member(RM)), service, codec, names, delays, app)

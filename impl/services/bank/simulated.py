@@ -1,4 +1,4 @@
-"""Customers of banks in simulated time, and an auditor who looks at all accounts before and after."""
+"""Simulated bank customers, and an auditor that reads all accounts at the start and end of a history."""
 
 from __future__ import annotations
 
@@ -16,24 +16,24 @@ from specs.transactions.transaction_commit import Outcome
 BANKS = ("n1", "n2", "n3")
 OWNERS = ("ann", "bob")
 HOARD = 1_000_000
-"""The balance of `cash` at the start of the history, so that no account in it is overdrawn."""
+"""Initial `cash` balance in the history, large enough that the history never shows an overdraft."""
 AUDITOR = -1
 
 
 class Customer(User):
-    """A customer who transfers money, through any bank."""
+    """A simulated client that sends transfers to any bank."""
 
     @classmethod
-    def drawn(cls, chance: Random) -> tuple[str, Transfer]:
-        """A transfer between two accounts, or from the cash of a bank, with a number of its own."""
-        payer, payee = chance.sample([f"{owner}@{bank}" for owner in OWNERS for bank in BANKS], 2)
-        if chance.random() < 0.5:
-            payer = f"{CASH}@{chance.choice(BANKS)}"
-        return f"{chance.getrandbits(48):x}", Transfer(payer, payee, chance.randint(1, 9))
+    def drawn(cls, rng: Random) -> tuple[str, Transfer]:
+        """Generate a random transfer with a unique number, from an account or from a bank's cash."""
+        payer, payee = rng.sample([f"{owner}@{bank}" for owner in OWNERS for bank in BANKS], 2)
+        if rng.random() < 0.5:
+            payer = f"{CASH}@{rng.choice(BANKS)}"
+        return f"{rng.getrandbits(48):x}", Transfer(payer, payee, rng.randint(1, 9))
 
     @classmethod
     def over(cls, cluster: Cluster, history: History) -> bool:
-        """When all transfers are decided, the auditor reads all accounts."""
+        """Return True once all transfers are decided, and then add the auditor's reads to the history."""
         banks = [cast(BankService, host.parts.service) for host in cluster.hosts.values()]
         decided = all(
             host.up and not bank.undecided for host, bank in zip(cluster.hosts.values(), banks, strict=True)
@@ -47,27 +47,27 @@ class Customer(User):
         return decided
 
     def command(self, host: Host) -> tuple[str, Any]:
-        """The transaction, and the command that begins it."""
+        """Return the next transaction name and the command that starts it."""
         number, transfer = self.left[0]
         name = transfer.named(number)
         return name, cast(BankService, host.parts.service).command(name)
 
     def hosts(self) -> list[Host]:
-        """The banks that get the request.  Some customers send it to two banks at once."""
+        """Choose the banks that receive the request. Some requests go to two banks at once."""
         return self.cluster.chance.sample(
             [*self.cluster.hosts.values()], self.cluster.chance.choice((1, 1, 2))
         )
 
     def retry(self, *, done: bool | None) -> None:
-        """Send the request again: the transfer happens once."""
+        """Resend the request, which is safe because transfers are idempotent."""
         self.later()
 
     def called(self, time: float) -> Event:
-        """A transfer begins."""
+        """Return the history event for the start of a transfer."""
         return self._event(time, "invoke")
 
     def answered(self, time: float, answer: Outcome | None) -> Event:
-        """A transfer ends, with or without a commit."""
+        """Return the history event for a committed or aborted transfer."""
         return self._event(time, "ok" if answer is Outcome.COMMIT else "fail")
 
     def _event(self, time: float, kind: str) -> Event:
@@ -77,19 +77,19 @@ class Customer(User):
 
 
 def audit(balances: Mapping[str, int], time: float) -> list[Event]:
-    """The auditor reads all accounts."""
-    shown = {
+    """Return the history events of a read of all accounts."""
+    reported = {
         account: balance + HOARD * account.startswith(f"{CASH}@") for account, balance in balances.items()
     }
     event = {"process": AUDITOR, "time": time, "f": "read"}
-    return [{**event, "type": "invoke", "value": None}, {**event, "type": "ok", "value": shown}]
+    return [{**event, "type": "invoke", "value": None}, {**event, "type": "ok", "value": reported}]
 
 
 def two_phase_bank() -> Served:
-    """Banks with two-phase commit, in a simulation."""
+    """Return the simulation of banks with two-phase commit."""
     return Served("two-phase-bank", Customer)
 
 
 def three_phase_bank() -> Served:
-    """Banks with three-phase commit, in a simulation."""
+    """Return the simulation of banks with three-phase commit."""
     return Served("three-phase-bank", Customer)

@@ -1,1 +1,1 @@
-"""Services whose nodes answer by themselves: a causal store, registers with failover, a failure detector."""
+"""Services without a replicated log: a causal store, registers with failover, and a failure detector."""

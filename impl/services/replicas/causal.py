@@ -1,6 +1,7 @@
-"""A causally consistent store: every replica answers at once, even without a connection to the others.
+"""A causally consistent store: every replica responds immediately, even when partitioned from the others.
 
-The protocol is `specs.consistency.causal_replica`, with tables that grow.  Keys are texts and values are bytes.
+The protocol is `specs.consistency.causal_replica`, with unbounded tables. Keys are strings and values are
+bytes.
 """
 
 from __future__ import annotations
@@ -32,21 +33,22 @@ from specs.consistency.causal_replica import CausalReplica, Local, Update
 from specs.consistency.histories import Key, Replica
 
 ENDLESS = 1 << 62
-"""The most writes of a replica: a model needs a limit, and a running replica does not."""
+"""An effectively unlimited number of writes per replica. Only a model needs a real bound."""
 BATCH = 1000
 MAX_SIZE = 128 << 20
-"""Bytes of the last writes to all keys, and of the writes that another replica may lack.  If there are more, requests are refused.
+"""Byte limit for the latest writes to all keys, and separately for writes that other replicas may be missing.
 
-Writes of other replicas are accepted, since the same limit applied to their clients.
+Client writes beyond the limit are rejected. Replicated writes are always accepted, since their origin
+enforced the same limit.
 """
 OVERHEAD = 1000
-"""Bytes of memory for a write, besides its key and its value, rounded up."""
+"""Memory overhead of a write in bytes, beyond its key and value, rounded up."""
 
 K = TypeVar("K")
 
 
 class Writes(Table[K, Update]):
-    """A table of writes that counts their bytes."""
+    """A table of writes that tracks their total size in bytes."""
 
     __slots__ = ("size",)
 
@@ -55,14 +57,14 @@ class Writes(Table[K, Update]):
         self.size = sum(map(size_of, self.content.values()))
 
     def set(self, key: K, value: Update | None) -> Self:
-        """The table with another write for a key."""
-        made = super().set(key, value)
-        made.size = self.size + size_of(value) - size_of(self[key])
-        return made
+        """Return a copy of the table with a new write for `key`."""
+        table = super().set(key, value)
+        table.size = self.size + size_of(value) - size_of(self[key])
+        return table
 
 
 def size_of(update: Update | None) -> int:
-    """The bytes that a write takes, roughly."""
+    """Return the approximate size of a write in bytes."""
     if update is None:
         return 0
     key, value = cast(str, update.key), cast(bytes | None, update.value)
@@ -70,21 +72,21 @@ def size_of(update: Update | None) -> int:
 
 
 def growing(replica: type[CausalReplica]) -> type[CausalReplica]:
-    """A protocol of replicas whose tables grow, and whose ranks are their places in the settings."""
+    """Subclass a replica protocol to use unbounded tables and to rank replicas in configuration order."""
 
     @frozen
-    class Growing(replica):  # type: ignore[valid-type, misc]  # any of them
+    class Growing(replica):  # type: ignore[valid-type, misc]  # dynamic base class
         def boot(self, me: Replica) -> Local:
-            nothing: Any = Writes()
+            empty: Any = Writes()
             known = Map.fill(self.every(Replica), Map.fill(self.every(Replica), 0))
-            return Local(rank=number_of(me) - 1, copies=nothing, log=nothing, known=known)
+            return Local(rank=number_of(me) - 1, copies=empty, log=empty, known=known)
 
     Growing.__name__ = Growing.__qualname__ = f"Growing{replica.__name__}"
     return Growing
 
 
 def codec_of(names: Names) -> Codec:
-    """The codec of replicas."""
+    """Build the codec for replica states and messages."""
     values: dict[Any, Values[Any]] = {Key: TEXT, causal.Value: BYTES}
     plain = Codec(names, dict(values))
     numbered = tuple[Replica, causal.Number]
@@ -94,16 +96,16 @@ def codec_of(names: Names) -> Codec:
 
 
 def listed(plain: Codec, pairs: Any) -> Values[Writes[Any]]:
-    """Tables of writes as lists of pairs of this type."""
+    """Return a conversion that encodes a table of writes as a list of pairs of the given type."""
     return Values(
         to_data=lambda table: plain.plain(tuple(sorted(table.content.items(), key=repr)), pairs),
         from_data=lambda data: Writes(plain.value(data, pairs)),
     )
 
 
-def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
-    """A replica with HTTP in front of it."""
-    names = place.members(Replica)
+def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
+    """Build a replica and its HTTP application."""
+    names = config.members(Replica)
     protocol = growing(fitting(spec, CausalReplica))(replicas=len(names), writes=ENDLESS, batch=BATCH)
     codec = codec_of(names)
     service = ReplyService([""])
@@ -116,17 +118,17 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
             routes,
             host,
             partial(status, host),
-            place.token,
+            config.token,
             partial(vitals, host),
         )
 
-    node = Node(protocol, place.member(Replica))
-    delays = {causal.Timer.GOSSIP: place.timing.heartbeat}
+    node = Node(protocol, config.member(Replica))
+    delays = {causal.Timer.GOSSIP: config.timing.heartbeat}
     return Assembly(node, service, codec, names, delays, app)
 
 
 def status(host: Host) -> dict[str, Any]:
-    """The status of a replica."""
+    """Return the replica's status for `/v1/status`."""
     local = host.node.states.get("")
     if local is None:
         return {"role": "starts"}
@@ -135,7 +137,7 @@ def status(host: Host) -> dict[str, Any]:
 
 
 def vitals(host: Host) -> Vitals:
-    """The health of a replica.  There are two limits of the same size, and the fuller one counts."""
+    """Return the replica's health. Of its two size-limited tables, the fuller one is reported."""
     local = host.node.states.get("")
     if local is None or not host.figures.turns:
         return Vitals(STARTS, limit=MAX_SIZE)
@@ -143,34 +145,34 @@ def vitals(host: Host) -> Vitals:
 
 
 def key_of(request: Request) -> Any:
-    """The key in a path: texts stand for the members of the spec's sort."""
+    """Return the key in the request path. At runtime, strings replace the members of the spec's `Key` sort."""
     return named(request)
 
 
 def see_room(local: Any, value: bytes | None) -> None:
-    """Check that a replica has room for another write of a client; None deletes.
+    """Check that the replica has room for a client write. A `value` of None is a deletion.
 
     Raises:
-        HTTPException: (413) if not.
+        HTTPException: (413) if a size limit has been reached.
     """
     if local is None:  # the replica is still starting
         return
     if local.log.size >= MAX_SIZE:
         raise HTTPException(
             413,
-            "not done: another replica lacks too many writes already, and has to run before there can be more",
+            "not done: another replica is missing too many writes, and must catch up before more are accepted",
         )
     if value is not None and local.copies.size >= MAX_SIZE:
-        raise HTTPException(413, f"not done: all keys and values together may have {MAX_SIZE} bytes")
+        raise HTTPException(413, f"not done: keys and values are limited to {MAX_SIZE} bytes in total")
 
 
 def keys_of(local: Any) -> Iterable[tuple[str, None]]:
-    """The keys that have a value.  A replica also remembers deletions, and these are left out."""
+    """Return the keys that have a value, skipping tombstones."""
     return ((key, None) for key, update in local.copies.items() if update.value is not None)
 
 
 class Store:
-    """The routes of a replica.  `settled` returns its state on the disk."""
+    """The HTTP routes of a replica. `settled` returns its durable state."""
 
     def __init__(self, host: Host, settled: Callable[[], Any]) -> None:
         self._host = host
@@ -182,36 +184,36 @@ class Store:
 
     async def get(self, request: Request) -> Response:
         """
-        summary: The value under a key, as this replica knows it
+        summary: Get this replica's value for a key
         responses:
           200: {description: the value, content: {application/octet-stream: {}}}
-          404: there is none
+          404: key not found
           422:
           503:
           504:
         """
-        value = await self._ask(causal.Read(key_of(request)))
-        return JSONResponse({"error": "there is none"}, 404) if value is None else stored(value)
+        value = await self._submit(causal.Read(key_of(request)))
+        return JSONResponse({"error": "key not found"}, 404) if value is None else stored(value)
 
     async def list(self, request: Request) -> Response:
         """
-        summary: Keys in their order, as this replica knows them; null stands for a revision, which there is none of
+        summary: List this replica's keys in sorted order; revisions are null because this service has none
         parameters: [page]
         responses:
           200:
-            description: some keys, whether there are more, and the last of these keys, which is `after` in the next request
+            description: a page of keys, whether more follow, and the last key, to pass as `after` for the next page
             fields: {keys: {type: object, additionalProperties: {type: 'null'}}, more: boolean, last: {type: [string, 'null']}}
           422:
           503:
         """
-        asked, local = chosen(request), self._settled()
+        query, local = chosen(request), self._settled()
         if local is None:
             raise Refused(done=False)
-        return JSONResponse(page(await asyncio.to_thread(first_of, keys_of(local), *asked)))
+        return JSONResponse(page(await asyncio.to_thread(first_of, keys_of(local), *query)))
 
     async def put(self, request: Request) -> Response:
         """
-        summary: Store the body under a key; the other replicas hear of it later
+        summary: Set a key to the request body; the write is replicated asynchronously
         body: bytes
         responses:
           200: {description: done, fields: {written: boolean}}
@@ -222,9 +224,9 @@ class Store:
 
     async def delete(self, request: Request) -> Response:
         """
-        summary: Delete an entry
+        summary: Delete a key
         responses:
-          200: {description: 'done, or there was none', fields: {written: boolean}}
+          200: {description: 'deleted, or the key did not exist', fields: {written: boolean}}
           413:
           422:
           503:
@@ -235,8 +237,8 @@ class Store:
     async def _write(self, request: Request, value: bytes | None) -> Response:
         unconditional(request)
         see_room(self._host.node.states.get(""), value)
-        await self._ask(causal.Write(key_of(request), cast(Any, value)))
+        await self._submit(causal.Write(key_of(request), cast(Any, value)))
         return JSONResponse({"written": True})
 
-    async def _ask(self, command: causal.Command) -> Any:
+    async def _submit(self, command: causal.Command) -> Any:
         return (await ask(self._host, "", command)).value

@@ -1,6 +1,6 @@
-"""A failure detector: each node shows which nodes it suspects.
+"""A failure detector: each node reports which nodes it suspects.
 
-The protocol is `specs.availability.heartbeat_node`.  A tick is the time between two heartbeats.
+The protocol is `specs.availability.heartbeat_node`. One tick is one heartbeat interval.
 """
 
 from __future__ import annotations
@@ -18,29 +18,29 @@ from specs.availability.failure_detector import Process
 from specs.availability.heartbeat_node import HeartbeatNode, Timer
 
 SHORTEST, LONGEST = 3, 100
-"""Ticks without a heartbeat until a node is suspected: at the start, and after many false suspicions."""
+"""Initial and maximum suspicion timeout in ticks. The timeout grows with each false suspicion."""
 
 
-def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
-    """A node that watches the others."""
-    names = place.members(Process)
+def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
+    """Build a failure detector node."""
+    names = config.members(Process)
     protocol = fitting(spec, HeartbeatNode)(processes=len(names), shortest=SHORTEST, longest=LONGEST)
 
     def status(host: Host) -> dict[str, Any]:
-        local, watching = host.node.states.get(""), cast(Any, protocol)
+        local, detector = host.node.states.get(""), cast(Any, protocol)
         suspects = (
-            [] if local is None else [name for peer, name in names.items() if watching.suspects(local, peer)]
+            [] if local is None else [name for peer, name in names.items() if detector.suspects(local, peer)]
         )
         return {"role": "detector", "suspects": suspects}
 
     def app(host: Host) -> Any:
         return application(
-            "Quorate failure detector", __doc__ or "", [], host, partial(status, host), place.token
+            "Quorate failure detector", __doc__ or "", [], host, partial(status, host), config.token
         )
 
-    delays = {Timer.TICK: place.timing.heartbeat}
+    delays = {Timer.TICK: config.timing.heartbeat}
     return Assembly(
-        Node(protocol, place.member(Process)),
+        Node(protocol, config.member(Process)),
         ReplyService([""]),
         Codec(names),
         names,

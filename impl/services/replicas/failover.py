@@ -1,9 +1,10 @@
-"""Registers with a primary and backups: if the primary fails, another node takes over by itself.
+"""Primary-backup registers with automatic failover.
 
-The protocol is `specs.availability.failover_server`.  Every register is an instance of its own, with its own primary.
+The protocol is `specs.availability.failover_server`. Each register is a separate protocol instance with its
+own primary.
 
-A deletion writes an empty value.  It is a write like any other, so no older value comes back.  A deleted register
-still counts towards the limit.
+A deletion writes a tombstone like any other write, so an older value cannot reappear. A deleted register
+still counts towards the register limit.
 """
 
 from __future__ import annotations
@@ -32,34 +33,38 @@ from specs.availability import failover_server as failover
 from specs.availability.failover_server import FailoverServer
 
 MAX_REGISTERS = 100
-"""Each request for a new name creates a register, also a read."""
+"""Maximum number of registers. Any request for a new name creates one, even a read."""
 MAX_VALUE = 4 << 10
-"""Bytes.  Each heartbeat carries the value, so that all registers together cost some MB a second; one of 1 MiB would cost 20."""
+"""Maximum value size in bytes.
+
+Every heartbeat carries the value. At this limit all registers together cost a few MB/s; a single 1 MiB value
+would cost 20 MB/s.
+"""
 
 KEPT: Values[bytes | None] = Values(
     to_data=lambda value: value, from_data=lambda data: None if data is None else exactly(bytes, data)
 )
-"""The value of a register: bytes, or nothing."""
+"""Conversion for a register's value: bytes or None."""
 
 
-def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
-    """A node with HTTP in front of it."""
-    names = place.members(failover.Node)
+def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
+    """Build a failover node and its HTTP application."""
+    names = config.members(failover.Node)
     protocol = fitting(spec, FailoverServer)(nodes=len(names))
     codec = Codec(names, {failover.Value: KEPT})
 
-    service = Backups(names, place.urls)
+    service = Backups(names, config.urls)
 
     def app(host: Host) -> Any:
         routes = Registers(host, service.primary_of, lambda: service.settled).routes
         return application(
-            "Quorate registers", __doc__ or "", routes, host, partial(status, host), place.token
+            "Quorate registers", __doc__ or "", routes, host, partial(status, host), config.token
         )
 
     timer = failover.Timer
-    delays = {timer.HEARTBEAT: place.timing.heartbeat, timer.SUSPICION: place.timing.patience}
+    delays = {timer.HEARTBEAT: config.timing.heartbeat, timer.SUSPICION: config.timing.patience}
     return Assembly(
-        Node(protocol, place.member(failover.Node)),
+        Node(protocol, config.member(failover.Node)),
         service,
         codec,
         names,
@@ -70,14 +75,14 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
 
 
 def status(host: Host) -> dict[str, Any]:
-    """The status of a node: how many registers it is the primary of."""
+    """Return the node's status: the number of registers for which it is primary or backup."""
     protocol: Any = host.node.protocol
     roles = Counter(protocol.is_primary(local) for local in host.node.states.values())
     return {"role": "registers", "primary of": roles[True], "backup of": roles[False]}
 
 
 class Backups(ReplyService):
-    """Remembers the primaries of registers, so that clients can be redirected to them."""
+    """Tracks the primary of each register, so that clients can be redirected to it."""
 
     def __init__(self, names: Mapping[Sort, str], urls: Mapping[str, str]) -> None:
         super().__init__()
@@ -85,12 +90,12 @@ class Backups(ReplyService):
         self._primaries: dict[str, Sort] = {}
 
     def primary_of(self, register: str) -> str | None:
-        """The URL of another node that is the primary of a register, as far as this one knows."""
-        found = self._primaries.get(register)
-        return None if found is None else self._urls[self._names[found]]
+        """Return the URL of a register's primary, or None if it is unknown or is this node."""
+        primary = self._primaries.get(register)
+        return None if primary is None else self._urls[self._names[primary]]
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
-        """The primary of a register is the node that has sent the last write in the present epoch."""
+        """Record the sender of the latest write in the current epoch as the register's primary."""
         for step in batch.steps:
             instance = step.instance
             if step.after.epoch != step.before.epoch:
@@ -102,9 +107,10 @@ class Backups(ReplyService):
 
 
 class Registers:
-    """The routes of a node.
+    """The HTTP routes of a failover node.
 
-    `instead` finds the URL of another node that is a register's primary.  `settled` returns the registers on the disk.
+    `instead` returns the URL of a register's primary, for redirects. `settled` returns the durable state of
+    all registers.
     """
 
     def __init__(
@@ -123,71 +129,73 @@ class Registers:
 
     async def get(self, request: Request) -> Response:
         """
-        summary: The value of a register
+        summary: Get the value of a register
         responses:
           200: {description: the value, content: {application/octet-stream: {}}}
           307:
-          404: there is none
+          404: key not found
           413:
           422:
           503:
           504:
         """
-        copy = await self._ask(request, failover.Read())
+        copy = await self._submit(request, failover.Read())
         return (
-            JSONResponse({"error": "there is none"}, 404)
+            JSONResponse({"error": "key not found"}, 404)
             if copy.value is None
             else stored(cast(Any, copy.value))
         )
 
     async def list(self, request: Request) -> Response:
         """
-        summary: Registers with a value in their order, as this node knows them
+        summary: List the non-empty registers that this node knows, in sorted order
         description: >-
-          The primary of each may know better: ask for one to be sure.  What was acknowledged is in the lists of most nodes.
+          The list may be stale; read a register to be sure. An acknowledged write is listed by a majority of nodes.
         parameters: [page]
         responses:
           200:
-            description: their names, each with null in place of a revision, whether there are more, and the last of them
+            description: a page of names with null revisions, whether more follow, and the last name
             fields: {keys: {type: object, additionalProperties: {type: 'null'}}, more: boolean, last: {type: [string, 'null']}}
           422:
         """
-        kept = (
-            (name_of(each), None) for each, local in self._settled().items() if local.copy.value is not None
+        names = (
+            (name_of(instance), None)
+            for instance, local in self._settled().items()
+            if local.copy.value is not None
         )
-        return JSONResponse(page(first_of(kept, *chosen(request))))
+        return JSONResponse(page(first_of(names, *chosen(request))))
 
     async def put(self, request: Request) -> Response:
         """
-        summary: Store the body, of up to 4 KiB, in a register
+        summary: Set a register to the request body, of up to 4 KiB
         body: bytes
         responses:
-          200: {description: all members of the epoch have it, fields: {epoch: integer, number: integer}}
+          200: {description: replicated to all members of the epoch, fields: {epoch: integer, number: integer}}
           307:
           503:
           504:
         """
-        return await self._keep(request, await content(request, MAX_VALUE))
+        return await self._write(request, await content(request, MAX_VALUE))
 
     async def delete(self, request: Request) -> Response:
         """
-        summary: Leave nothing in a register
+        summary: Clear a register
         responses:
-          200: {description: 'done, or there was nothing: all members of the epoch know', fields: {epoch: integer, number: integer}}
+          200: {description: 'cleared on all members of the epoch, or already empty', fields: {epoch: integer, number: integer}}
           307:
           413:
           422:
           503:
           504:
         """
-        return await self._keep(request, None)
+        return await self._write(request, None)
 
-    async def _keep(self, request: Request, value: bytes | None) -> Response:
+    async def _write(self, request: Request, value: bytes | None) -> Response:
         unconditional(request)
-        copy = await self._ask(request, failover.Keep(cast(Any, value)))
+        copy = await self._submit(request, failover.Keep(cast(Any, value)))
         return JSONResponse({"epoch": copy.epoch, "number": copy.number})
 
-    async def _ask(self, request: Request, command: failover.Command) -> failover.Copy:
+    async def _submit(self, request: Request, command: failover.Command) -> failover.Copy:
         try:
             name = instance_of(named(request))
         except ValueError as error:
@@ -195,8 +203,8 @@ class Registers:
         if name not in self._host.node.states and len(self._host.node.states) >= MAX_REGISTERS:
             raise HTTPException(
                 413,
-                f"not done: there are {MAX_REGISTERS} registers already, each with heartbeats of its own; "
-                "those that were deleted count, too",
+                f"not done: there are {MAX_REGISTERS} registers already, each with its own heartbeats;"
+                "deleted registers still count",
             )
         copy: failover.Copy = await ask(self._host, name, command, lambda: self._instead(name))
         return copy

@@ -1,4 +1,4 @@
-"""The service of a protocol whose replies are the answers to clients."""
+"""A service that forwards a protocol's replies directly to clients."""
 
 from __future__ import annotations
 
@@ -11,17 +11,18 @@ from impl.node import Batch, Input, Node, Records, Service
 
 
 class ReplyService(Service):
-    """Passes replies on to clients.  `always` are instances that exist from the start.
+    """Forwards replies to clients. `always` names the instances that exist from startup.
 
-    A protocol may answer in a later step.  It then has one request at a time.  If it accepts another request before it has
-    answered, the outcome of the first request stays unknown.
+    A protocol may reply in a later step, but each instance handles one request at a time. If it accepts a
+    second request before replying, the outcome of the first is reported as unknown.
 
-    `settled` are the states of instances on stable storage.  Clients may see these without a request to the protocol.
+    `settled` holds the durable state of each instance, which clients may read without going through the
+    protocol.
     """
 
     def __init__(self, always: Iterable[str] = ()) -> None:
         self._always = [*always]
-        self._asking: dict[str, Caller] = {}
+        self._callers: dict[str, Caller] = {}
         self.settled: dict[str, Any] = {}
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
@@ -30,17 +31,17 @@ class ReplyService(Service):
         return [Input(name, Start()) for name in dict.fromkeys([*self._always, *node.states])]
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
-        """Answer the clients."""
+        """Send replies and rejections to the waiting clients."""
         for refused in batch.refused:
             refused.caller.refuse(done=False)
         for step in batch.steps:
             instance = step.instance
             self.settled[instance] = step.after
             if isinstance(step.event, Request):
-                if instance in self._asking:
-                    self._asking[instance].refuse(done=None)
-                self._asking[instance] = step.caller
+                if instance in self._callers:
+                    self._callers[instance].refuse(done=None)
+                self._callers[instance] = step.caller
             for effect in step.effects:
-                if isinstance(effect, Reply) and instance in self._asking:
-                    self._asking.pop(instance).answer(effect.value)
+                if isinstance(effect, Reply) and instance in self._callers:
+                    self._callers.pop(instance).answer(effect.value)
         return ()

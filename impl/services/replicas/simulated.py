@@ -1,6 +1,6 @@
-"""Users of the causal store and of registers with failover, in simulated time.
+"""Simulated clients of the causal store and of the failover registers.
 
-They use the operations of `impl.services.store`, and write histories in the same form.
+They use the operations of `impl.services.store` and record histories in the same format.
 """
 
 from __future__ import annotations
@@ -19,30 +19,30 @@ KEYS = "xy"
 
 
 class Neighbour(StoreUser):
-    """A user of the causal store who always asks the same replica: causality holds for the answers of one replica."""
+    """A causal store client that sticks to one replica, since causal consistency holds per replica."""
 
     model = "causal"
 
     @classmethod
-    def drawn(cls, chance: Random) -> op.Operation:
-        """Reads, writes of unique values, and deletions."""
-        key = chance.choice(KEYS)
+    def drawn(cls, rng: Random) -> op.Operation:
+        """Generate a random read, write of a unique value, or deletion."""
+        key = rng.choice(KEYS)
         operations: list[op.Operation] = [
             op.Get(key),
             op.Get(key),
-            op.Put(key, b"%d" % chance.getrandbits(48)),
-            op.Put(key, b"%d" % chance.getrandbits(48)),
+            op.Put(key, b"%d" % rng.getrandbits(48)),
+            op.Put(key, b"%d" % rng.getrandbits(48)),
             op.Delete(key),
         ]
-        return chance.choice(operations)
+        return rng.choice(operations)
 
     def hosts(self) -> list[Host]:
-        """The replica of this user."""
+        """Return the one replica that this client uses."""
         hosts = [*self.cluster.hosts.values()]
         return [hosts[self.name % len(hosts)]]
 
     def command(self, host: Host) -> tuple[str, causal.Command]:
-        """The operation as a command of the protocol."""
+        """Translate the next operation into a protocol command."""
         operation: Any = self.left[0]
         match operation:
             case op.Put(key, value):
@@ -53,17 +53,17 @@ class Neighbour(StoreUser):
                 return "", causal.Read(operation.key)
 
     def learn(self, answer: causal.Answer) -> None:
-        """The answer in the form of the store."""
+        """Record the reply in the store's format."""
         self.end(told(self.left[0], answer.value))
 
 
 class Caller(StoreUser):
-    """A user of registers, who asks one node after another until it finds the primary."""
+    """A register client that tries nodes until it finds the primary."""
 
     drawn = Neighbour.drawn
 
     def command(self, host: Host) -> tuple[str, failover.Command]:
-        """The operation as a command of the protocol; each key is a register of its own."""
+        """Translate the next operation into a protocol command. Each key is a separate register."""
         match self.left[0]:
             case op.Put(key, value):
                 return key, failover.Keep(cast(Any, value))
@@ -71,25 +71,25 @@ class Caller(StoreUser):
                 return key, failover.Keep(cast(Any, None))
             case op.Get(key):
                 return key, failover.Read()
-        raise ValueError(f"nobody asks a register for {self.left[0]}")
+        raise ValueError(f"a register does not support {self.left[0]}")
 
     def learn(self, answer: failover.Copy) -> None:
-        """The answer in the form of the store."""
+        """Record the reply in the store's format."""
         self.end(told(self.left[0], answer.value))
 
 
 def told(operation: op.Operation, value: Any) -> op.Answer:
-    """An answer in the form of the store, without a real revision."""
+    """Convert a reply to the store's format, with revision 0."""
     if isinstance(operation, op.Put | op.Delete):
         return op.Written(0)
     return op.Missing() if value is None else op.Entry(value, 0)
 
 
 def causal_store() -> Served:
-    """The causal store, in a simulation."""
+    """Return the simulation of the causal store."""
     return Served("causal-store", Neighbour)
 
 
 def registers() -> Served:
-    """Registers with failover, in a simulation."""
+    """Return the simulation of the failover registers."""
     return Served("failover", Caller)

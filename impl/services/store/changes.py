@@ -1,8 +1,10 @@
-"""The latest changes of a store's entries, which each node keeps beside its state, for those that watch.
+"""The recent history of key changes, which each node keeps in memory to serve watches.
 
-A node finds them while it applies its log (`impl.services.store.replicated`), so every node has the same changes in the same order.  They are in
-memory.  A node that starts, or takes over a snapshot, begins with the revision of that snapshot.  The rule it keeps: `after` returns all
-changes since a revision, or says that some are missing.
+A node records changes as it applies its log (`impl.services.store.replicated`), so all nodes have the same
+changes in the same order. After a restart or a snapshot install, the history starts at the snapshot's
+revision.
+
+Invariant: `after` returns every change since a revision, or raises `HistoryCompacted`.
 """
 
 from __future__ import annotations
@@ -15,14 +17,14 @@ from impl.services.store.leases import TICK_MS
 from impl.services.store.machine import State
 
 MAX_CHANGES = 100_000
-"""Changes that a node keeps, if they are short; the limit may be exceeded by a quarter."""
+"""Maximum number of changes to retain. The history may exceed this by a quarter before it is trimmed."""
 MAX_BYTES = 64 << 20
-"""Bytes of keys and values in them."""
+"""Maximum total size of the keys and values in the retained changes."""
 
 
 @frozen
 class Change:
-    """A key has another value, or none, since a revision."""
+    """A write to a key at some revision. `value` is None if the key was deleted or expired."""
 
     revision: int
     key: str
@@ -30,12 +32,12 @@ class Change:
     expired: bool = False
 
     def __len__(self) -> int:
-        """Bytes of the key and the value, about."""
+        """Return the approximate size of the key and value in bytes."""
         return len(self.key) + len(self.value or b"")
 
 
 class Missing(Exception):
-    """Some of the changes are not kept any more.  `since` is the earliest revision after which there are all."""
+    """Raised when requested changes are no longer retained. The history is complete only after revision `since`."""
 
     def __init__(self, since: int) -> None:
         super().__init__(since)
@@ -43,93 +45,99 @@ class Missing(Exception):
 
 
 def made(before: State, after: State) -> list[Change]:
-    """The changes that a single request has made.
+    """Return the changes that a single request made.
 
-    Keys that expire come first, and each has a revision of its own.  The writes of the request follow, and share the last one.
+    Expired keys come first, each with its own revision. The request's writes follow and share the final
+    revision.
     """
-    found: list[Change] = []
+    changes: list[Change] = []
     keys = after.entries.set_after(before.entries)
-    if len(keys) == 1 and not before.ends:  # nearly always
+    if len(keys) == 1 and not before.ends:  # fast path
         (key,) = keys
         entry = after.entries[key]
-        gone = entry is None and key not in before.entries
-        return [] if gone else [Change(after.revision, key, None if entry is None else entry.value)]
+        is_noop = entry is None and key not in before.entries
+        return [] if is_noop else [Change(after.revision, key, None if entry is None else entry.value)]
     values = {key: before.entries[key] for key in keys}
-    last = {key: place for place, key in enumerate(keys)}
-    for place, key in enumerate(keys):
+    last = {key: index for index, key in enumerate(keys)}
+    for index, key in enumerate(keys):
         old = values[key]
-        new = after.entries[key] if last[key] == place else None  # a key that expires may be written at once
+        new = (
+            after.entries[key] if last[key] == index else None
+        )  # the same request may rewrite an expired key
         values[key] = new
         if old is None and new is None:
             continue
         end = before.ends[key]
         expired = old is before.entries[key] and end is not None and end * TICK_MS <= after.now_ms
-        revision = min(before.revision + 1 + place, after.revision)
-        found.append(Change(revision, key, None if new is None else new.value, expired and new is None))
-    return found
+        revision = min(before.revision + 1 + index, after.revision)
+        changes.append(Change(revision, key, None if new is None else new.value, expired and new is None))
+    return changes
 
 
 class Changes:
-    """The latest changes, in the order of their revisions."""
+    """The most recent changes, in revision order."""
 
     def __init__(self) -> None:
-        self._kept: list[Change] = []
+        self._changes: list[Change] = []
         self._bytes = 0
         self.since = 0
-        """All changes after this revision are here."""
+        """All changes after this revision are retained."""
         self.revision = 0
         """The latest revision of the store."""
 
     def restart(self, state: State) -> None:
-        """Begin with another state.  How it came about is not known here."""
-        self._kept, self._bytes = [], 0
+        """Discard the history and start again from the revision of `state`."""
+        self._changes, self._bytes = [], 0
         self.since = self.revision = state.revision
 
     def add(self, before: State, after: State) -> list[Change]:
-        """Keep the changes of a request, and return them."""
+        """Record and return the changes that one request made."""
         self.revision = after.revision
         if after.entries is before.entries:
             return []
         new = made(before, after)
-        self._kept += new
+        self._changes += new
         self._bytes += sum(map(len, new))
-        if len(self._kept) > MAX_CHANGES * 5 // 4 or self._bytes > MAX_BYTES * 5 // 4:
-            self._forget()
+        if len(self._changes) > MAX_CHANGES * 5 // 4 or self._bytes > MAX_BYTES * 5 // 4:
+            self._trim()
         return new
 
-    def _forget(self) -> None:
-        """Drop the oldest changes, down to the limits.  What one request has written stays together."""
-        kept, place = self._kept, 0
-        while len(kept) - place > MAX_CHANGES or self._bytes > MAX_BYTES:
-            revision = kept[place].revision
-            while place < len(kept) and kept[place].revision == revision:
-                self._bytes -= len(kept[place])
-                place += 1
+    def _trim(self) -> None:
+        """Drop the oldest changes until the limits are met. A revision is never split."""
+        changes, index = self._changes, 0
+        while len(changes) - index > MAX_CHANGES or self._bytes > MAX_BYTES:
+            revision = changes[index].revision
+            while index < len(changes) and changes[index].revision == revision:
+                self._bytes -= len(changes[index])
+                index += 1
             self.since = revision
-        self._kept = kept[place:]
+        self._changes = changes[index:]
 
     def after(self, revision: int) -> list[Change]:
-        """The changes after a revision.
+        """Return all changes after a revision.
 
         Raises:
-            Missing: if there were changes that are not here any more.
+            HistoryCompacted: if some of them are no longer retained.
         """
-        return self._kept[self._first_after(revision) :]
+        return self._changes[self._first_after(revision) :]
 
-    def some_after(self, revision: int, most: int, most_bytes: int) -> list[Change]:
-        """The first of them: about so many, with so many bytes, and all with the same revision together.
+    def some_after(self, revision: int, max_count: int, max_bytes: int) -> list[Change]:
+        """Return the first changes after a revision, up to about `max_count` changes or `max_bytes`. A
+        revision is never split.
 
         Raises:
-            Missing: if there were changes that are not here any more.
+            HistoryCompacted: if some of them are no longer retained.
         """
         first = end = self._first_after(revision)
         length = 0
-        while end < len(self._kept) and end < first + most and length < most_bytes:
-            length += len(self._kept[end])
+        while end < len(self._changes) and end < first + max_count and length < max_bytes:
+            length += len(self._changes[end])
             end += 1
-        return self._kept[first : self._first_after(self._kept[end - 1].revision) if end > first else end]
+        return self._changes[
+            first : self._first_after(self._changes[end - 1].revision) if end > first else end
+        ]
 
     def _first_after(self, revision: int) -> int:
         if revision < self.since:
             raise Missing(self.since)
-        return bisect_right(self._kept, revision, key=attrgetter("revision"))
+        return bisect_right(self._changes, revision, key=attrgetter("revision"))

@@ -1,6 +1,6 @@
-"""A client of the store, for Python and for the command line.
+"""The store client, used from Python and by the command line.
 
-Its requests belong to a session, so a request that is sent twice has its effect once.
+Requests are sent in a session, so a retried request takes effect only once.
 """
 
 from __future__ import annotations
@@ -20,62 +20,66 @@ CHANGED = "not done: the entry has changed"
 
 
 class StoreClient(Client):
-    """A client of the store, for one thread at a time."""
+    """A client for the store. Not thread-safe."""
 
     _session: int | None = None
     _serial = 0
 
-    # -- operations: each returns the answer over HTTP, and the status says whether it was done --
+    # -- operations: each returns the HTTP response, whose status gives the outcome --
 
     def get(self, key: str) -> httpx.Response:
-        """The value under a key; 404 if there is none."""
+        """Read a key. The status is 404 if it does not exist."""
         return self.persist("GET", f"/v1/kv/{in_url(key)}")
 
     def list(self, prefix: str = "", after: str = "") -> httpx.Response:
-        """Up to a thousand keys that begin with a prefix and follow `after`."""
+        """List up to 1000 keys that start with `prefix` and sort after `after`."""
         query = f"prefix={in_url(prefix)}&after={in_url(after)}"
         if len(query) > MAX_IN_URL:
-            raise too_long(prefix)  # together with a key that is as long
+            raise too_long(prefix)  # a long prefix plus an equally long key
         if self.service == "failover" and self.node is None:
-            return self._registers(query)
+            return self._list_registers(query)
         return self.persist("GET", f"/v1/kv?{query}")
 
-    def _registers(self, query: str) -> httpx.Response:
-        """The registers that have a value.  Most nodes know every acknowledged write, and the primary always does."""
-        answers = self.majority(f"/v1/kv?{query}")
-        if wrong := [answer for answer in answers if not answer.is_success]:
-            return wrong[0]
-        names = sorted({name for answer in answers for name in answer.json()["keys"]})
-        there = {name: None for name in names if self.get(name).status_code != 404}
-        return httpx.Response(200, json={"keys": there, "more": False, "last": next(reversed(there), None)})
+    def _list_registers(self, query: str) -> httpx.Response:
+        """List the non-empty registers: collect names from a majority, then confirm each with its primary."""
+        responses = self.majority(f"/v1/kv?{query}")
+        if failures := [response for response in responses if not response.is_success]:
+            return failures[0]
+        names = sorted({name for response in responses for name in response.json()["keys"]})
+        existing = {name: None for name in names if self.get(name).status_code != 404}
+        return httpx.Response(
+            200, json={"keys": existing, "more": False, "last": next(reversed(existing), None)}
+        )
 
     def put(
         self, key: str, value: bytes, revision: int | None = None, lease_ms: int | None = None
     ) -> httpx.Response:
-        """Store a value; 412 if the entry has another revision than the one given.  With `lease_ms`, it expires."""
+        """Write a key. The status is 412 if `revision` is given and does not match. With `lease_ms`, the key
+        expires.
+        """
         if lease_ms is None:
-            return self.ask("PUT", f"/v1/kv/{in_url(key)}", content=value, headers=_only_if(revision))
-        # Nodes of earlier versions would ignore the lease of a single entry, and do not know transactions.
+            return self.ask("PUT", f"/v1/kv/{in_url(key)}", content=value, headers=_revision_header(revision))
+        # Use a transaction: earlier versions reject it, whereas they would ignore a lease on a PUT.
         conditions = [] if revision is None else [Condition(key, revision)]
-        answer = self.transact(conditions, {key: value}, lease_ms=lease_ms)
-        if answer.status_code not in {200, 412}:
-            return answer
-        told = answer.json()
-        if answer.is_success:
-            return httpx.Response(200, json={"revision": told["revision"]})
-        changed = {"error": CHANGED, "revision": told["failed"][0]["revision"]}
-        return httpx.Response(412, json=changed)
+        response = self.transact(conditions, {key: value}, lease_ms=lease_ms)
+        if response.status_code not in {200, 412}:
+            return response
+        body = response.json()
+        if response.is_success:
+            return httpx.Response(200, json={"revision": body["revision"]})
+        conflict = {"error": CHANGED, "revision": body["failed"][0]["revision"]}
+        return httpx.Response(412, json=conflict)
 
     def delete(self, key: str, revision: int | None = None) -> httpx.Response:
-        """Delete an entry."""
-        return self.ask("DELETE", f"/v1/kv/{in_url(key)}", headers=_only_if(revision))
+        """Delete a key. The status is 412 if `revision` is given and does not match."""
+        return self.ask("DELETE", f"/v1/kv/{in_url(key)}", headers=_revision_header(revision))
 
     def swap(self, key: str, old: str | None, new: str | None) -> httpx.Response:
-        """Compare and swap; 412 if the value is not `old`."""
+        """Compare and swap. The status is 412 if the current value is not `old`."""
         return self.ask(
             "POST",
             f"/v1/kv/{in_url(key)}",
-            json={"old": _text(old, "The old value"), "new": _text(new, "The new value")},
+            json={"old": _require_text(old, "The old value"), "new": _require_text(new, "The new value")},
         )
 
     def transact(
@@ -86,13 +90,14 @@ class StoreClient(Client):
         get: Iterable[str] = (),
         lease_ms: int | None = None,
     ) -> httpx.Response:
-        """If all conditions hold, write and delete several keys at one moment; 412 if one does not.
+        """Atomically write and delete several keys if all conditions hold. The status is 412 if one fails.
 
-        The answer has the entries of `get` as they were before, in either case.  With `lease_ms`, what is written expires.
+        Either way, the response has the prior values of the keys in `get`. With `lease_ms`, the written keys
+        expire.
         """
         conditions, puts, delete, get = [*conditions], dict(put or {}), [*delete], [*get]
         for key in (*(each.key for each in conditions), *puts, *delete, *get):
-            in_url(key)  # raises an error for a name that is no text, or too long
+            in_url(key)  # raises if the key is not valid text or is too long
         lease = {} if lease_ms is None else {"lease_ms": lease_ms}
         body = {
             "if": [condition_in_json(each) for each in conditions],
@@ -107,69 +112,69 @@ class StoreClient(Client):
         return self.ask("POST", f"/v1/counters/{in_url(counter)}", json={"amount": amount})
 
     def acquire(self, lock: str, owner: str, lease_ms: int) -> httpx.Response:
-        """Ask for a lock; 409 if another owner has it."""
-        asked = {"owner": _text(owner, "The owner"), "lease_ms": lease_ms}
-        return self.ask("POST", f"/v1/locks/{in_url(lock)}", json=asked)
+        """Acquire a lock. The status is 409 if another owner holds it."""
+        body = {"owner": _require_text(owner, "The owner"), "lease_ms": lease_ms}
+        return self.ask("POST", f"/v1/locks/{in_url(lock)}", json=body)
 
     def release(self, lock: str, token: int) -> httpx.Response:
-        """Give a lock back."""
+        """Release a lock."""
         return self.ask("DELETE", f"/v1/locks/{in_url(lock)}", params={"token": token})
 
     # -- sessions --
 
     def ask(self, method: str, path: str, **request: Any) -> httpx.Response:
-        """Send a request in the session, which is opened first; some services have no sessions.
+        """Send a request in this client's session, opening one first if the service supports sessions.
 
         Raises:
-            Unanswered: if no node has answered in time.
+            Unanswered: if no node responds in time.
         """
         if self._session is None:
-            self._session = self._opened()
+            self._session = self._open_session()
         headers = request.pop("headers", {})
         if not self._session:
             return self.persist(method, path, again=method == "GET", headers=headers, **request)
         self._serial += 1
-        named = {**headers, "Quorate-Session": f"{self._session}:{self._serial}"}
-        answer = self.persist(method, path, headers=named, **request)
-        if answer.status_code != 410:
-            return answer
+        session_headers = {**headers, "Quorate-Session": f"{self._session}:{self._serial}"}
+        response = self.persist(method, path, headers=session_headers, **request)
+        if response.status_code != 410:
+            return response
         if self.tries > 1:
             raise Unanswered(
-                "the store has forgotten the session, and does not know whether this was done before"
+                "the session has expired, so it is unknown whether an earlier attempt took effect"
             )
         self._session, self._serial = None, 0
         return self.ask(method, path, headers=headers, **request)
 
-    def _opened(self) -> int:
-        """The number of a new session; 0 if the service has none.
+    def _open_session(self) -> int:
+        """Open a session and return its ID, or 0 if the service has no sessions.
 
         Raises:
-            Unanswered: if no node has answered in time.  The request itself was never sent.
+            Unanswered: if no node responds in time. The request itself was never sent.
         """
         try:
-            opened = self.persist("POST", "/v1/sessions")
+            response = self.persist("POST", "/v1/sessions")
         except Unanswered as error:
             raise Unanswered("no session could be opened", done=False, runs=error.runs) from error
-        return int(opened.json()["session"]) if opened.is_success else 0
+        return int(response.json()["session"]) if response.is_success else 0
 
 
-def _text(value: str | None, name: str) -> str | None:
-    """A value as text, for JSON.
+def _require_text(value: str | None, name: str) -> str | None:
+    """Return `value` after checking that it can be sent as a JSON string.
 
     Raises:
-        CallError: if it is no text.
+        CallError: if it is not valid UTF-8.
     """
     try:
         (value or "").encode()
     except UnicodeEncodeError as error:
         raise CallError(
             "store/text",
-            f"{value!r} is no text",
-            why=f"{name} is sent as JSON, which holds texts only.",
-            instead="Write UTF-8.  Where any bytes are to be compared, give the revision: `quorate kv put --revision`.",
+            f"{value!r} is not valid UTF-8 text",
+            why=f"{name} is sent as JSON, which can only carry text.",
+            instead="Use UTF-8. To update a binary value conditionally, compare its revision: `quorate kv put --revision`.",
         ) from error
     return value
 
 
-def _only_if(revision: int | None) -> dict[str, str]:
+def _revision_header(revision: int | None) -> dict[str, str]:
     return {} if revision is None else {"If-Revision": str(revision)}

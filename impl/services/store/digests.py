@@ -1,8 +1,8 @@
-"""Digests of the store's state, for journals.
+"""Digests of the store's state, which replace the full state in journals.
 
-A leader sends the same snapshot again and again to a server that lacks it.  With the whole state in each line, a
-journal would soon fill the disk.  Raft does not read the contents of a snapshot, so its steps can be checked without
-the state.  Where both sides have a digest, the digests must be equal.
+A leader repeatedly sends the same snapshot to a follower that needs it, so journalling the full state would
+soon fill the disk. Raft never reads a snapshot's contents, so its steps can be validated without them. Where
+both sides have a digest, the digests must match.
 """
 
 from __future__ import annotations
@@ -19,48 +19,52 @@ from impl.services.store.pieces import CODEC, REST, TABLES
 from impl.services.store.snapshot import Applied
 
 AT_ONCE = 1 << 18
-"""Bytes of keys and values that can be packed without a noticeable delay.  Larger states have no digest."""
+"""Largest state, in bytes of keys and values, that can be encoded without a noticeable pause. Larger states
+have no digest.
+"""
 
 
 @frozen(eq=False)
 class Unseen:
-    """A state of which at most the digest is known.  It equals each state that it may stand for."""
+    """A placeholder for a state that is known only by its digest, or not at all. It equals any state that it
+    could represent.
+    """
 
     digest: str | None = None
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Unseen | machine.State):
             return NotImplemented
-        theirs = other.digest if isinstance(other, Unseen) else digest(other)
-        return self.digest is None or theirs is None or self.digest == theirs
+        other_digest = other.digest if isinstance(other, Unseen) else digest(other)
+        return self.digest is None or other_digest is None or self.digest == other_digest
 
-    __hash__ = None  # type: ignore[assignment]  # equal to too many
+    __hash__ = None  # type: ignore[assignment]  # equality is not transitive
 
 
 def unseen(state: Any, command: Any) -> tuple[Unseen, None]:
-    """Apply a command to such a state: the result is unknown."""
+    """Apply a command to a placeholder state. The result is a placeholder without a digest."""
     return Unseen(), None
 
 
 def digest(state: machine.State) -> str | None:
-    """Sixteen letters, which are different for different states, but for a negligible chance; None for a large state."""
+    """Return a 16-character hash of the state, or None if the state is too large."""
     if state.size > AT_ONCE:
         return None
-    found = blake2b(msgpack.packb([getattr(state, name) for name in REST]), digest_size=8)
-    for name, (key_kind, value_kind) in TABLES.items():
-        items = getattr(state, name).items()  # their order differs between processes
+    hasher = blake2b(msgpack.packb([getattr(state, name) for name in REST]), digest_size=8)
+    for name, (key_type, value_type) in TABLES.items():
+        items = getattr(state, name).items()  # iteration order differs between processes
         if not items and name in machine.ADDED:
-            continue  # the released version has the same digest
-        packed = [(CODEC.pack(key, key_kind), CODEC.pack(value, value_kind)) for key, value in items]
-        found.update(msgpack.packb(sorted(packed)))
-    return found.hexdigest()
+            continue  # keeps the digest equal to that of earlier versions
+        packed = [(CODEC.pack(key, key_type), CODEC.pack(value, value_type)) for key, value in items]
+        hasher.update(msgpack.packb(sorted(packed)))
+    return hasher.hexdigest()
 
 
-def _read(data: Any) -> Applied:
+def _from_digest(data: Any) -> Applied:
     return Applied(unseen, Unseen(None if data is None else exactly(str, data)))
 
 
-DIGEST: Values[Applied] = Values(lambda snapshot: digest(snapshot.state), _read)
-"""The state of a snapshot in a journal: its digest."""
-NOTHING: Values[Applied] = Values(lambda snapshot: None, _read)
-"""The state of a snapshot in a digest of a server: nothing, so that the digest does not depend on it."""
+DIGEST: Values[Applied] = Values(lambda snapshot: digest(snapshot.state), _from_digest)
+"""Encodes a snapshot's state as its digest, for journals."""
+NOTHING: Values[Applied] = Values(lambda snapshot: None, _from_digest)
+"""Encodes a snapshot's state as None, so that a server's digest does not depend on it."""

@@ -1,7 +1,8 @@
-"""What nodes of the released version can read: neither transactions, nor keys that expire, nor changes of the members.
+"""Compatibility with nodes of earlier versions, which cannot decode transactions, key leases or membership changes.
 
-`StoreNode` refuses such requests while such a node is connected.  One that connects later gets no entry and no snapshot with them.  So it
-stays behind, until it is upgraded.  It still hears the leader: otherwise it would stand for election again and again, and depose it.
+`StoreNode` rejects such requests while an old node is connected. An old node that connects later is sent no
+entry or snapshot that contains them, so it lags until it is upgraded. It still receives heartbeats; otherwise
+it would keep starting elections and deposing the leader.
 """
 
 from __future__ import annotations
@@ -25,15 +26,16 @@ NEW_ANSWERS = op.Committed | op.Unmet | op.TooMuch
 
 
 def readable(message: Any) -> Any:
-    """What a node of the released version gets in place of a message: no more entries than it can read; None if it gets nothing.
+    """Downgrade a message for a node of an earlier version. Return None if it must be dropped.
 
-    In place of a snapshot that it cannot read, it gets no entries after none, which every log has.
+    Entries are truncated at the first one that the node cannot decode. A snapshot that it cannot decode
+    becomes an empty AppendEntries at index 0, which matches every log.
     """
     if isinstance(message, NEW_MESSAGES):
         return None
     if isinstance(message, AppendEntries):
-        known = tuple(takewhile(can_read, message.entries))
-        return message if len(known) == len(message.entries) else evolve(message, entries=known)
+        supported = tuple(takewhile(can_read, message.entries))
+        return message if len(supported) == len(message.entries) else evolve(message, entries=supported)
     if isinstance(message, InstallSnapshot):
         log: Any = message.snapshot
         if isinstance(log, CompactedLog) and not (
@@ -44,7 +46,7 @@ def readable(message: Any) -> Any:
 
 
 def can_read(entry: Entry) -> bool:
-    """Whether the released version can read an entry."""
+    """True if earlier versions can decode this log entry."""
     command: Any = entry.command
     return not isinstance(command, Configuration) and not isinstance(
         request_of(command).operation, NEW_OPERATIONS
@@ -52,7 +54,7 @@ def can_read(entry: Entry) -> bool:
 
 
 def can_hold(state: State) -> bool:
-    """Whether the released version can have a state."""
+    """True if earlier versions can decode this state."""
     sessions = state.sessions.items()
     return not any(getattr(state, name) for name in ADDED) and not any(
         isinstance(session.answer, NEW_ANSWERS) for _, session in sessions

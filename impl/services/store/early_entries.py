@@ -1,11 +1,12 @@
-"""Which messages of a leader need not wait for its disk: new entries.
+"""Lets a leader send new entries in parallel with its own disk write.
 
-A leader sends them while it writes them, so the disks of a majority work at the same time (section 10.2.1 of the thesis of Raft's
-author).  It must not count itself among those that have an entry before it has written the entry.  That follows from the loop of
-`impl.node`: a leader looks at answers only after the write.  `tests/impl/raft_early_entries.py` is the model of this.
+This is the optimisation in section 10.2.1 of the Raft dissertation. The leader must not count itself towards
+the majority before its write completes. The loop in `impl.node` ensures that, because replies are processed
+only after the write. `tests/impl/raft_early_entries.py` models this.
 
-The rule it keeps: what leaves early says nothing that a crash could make untrue, except that this server has the new entries, and
-nobody relies on that.  So the term and the vote, the snapshot, the members and all that counts as committed are on the disk already.
+Invariant: a crash cannot invalidate anything in an early message, except that the leader has the new entries,
+and no node relies on that. The term, vote, snapshot, membership and all committed entries are therefore
+already durable.
 """
 
 from __future__ import annotations
@@ -21,19 +22,18 @@ HEARTBEAT: Timeout[Any] = Timeout(Timer.HEARTBEAT)
 
 
 def early_steps(batch: Batch) -> Sequence[Step]:
-    """The steps of a batch in which a leader sends entries that it may still be writing."""
-    beats = [step for step in batch.steps if step.event == HEARTBEAT]
-    if not beats:
+    """Return the steps of a batch whose messages the leader may send before its write completes."""
+    heartbeats = [step for step in batch.steps if step.event == HEARTBEAT]
+    if not heartbeats:
         return ()
     on_disk, latest = batch.steps[0].before, batch.steps[-1].after
-    leads = all(
+    stays_leader = all(
         server.role is Role.LEADER and server.current_term == on_disk.current_term
         for server in (on_disk, *(step.after for step in batch.steps))
     )
-    is_settled = (
-        latest.commit_index
-        <= len(on_disk.log)  # a server that votes alone commits at once what it has not written yet
+    is_durable = (
+        latest.commit_index <= len(on_disk.log)  # a sole voter commits entries before it has written them
         and latest.log.snapshot is on_disk.log.snapshot
         and latest.log.changed_at == on_disk.log.changed_at
     )
-    return beats if leads and is_settled else ()
+    return heartbeats if stays_leader and is_durable else ()

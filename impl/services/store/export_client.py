@@ -1,4 +1,4 @@
-"""Fetches the whole state of a running store, as a file for `quorate cluster init --from`."""
+"""Downloads the full state of a running store as a file for `quorate cluster init --from`."""
 
 from __future__ import annotations
 
@@ -12,36 +12,38 @@ from impl.services.store.export_file import Progress, Told, copy
 from impl.services.store.export_route import PATH
 
 TRIES = 5
-"""How often an export is begun, since its node may stop meanwhile."""
+"""Maximum number of export attempts, since the serving node may stop partway."""
 
 
 def fetch(client: Client, out: IO[bytes], progress: Progress = lambda part: None) -> dict[str, Any]:
-    """Write an export of the store to a file.  Returns its first line.
+    """Write an export of the store to `out` and return its header.
 
     Raises:
-        Unanswered: if no node has sent all of it.
-        CallError: if the nodes cannot export.
+        Unanswered: if no node sent a complete export.
+        CallError: if the nodes do not support exports.
     """
     for _ in range(TRIES if out.seekable() else 1):
-        answer = client.persist("GET", PATH, newer=True, stream=True)
+        response = client.persist("GET", PATH, newer=True, stream=True)
         try:
-            if is_of_earlier_version(answer):
+            if is_of_earlier_version(response):
                 raise CallError(
                     "export/earlier-version",
                     "the nodes of this cluster cannot export yet",
                     why="They run an earlier version of Quorate.",
                     instead="Stop them, and read their folders with --from-folder; or upgrade them first.",
                 )
-            if not answer.is_success:
-                raise Unanswered(reason(answer), done=False)
-            told = Told(answer.iter_bytes(), progress)
-            if copy(told, out):
-                return told.head
+            if not response.is_success:
+                raise Unanswered(reason(response), done=False)
+            stream = Told(response.iter_bytes(), progress)
+            if copy(stream, out):
+                return stream.head
         except httpx.TransportError:
             pass  # the node has stopped
         finally:
-            answer.close()
+            response.close()
         if out.seekable():
             out.seek(0)
             out.truncate()
-    raise Unanswered("the node that sent the state has stopped meanwhile", done=False, runs=client.who_runs())
+    raise Unanswered(
+        "the node stopped before it finished sending the export", done=False, runs=client.who_runs()
+    )

@@ -1,6 +1,6 @@
-"""Files with the whole state of a store: written whole or not at all, and read only if nothing of them is missing.
+"""Reads and writes export files. Writes are atomic, and a file is accepted only if it is complete.
 
-`impl.services.store.export_lines` says what stands in them.  Each error says what is wrong with the file, and what to do.
+`impl.services.store.export_lines` defines the format.
 """
 
 from __future__ import annotations
@@ -34,52 +34,52 @@ from impl.storage.atomic_files import written_whole
 from impl.storage.file_errors import reason
 
 LAST = len(last_line("0" * 64))
-"""Bytes of the last line."""
+"""Length of the checksum line in bytes."""
 HEAD = 1 << 16
-"""Bytes that are read in search of the first line."""
+"""Maximum number of bytes to read when looking for the header line."""
 PIECE = 1 << 20
 OPENERS: dict[bytes, Callable[[Any], Any]] = {
     b"\x1f\x8b": gzip.open,
     b"BZh": bz2.open,
     b"\xfd7zXZ": lzma.open,
 }
-"""By the first bytes of a compressed file."""
+"""Maps the magic bytes of each compression format to the function that opens it."""
 BROKEN = (EOFError, zlib.error, lzma.LZMAError, gzip.BadGzipFile)
-"""What is raised for a compressed file that is damaged."""
-AGAIN = "Copy the file again from where it was written, or take another export."
+"""Exceptions that indicate a corrupt compressed file."""
+AGAIN = "Copy the file again from its source, or make a new export."
 
 Progress = Callable[[float], None]
-"""Is told from time to time which part is done."""
+"""A callback that periodically receives the completed fraction."""
 
 
 @frozen
 class Export:
-    """What a file has: the state of a store, and the first line, with the time and the cluster."""
+    """The contents of an export file: the store's state, and the header with the time and cluster ID."""
 
     state: State
     head: dict[str, Any]
 
 
 class Sum:
-    """Finds out whether pieces of a file, one after the other, end with the right checksum."""
+    """Incrementally verifies that a file ends with the correct checksum line."""
 
     def __init__(self) -> None:
         self._digest = sha256()
         self._end = b""
 
-    def add(self, piece: bytes) -> None:
-        """The next piece."""
-        joined = self._end + piece
-        cut = max(0, len(joined) - LAST)
-        self._digest.update(joined[:cut])
-        self._end = joined[cut:]
+    def add(self, chunk: bytes) -> None:
+        """Feed in the next chunk of the file."""
+        data = self._end + chunk
+        cut = max(0, len(data) - LAST)
+        self._digest.update(data[:cut])
+        self._end = data[cut:]
 
     def fits(self) -> bool:
-        """Whether the last line has the checksum of all lines before it."""
+        """True if the last line holds the checksum of all preceding lines."""
         return self._end == last_line(self._digest.hexdigest())
 
     def ends(self) -> bool:
-        """Whether there is a last line, right or wrong."""
+        """True if the file ends with a checksum line, correct or not."""
         return self._end.startswith(b'{"sha256": ')
 
 
@@ -87,21 +87,23 @@ class Sum:
 
 
 def check_new(file: Path, *, force: bool) -> None:
-    """See that a file can be written, before a long command begins.
+    """Check that the output path is usable before a long export starts.
 
     Raises:
-        CallError: if it exists, unless `force` is given, or cannot be written.
+        CallError: if the file cannot be written, or exists and `force` is false.
     """
     if file.is_dir():
         raise _cannot_write(file, "it is a folder", "Name a file in it.")
     if not file.parent.is_dir():
-        raise _cannot_write(file, f"there is no folder `{file.parent}`", "Make that folder, or name another.")
+        raise _cannot_write(
+            file, f"there is no folder `{file.parent}`", "Create that folder, or choose another."
+        )
     if file.is_file() and not force:
         raise CallError(
             "export/exists",
             f"there is a file `{file}` already",
-            why="It may be an earlier export, which is replaced only if you say so.",
-            instead="Name another file, or write --force.",
+            why="It may be an earlier export, so it is not overwritten by default.",
+            instead="Choose another file, or pass --force.",
         )
 
 
@@ -111,12 +113,12 @@ def _cannot_write(file: Path, why: str, instead: str = "Name another file.") -> 
 
 @contextmanager
 def export_to(file: Path) -> Iterator[IO[bytes]]:
-    """A file for an export, written whole or not at all.
+    """Open an export file for atomic writing.
 
     Raises:
         CallError: if it cannot be written.
     """
-    target = file.resolve()  # not the link, if it is one
+    target = file.resolve()  # follow symlinks
     is_stream = target.exists() and not target.is_file()  # a pipe, or /dev/null
     try:
         with target.open("wb") if is_stream else written_whole(target) as opened:
@@ -128,53 +130,53 @@ def export_to(file: Path) -> Iterator[IO[bytes]]:
 
 
 class Told:
-    """The pieces of an export, which tells in its first line how much there is."""
+    """Passes the chunks of an export through, and reports progress from the item counts in its header."""
 
-    def __init__(self, pieces: Iterable[bytes], progress: Progress) -> None:
-        self._pieces = pieces
+    def __init__(self, chunks: Iterable[bytes], progress: Progress) -> None:
+        self._chunks = chunks
         self._progress = progress
         self.head: dict[str, Any] = {}
 
     def __iter__(self) -> Iterator[bytes]:
-        """The pieces, in their order."""
+        """Yield the chunks unchanged."""
         first, lines = b"", 0
-        for piece in self._pieces:
-            yield piece
-            lines += piece.count(b"\n")
+        for chunk in self._chunks:
+            yield chunk
+            lines += chunk.count(b"\n")
             if not self.head:
-                first += piece
+                first += chunk
                 if not lines:
                     continue
                 self.head = json.loads(first.partition(b"\n")[0])
             self._progress(lines / (2 + sum(self.head["counts"].values())))
 
 
-def copy(pieces: Iterable[bytes], out: IO[bytes]) -> bool:
-    """Write all pieces of an export.  Returns whether the last one was there, with the right checksum."""
-    total = Sum()
-    for piece in pieces:
-        total.add(piece)
-        out.write(piece)
-    return total.fits()
+def copy(chunks: Iterable[bytes], out: IO[bytes]) -> bool:
+    """Write the chunks of an export to `out`. Return True if they end with a valid checksum."""
+    checksum = Sum()
+    for chunk in chunks:
+        checksum.add(chunk)
+        out.write(chunk)
+    return checksum.fits()
 
 
 # -- reading --------------------------------------------------------------------------------------
 
 
 def read(name: str, progress: Progress = lambda part: None) -> Export:
-    """The export in a file, which may be compressed; `-` is standard input.
+    """Read an export file, which may be compressed. `-` means standard input.
 
     Raises:
-        CallError: if there is none, or if anything of it is missing, damaged or unknown to this version.
+        CallError: if the file is unreadable, truncated, corrupt, or from a newer version.
     """
     try:
-        with _opened(name) as file:
-            head = _head(name, file)
-            _check_whole(name, file)
+        with _open(name) as file:
+            head = _read_header(name, file)
+            _verify_checksum(name, file)
             file.seek(0)
-            return Export(_state(name, head, file, progress), head)
+            return Export(_read_state(name, head, file, progress), head)
     except BROKEN as error:
-        raise _damaged(name, f"It cannot be unpacked: {error}.") from error
+        raise _damaged_error(name, f"It cannot be decompressed: {error}.") from error
     except OSError as error:
         raise CallError(
             "export/unreadable",
@@ -184,65 +186,65 @@ def read(name: str, progress: Progress = lambda part: None) -> Export:
 
 
 @contextmanager
-def _opened(name: str) -> Iterator[IO[bytes]]:
-    """The file, unpacked.  Standard input, or a pipe, is stored first, since all is read twice."""
-    with ExitStack() as ends:
-        file: IO[bytes] = sys.stdin.buffer if name == "-" else ends.enter_context(Path(name).open("rb"))
+def _open(name: str) -> Iterator[IO[bytes]]:
+    """Open a file and decompress it. Standard input and pipes are spooled first, because the file is read twice."""
+    with ExitStack() as stack:
+        file: IO[bytes] = sys.stdin.buffer if name == "-" else stack.enter_context(Path(name).open("rb"))
         if name == "-" or not file.seekable():
-            stored = ends.enter_context(tempfile.TemporaryFile())
-            shutil.copyfileobj(file, stored)
-            stored.seek(0)
-            file = stored
+            spool = stack.enter_context(tempfile.TemporaryFile())
+            shutil.copyfileobj(file, spool)
+            spool.seek(0)
+            file = spool
         start = file.read(6)
         file.seek(0)
-        opener = next((each for mark, each in OPENERS.items() if start.startswith(mark)), None)
-        yield file if opener is None else ends.enter_context(opener(file))
+        opener = next((function for magic, function in OPENERS.items() if start.startswith(magic)), None)
+        yield file if opener is None else stack.enter_context(opener(file))
 
 
-def _head(name: str, file: IO[bytes]) -> dict[str, Any]:
-    """The first line.
+def _read_header(name: str, file: IO[bytes]) -> dict[str, Any]:
+    """Read and validate the header line.
 
     Raises:
-        CallError: if this is no export, one of another version, or one of a store that is too large.
+        CallError: if the file is not an export, has another format version, or is too large for a store.
     """
     first = file.readline(HEAD)
-    found = re.match(rb'\{"schema": "quorate\.export/(\d+)"', first)
-    if found is None or first.endswith(b"\r\n"):
+    match = re.match(rb'\{"schema": "quorate\.export/(\d+)"', first)
+    if match is None or first.endswith(b"\r\n"):
         more = file.read(HEAD)
         if b"quorate.export/" in (first + more).replace(b"\0", b""):
-            raise _damaged(
-                name, "It was changed after it was written, by an editor or as text in a transfer."
+            raise _damaged_error(
+                name, "It was changed after it was written, by an editor or a text-mode transfer."
             )
         raise CallError(
             "export/unreadable",
-            f"`{name}` is no export of a store",
-            why=f"It is {_kind(first, more)}.",
+            f"`{name}` is not a store export",
+            why=f"It is {_describe_file(first, more)}.",
             instead="Name a file that `quorate cluster export` has written.",
         )
-    if f"quorate.export/{int(found[1])}" != SCHEMA:
-        raise _newer(
-            name, f"Its format is {int(found[1])}, and this version reads {SCHEMA.rpartition('/')[2]}."
+    if f"quorate.export/{int(match[1])}" != SCHEMA:
+        raise _newer_version_error(
+            name, f"Its format is {int(match[1])}, and this version reads {SCHEMA.rpartition('/')[2]}."
         )
     try:
         head: dict[str, Any] = json.loads(first)
         size = head["state"].get("size", 0)
         if not isinstance(head["counts"], dict) or type(size) is not int:
-            raise TypeError("other types than expected")
+            raise TypeError("unexpected field types")
         count = sum(head["counts"].values())
     except (ValueError, LookupError, TypeError, AttributeError, RecursionError) as error:
-        raise _damaged(name, f"Its first line cannot be read: {error}.") from error
+        raise _damaged_error(name, f"Its first line cannot be read: {error}.") from error
     if size > MAX_SIZE:
         raise CallError(
             "export/too-large",
             f"the export `{name}` is too large: {size >> 20:,} MiB of keys and values",
             why=f"A store holds at most {MAX_SIZE >> 20} MiB.",
-            instead="Delete what is not needed from the store that it comes from, and export that again.",
+            instead="Delete unneeded keys from the source store, then export it again.",
         )
     return {**head, "items": count}
 
 
-def _kind(first: bytes, more: bytes) -> str:
-    """What a file is that is no export, by its first line and what follows."""
+def _describe_file(first: bytes, more: bytes) -> str:
+    """Describe the type of a file that is not an export, judging by its first bytes."""
     if (kind := kind_of(first)) is not None:
         return kind
     with suppress(ValueError, RecursionError):
@@ -251,38 +253,38 @@ def _kind(first: bytes, more: bytes) -> str:
     return "no text" if REPLACED in text[:100] else kind_of_text(text)
 
 
-def _check_whole(name: str, file: IO[bytes]) -> None:
-    """See that the checksum is right.
+def _verify_checksum(name: str, file: IO[bytes]) -> None:
+    """Verify the file's checksum.
 
     Raises:
-        CallError: if it is not, or missing.
+        CallError: if the checksum is wrong or missing.
     """
     file.seek(0)
-    total = Sum()
-    while piece := file.read(PIECE):
-        total.add(piece)
-    if total.fits():
+    checksum = Sum()
+    while chunk := file.read(PIECE):
+        checksum.add(chunk)
+    if checksum.fits():
         return
-    if total.ends():
-        raise _damaged(name, "Its contents do not fit the checksum in its last line.")
-    raise _damaged(name, "It is cut off: the last line, with the checksum, is missing.")
+    if checksum.ends():
+        raise _damaged_error(name, "Its contents do not match the checksum in its last line.")
+    raise _damaged_error(name, "It is truncated: the last line, with the checksum, is missing.")
 
 
-def _state(name: str, head: dict[str, Any], file: IO[bytes], progress: Progress) -> State:
-    """The state in a file that is whole."""
+def _read_state(name: str, head: dict[str, Any], file: IO[bytes], progress: Progress) -> State:
+    """Parse the state from a file whose checksum has been verified."""
     file.readline()
     count = head["items"]
     try:
         return state_of(head, islice(file, count), lambda number: progress(number / count))
     except Malformed as error:
-        raise _newer(name, f"This version does not understand all of it: {error}.") from error
+        raise _newer_version_error(name, f"This version does not understand all of it: {error}.") from error
 
 
-def _damaged(name: str, why: str) -> CallError:
+def _damaged_error(name: str, why: str) -> CallError:
     return CallError("export/damaged", f"the export `{name}` is damaged", why=why, instead=AGAIN)
 
 
-def _newer(name: str, why: str) -> CallError:
+def _newer_version_error(name: str, why: str) -> CallError:
     return CallError(
         "export/newer",
         f"the export `{name}` was written by a later version of Quorate",

@@ -1,4 +1,4 @@
-"""The whole state of a store as lines of JSON, for people and for tools like `jq`.
+"""The export format: the full state of a store as JSON Lines, readable by people and by tools such as `jq`.
 
     {"schema": "quorate.export/1", "service": "store", "counts": {"entries": 1, ...}, "state": {"revision": 2, ...}}
     {"entry": "greeting", "value": "hello", "revision": 2}
@@ -7,9 +7,9 @@
     {"session": 1, "serial": 1, "answer": {"Written": {"revision": 2}}, "used": 2, "digest": {"base64": "..."}}
     {"sha256": "..."}
 
-The first line has the fields of the state that are no tables.  Bytes that are no text stand as `{"base64": ...}`.  Fields
-with their default values are left out, so earlier versions can read what does not use the later fields.  The last line has
-the SHA-256 of all lines before it.  `impl.services.store.export_file` reads such lines from a file.
+The header holds the state's scalar fields. Bytes that are not UTF-8 are written as `{"base64": ...}`. Fields with
+default values are omitted, so earlier versions can read any export that does not use newer fields. The last line
+holds the SHA-256 of all preceding lines. `impl.services.store.export_file` handles the files.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from specs.consensus.raft_server import Command
 SCHEMA = "quorate.export/1"
 NOTHING_YET = machine.State()
 AT_ONCE = 1 << 15
-"""Bytes, roughly, that are written at a time.  A node does nothing else meanwhile, so this is a millisecond of work."""
+"""Approximate chunk size in bytes. Encoding blocks the node, so a chunk is about a millisecond of work."""
 
 Line = dict[str, Any]
 encoded = json.JSONEncoder(ensure_ascii=False, separators=(", ", ": ")).encode
@@ -55,32 +55,32 @@ CODEC = Codec({}, {Command: BYTES}, {bytes: Form(Any, _bytes_to_data, _bytes_fro
 
 @frozen
 class Items:
-    """How the items of a table stand in lines."""
+    """Converts the items of one table to and from export lines."""
 
     table: str
-    word: str  # the name of the key
+    word: str  # the JSON field that holds the item's key
     key_kind: Any
     value_kind: Any
-    defaults: Mapping[str, Any]  # the data of fields that are left out
+    defaults: Mapping[str, Any]  # encoded defaults; fields with these values are omitted
 
     @classmethod
     def of(cls, table: str) -> Items:
-        """The items of a table of the state."""
-        key_kind, value_kind = TABLES[table]
+        """Build the converter for the named table of the state."""
+        key_type, value_type = TABLES[table]
         word = {"entries": "entry"}.get(table, table.removesuffix("s"))
-        return cls(table, word, key_kind, value_kind, defaults_of(value_kind))
+        return cls(table, word, key_type, value_type, defaults_of(value_type))
 
     def line(self, key: Any, value: Any) -> Line:
-        """An item as a line."""
+        """Convert a table item to an export line."""
         data = CODEC.plain(value, self.value_kind)
         rest = without(self.defaults, data) if has(self.value_kind) else {"value": data}
         return {self.word: CODEC.plain(key, self.key_kind), **rest}
 
     def item(self, line: Line) -> tuple[Any, Any]:
-        """The item that a line stands for.
+        """Parse an export line into a (key, value) pair.
 
         Raises:
-            Malformed: if it is none.
+            Malformed: if the line is invalid.
         """
         rest = {name: data for name, data in line.items() if name != self.word}
         if not has(self.value_kind):
@@ -90,31 +90,31 @@ class Items:
         return CODEC.value(line[self.word], self.key_kind), CODEC.value(rest, self.value_kind)
 
 
-def defaults_of(kind: Any) -> dict[str, Any]:
-    """The data of those fields of a record that have a default value."""
-    if not has(kind):
+def defaults_of(type_: Any) -> dict[str, Any]:
+    """Return the encoded default values of a record's fields."""
+    if not has(type_):
         return {}
-    hints = field_hints(kind)
-    known = {field.name: field.default for field in fields(kind) if field.default is not NOTHING}
-    return {name: CODEC.plain(default, hints[name]) for name, default in known.items()}
+    hints = field_hints(type_)
+    defaults = {field.name: field.default for field in fields(type_) if field.default is not NOTHING}
+    return {name: CODEC.plain(default, hints[name]) for name, default in defaults.items()}
 
 
 def without(defaults: Mapping[str, Any], data: Line) -> Line:
-    """A record without the fields that have their default values."""
-    return {name: each for name, each in data.items() if name not in defaults or each != defaults[name]}
+    """Return an encoded record without the fields that have their default values."""
+    return {name: value for name, value in data.items() if name not in defaults or value != defaults[name]}
 
 
 ITEMS = {items.word: items for items in map(Items.of, TABLES)}
-"""By the first word of their lines."""
+"""The converter for each table, keyed by the first field of its lines."""
 
 
 def counts_of(state: machine.State) -> dict[str, int]:
-    """The number of items in each table that has any."""
+    """Return the number of items in each non-empty table."""
     return {table: count for table in TABLES if (count := len(getattr(state, table)))}
 
 
 def head_of(state: machine.State, about: Mapping[str, str]) -> Line:
-    """The first line, with some texts about the store."""
+    """Build the header line, including the metadata in `about`."""
     return {
         "schema": SCHEMA,
         "service": "store",
@@ -122,22 +122,22 @@ def head_of(state: machine.State, about: Mapping[str, str]) -> Line:
         **about,
         "counts": counts_of(state),
         "state": {
-            name: each for name in REST if (each := getattr(state, name)) != getattr(NOTHING_YET, name)
+            name: value for name in REST if (value := getattr(state, name)) != getattr(NOTHING_YET, name)
         },
     }
 
 
 def lines(state: machine.State, head: Line) -> Iterator[bytes]:
-    """The state of a store as pieces of a file that begins with `head`."""
+    """Yield the export of a state in chunks, starting with the header `head`."""
     digest = sha256()
-    for piece in _joined(_all_lines(head, state)):
-        digest.update(piece)
-        yield piece
+    for chunk in _coalesce(_all_lines(head, state)):
+        digest.update(chunk)
+        yield chunk
     yield last_line(digest.hexdigest())
 
 
 def last_line(digest: str) -> bytes:
-    """The line that ends a file."""
+    """Return the checksum line that ends an export."""
     return encoded({"sha256": digest}).encode() + b"\n"
 
 
@@ -148,40 +148,40 @@ def _all_lines(head: Line, state: machine.State) -> Iterator[bytes]:
             yield encoded(items.line(key, value)).encode() + b"\n"
 
 
-def _joined(parts: Iterator[bytes]) -> Iterator[bytes]:
-    """The same bytes in larger pieces."""
-    found: list[bytes] = []
+def _coalesce(parts: Iterator[bytes]) -> Iterator[bytes]:
+    """Coalesce short byte strings into larger chunks."""
+    buffer: list[bytes] = []
     length = 0
     for part in parts:
-        found.append(part)
+        buffer.append(part)
         length += len(part)
         if length >= AT_ONCE:
-            yield b"".join(found)
-            found, length = [], 0
-    if found:
-        yield b"".join(found)
+            yield b"".join(buffer)
+            buffer, length = [], 0
+    if buffer:
+        yield b"".join(buffer)
 
 
 def state_of(head: Line, rest: Iterator[bytes], progress: Callable[[int], None]) -> machine.State:
-    """The state that some lines stand for, without the last line.  `progress` is told how many were read.
+    """Parse a state from the header and the item lines. `progress` receives the number of lines read.
 
     Raises:
-        Malformed: if they stand for none.  The message names the line.
+        Malformed: if a line is invalid. The message gives the line number.
     """
-    found: dict[str, list[tuple[Any, Any]]] = {}
+    tables: dict[str, list[tuple[Any, Any]]] = {}
     for number, text in enumerate(rest, 2):
         try:
             line = json.loads(text)
             items = ITEMS[next(iter(line))]
-            found.setdefault(items.table, []).append(items.item(line))
+            tables.setdefault(items.table, []).append(items.item(line))
         except (ValueError, LookupError, TypeError, AttributeError, StopIteration, RecursionError) as error:
             raise Malformed(f"line {number}: {type(error).__name__} {error}") from error
         if number % 1000 == 0:
             progress(number)
-    if {table: len(items) for table, items in found.items()} != head["counts"]:
-        raise Malformed("line 1 counts other items than there are")
+    if {table: len(items) for table, items in tables.items()} != head["counts"]:
+        raise Malformed("line 1: the item counts do not match the file")
     unknown = {*head["state"]} - {*REST}
     if unknown:
-        raise Malformed(f"line 1: there is no {', '.join(sorted(unknown))} in a state")
-    known: dict[str, Any] = {name: CODEC.value(data, HINTS[name]) for name, data in head["state"].items()}
-    return machine.State(**known, **{table: Table(items) for table, items in found.items()})  # type: ignore[arg-type]
+        raise Malformed(f"line 1: unknown state field {', '.join(sorted(unknown))}")
+    scalars: dict[str, Any] = {name: CODEC.value(data, HINTS[name]) for name, data in head["state"].items()}
+    return machine.State(**scalars, **{table: Table(items) for table, items in tables.items()})  # type: ignore[arg-type]

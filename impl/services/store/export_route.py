@@ -1,7 +1,7 @@
-"""The whole state of a store over HTTP, as one linearizable read: the answer is a file for `quorate cluster init --from`.
+"""The export endpoint: streams the full state as one linearizable read, for `quorate cluster init --from`.
 
-The state is immutable, so it stays as it was at one moment, however long its reader takes.  The rule it keeps: clients that
-write meanwhile do not have to wait.  So the lines are made a few at a time.
+The state is immutable, so the export is a consistent snapshot however slowly it is read. Lines are encoded in
+small chunks so that concurrent writes are not blocked.
 """
 
 from __future__ import annotations
@@ -26,36 +26,35 @@ LINES = "application/jsonl"
 
 
 class ExportRoute:
-    """The route of one node."""
+    """The HTTP route for exports."""
 
     def __init__(self, store: StoreNode, about: Mapping[str, str]) -> None:
-        """`about` are texts for the first line."""
+        """`about` is metadata for the export's header."""
         self._store = store
         self._about = about
         self.routes = [Exactly(PATH, self.get)]
 
     async def get(self, request: Request) -> Response:
         """
-        summary: The whole state of the store at one moment, as lines of JSON for `quorate cluster init --from`
+        summary: Export a consistent snapshot of the store as JSON Lines, for `quorate cluster init --from`
         responses:
-          200: {description: it is complete if the last line has the SHA-256 of all others, content: {application/jsonl: {}}}
+          200: {description: the export; it is complete if the last line holds the SHA-256 of all other lines, content: {application/jsonl: {}}}
           307:
           422:
           503:
           504:
         """
         given(request)
-        return StreamingResponse(gently(await self._state(), self._about), media_type=LINES)
+        return StreamingResponse(gently(await self._read_state(), self._about), media_type=LINES)
 
-    async def _state(self) -> State:
-        """The state, with all writes that were answered before.
+    async def _read_state(self) -> State:
+        """Return a state that includes every write acknowledged so far.
 
         Raises:
-            Refused: if this node does not lead.
+            Refused: if this node is not the leader.
         """
-        if (
-            self._store.service.released
-        ):  # such nodes do not confirm reads, so there has to be an entry in the log
+        if self._store.service.released:
+            # Earlier versions cannot confirm leadership, so the read goes through the log.
             await self._store.ask(op.Get(""), 0, 0)
             applied: State = self._store.service.applied.state
             return applied
@@ -66,13 +65,13 @@ class ExportRoute:
 
 
 async def gently(state: State, about: Mapping[str, str]) -> AsyncIterator[bytes]:
-    """The lines of an export.  After each piece, other work has as much time as the piece took."""
-    made = lines(state, head_of(state, about))
+    """Yield the chunks of an export, pausing after each for as long as it took to encode."""
+    chunks = lines(state, head_of(state, about))
     while True:
-        began = time.perf_counter()
-        piece = next(made, b"")
-        took = time.perf_counter() - began
-        if not piece:
+        started = time.perf_counter()
+        chunk = next(chunks, b"")
+        elapsed = time.perf_counter() - started
+        if not chunk:
             return
-        yield piece
-        await asyncio.sleep(took)
+        yield chunk
+        await asyncio.sleep(elapsed)

@@ -1,11 +1,13 @@
-"""Lets the nodes of a new cluster begin with the state of another one, as their first snapshot.
+"""Seeds the nodes of a new cluster with an exported state as their first snapshot.
 
-All nodes begin with the same snapshot, so this must be a state that Raft can reach.  It is: the first node was elected in
-term 1 by all, and the first entry of its log brought the state.  All nodes have that entry, have compacted their logs, and
-have stopped.  So what is proved of Raft holds from here on.  A node that starts late has the entry like all others.
+All nodes start from the same snapshot, which must be a state that Raft can reach. It is reachable as follows:
+the first node was elected unanimously in term 1, and its first log entry installed the state. Every node
+received that entry, compacted its log and stopped. Raft's proven properties therefore hold from here on, even
+for a node that starts late.
 
-The rule it keeps: no revision, no fencing token and no session of the old cluster comes again, nor does one of another new
-cluster with the same state.  All three are revisions, so it is enough that revisions go on where none of them can have been.
+Invariant: the new cluster never reuses a revision, fencing token or session ID of the old cluster, or of
+another cluster restored from the same export. All three are revisions, so it is enough to skip to a revision
+that none of those clusters can have reached.
 """
 
 from __future__ import annotations
@@ -35,21 +37,23 @@ from specs.consensus.raft_store import StoreState
 
 FIRST_TERM = 1
 STEP = 1 << 32
-"""Revisions, at least, that are left out: the old cluster may have gone on after the export."""
+"""Minimum number of revisions to skip, since the old cluster may have kept running after the export."""
 LAP = 1 << 42
-"""Microseconds, 51 days, that are added to the time as often as needed where the time is not far enough ahead."""
+"""Microseconds (51 days) that are added to the time, repeatedly, until it is far enough ahead of the revision."""
 LATEST = 1 << 52
-"""The highest revision that a clock can cause.  Some languages round numbers beyond 2^53."""
+"""Cap on the clock-derived revision, because some languages round integers above 2^53."""
 
 
 def next_revision(revision: int, now_us: int) -> int:
-    """Where the revisions of a new cluster go on, by the revision of an export and the microseconds since 1970.
+    """Return the starting revision of a new cluster, given the export's revision and the Unix time in microseconds.
 
-    One export may be imported more than once, so it is not enough to add a number to its revision.  No store writes once in a
-    microsecond.  So a cluster never gets as far as the time, and a later import begins beyond all earlier ones.
+    An export may be imported more than once, so adding a constant to its revision is not enough. No store
+    sustains one write per microsecond, so a cluster's revision never overtakes the clock, and a later import
+    starts beyond all earlier ones.
 
-    The time may be less than `STEP` ahead of the revision, if the old cluster has begun with an export itself.  Then whole laps are
-    added to the time.  So two imports begin as far apart as they are in time, unless there is just a lap between them.
+    If the old cluster was itself restored from an export, the time may be less than `MIN_GAP` ahead of the
+    revision. Whole laps are then added to the time. Two imports thus start as far apart as they are in time,
+    unless exactly one lap separates them.
     """
     time_us = min(now_us, LATEST)
     missing = max(0, revision + STEP - time_us)
@@ -57,23 +61,25 @@ def next_revision(revision: int, now_us: int) -> int:
 
 
 def renewed(state: machine.State) -> machine.State:
-    """The state for a new cluster.  Entries, locks and sessions keep their numbers, since clients know them."""
+    """Advance the state's revision for a new cluster. Keys, locks and sessions keep their numbers, which
+    clients already know.
+    """
     return evolve(state, revision=next_revision(state.revision, time.time_ns() // 1000))
 
 
-def begun(parts: Assembly, state: machine.State) -> StoreState:
-    """What a server holds at first."""
+def begun(assembly: Assembly, state: machine.State) -> StoreState:
+    """Return the initial Raft state of a server whose snapshot holds `state`."""
     last = Entry(FIRST_TERM, cast(Any, NOTHING_TO_DO))
     log: Any = CompactedLog(Applied(apply_command, state, 1, last))
-    booted: StoreState = parts.node.protocol.boot(parts.node.me)
+    booted: StoreState = assembly.node.protocol.boot(assembly.node.me)
     return evolve(booted, current_term=FIRST_TERM, voted_for=Node(1), log=log, covered=1)
 
 
-def records(parts: Assembly, state: machine.State) -> Changes:
-    """The same as records for the disk."""
-    archive = Archive(parts.node.protocol, parts.node.me, parts.codec)
-    booted = parts.node.protocol.boot(parts.node.me)
-    return archive.changes(Batch([Step("", Start(), None, booted, begun(parts, state), ())]))
+def records(assembly: Assembly, state: machine.State) -> Changes:
+    """Return the disk records of a server whose snapshot holds `state`."""
+    archive = Archive(assembly.node.protocol, assembly.node.me, assembly.codec)
+    booted = assembly.node.protocol.boot(assembly.node.me)
+    return archive.changes(Batch([Step("", Start(), None, booted, begun(assembly, state), ())]))
 
 
 def begin(
@@ -82,10 +88,10 @@ def begin(
     state: machine.State,
     progress: Callable[[float], None] = lambda part: None,
 ) -> None:
-    """Write the first snapshot into the folder of each node, which have not run yet.
+    """Write the first snapshot into every node's folder. The nodes must not have run yet.
 
     Raises:
-        DiskError, OSError: if that fails.
+        DiskError, OSError: if a write fails.
     """
     names = tuple(cluster.nodes)
     identity = certificates.identity(folder / files.AUTHORITY)
@@ -99,7 +105,7 @@ def begin(
     for done, name in enumerate(names, 1):
         if name != names[0]:
             _copy(disk.files, Files(folder / name))
-        # Without its database a node then refuses to start.
+        # From now on, the node refuses to start without its database.
         lineage.begin(folder / name, cluster)
         progress((1 + done / len(names)) / 2)
 

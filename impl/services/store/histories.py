@@ -1,7 +1,8 @@
-"""Operations of the store as a history for `quorate history check` (docs/histories.md).
+"""Records store operations as a history for `quorate history check` (docs/histories.md).
 
-Entries are the object `kv`, or `store` if there are transactions, and counters the object `counter`.  These are two histories, and each has
-to be linearizable.  For locks only the tokens are checked: a lease ends by itself, and a history does not show that.
+Keys belong to the object `kv`, or `store` if there are transactions, and counters to the object `counter`.
+These form two histories, and each must be linearizable. For locks only the fencing tokens are checked,
+because a history does not show when a lease expires.
 """
 
 from __future__ import annotations
@@ -21,111 +22,127 @@ LEASES = "acquire"
 TRANSACTION = "txn"
 WATCH = "watch"
 LAST = "\U0010ffff"
-"""After all keys."""
+"""A string that sorts after every key."""
 OBJECTS = {COUNTS: "counter", "transfer": "bank", "read": "bank"}
-"""The object of an operation, if that is no entry."""
+"""Maps each operation that is not on keys to its history object."""
 
 
 def called(process: int, time: float, operation: op.Operation) -> Event:
-    """A client begins an operation."""
-    return {"process": process, "type": "invoke", "time": time, **_asked(operation)}
+    """Return the history event for the invocation of an operation."""
+    return {"process": process, "type": "invoke", "time": time, **_encode_operation(operation)}
 
 
 def answered(process: int, time: float, operation: op.Operation, answer: op.Answer | None) -> Event:
-    """An operation ends with an answer; None if the outcome is unknown."""
-    asked = _asked(operation)
+    """Return the history event for the completion of an operation. `answer` is None if the outcome is unknown."""
+    invocation = _encode_operation(operation)
     if answer is None or isinstance(answer, op.Expired | op.Passed):
-        return {"process": process, "type": "info", "time": time, **asked}
-    demanded = asked.pop("version", None)
-    gone = isinstance(answer, op.Missing) and demanded is not None  # the entry had another revision
-    if gone or isinstance(answer, op.Conflict):
-        return {"process": process, "type": "ok", "time": time, **asked, "value": False}
+        return {"process": process, "type": "info", "time": time, **invocation}
+    expected = invocation.pop("version", None)
+    is_mismatch = isinstance(answer, op.Missing) and expected is not None  # counts as a revision mismatch
+    if is_mismatch or isinstance(answer, op.Conflict):
+        return {"process": process, "type": "ok", "time": time, **invocation, "value": False}
     if isinstance(answer, op.Held | op.Full | op.TooLarge | op.TooMuch | op.Mistaken):
-        return {"process": process, "type": "fail", "time": time, **asked}
+        return {"process": process, "type": "fail", "time": time, **invocation}
     if isinstance(operation, op.Transact) and isinstance(answer, op.Committed | op.Unmet):
-        return {"process": process, "type": "ok", "time": time, **asked, **_answer_to(operation, answer)}
-    return {"process": process, "type": "ok", "time": time, **asked, **_told(answer, asked)}
+        return {
+            "process": process,
+            "type": "ok",
+            "time": time,
+            **invocation,
+            **_encode_result(operation, answer),
+        }
+    return {
+        "process": process,
+        "type": "ok",
+        "time": time,
+        **invocation,
+        **_encode_answer(answer, invocation),
+    }
 
 
-def _asked(operation: op.Operation) -> Event:
+def _encode_operation(operation: op.Operation) -> Event:
     match operation:
         case op.Get(key):
             return {"f": "get", "key": key}
         case op.Put(key, value, revision):
-            return {"f": "put", "key": key, "value": value.decode(), **_demanded(revision)}
+            return {"f": "put", "key": key, "value": value.decode(), **_expected_version(revision)}
         case op.Swap(key, old, new):
             return {"f": "cas", "key": key, "value": [_text(old), _text(new)]}
         case op.Delete(key, revision):
-            return {"f": "delete", "key": key, **_demanded(revision)}
+            return {"f": "delete", "key": key, **_expected_version(revision)}
         case op.Add(counter, amount):
             return {"f": COUNTS, "key": counter, "value": amount}
         case op.Acquire(lock, owner):
             return {"f": LEASES, "key": lock, "value": owner}
         case op.Transact():
-            return {"f": TRANSACTION, "value": _transaction(operation), **_leased(operation)}
-    raise ValueError(f"{operation} is no part of a history")
+            return {"f": TRANSACTION, "value": _encode_transaction(operation), **_encode_leases(operation)}
+    raise ValueError(f"{operation} cannot be recorded in a history")
 
 
-def _leased(asked: op.Transact) -> Event:
-    """Seconds after which keys expire that a transaction writes."""
-    found = {write.key: write.lease_ms / 1000 for write in asked.writes if write.lease_ms}
-    return {"leased": found} if found else {}
+def _encode_leases(transaction: op.Transact) -> Event:
+    """Return the lease, in seconds, of each expiring key that a transaction writes."""
+    leases = {write.key: write.lease_ms / 1000 for write in transaction.writes if write.lease_ms}
+    return {"leased": leases} if leases else {}
 
 
-def _transaction(asked: op.Transact) -> Event:
-    """What a transaction does, as the object `store` has it."""
-    puts = {write.key: write.value.decode() for write in asked.writes if write.value is not None}
+def _encode_transaction(transaction: op.Transact) -> Event:
+    """Encode a transaction in the format of the `store` history object."""
+    puts = {write.key: write.value.decode() for write in transaction.writes if write.value is not None}
     return {
-        "if": [_condition(each) for each in asked.conditions],
+        "if": [_encode_condition(condition) for condition in transaction.conditions],
         "put": puts,
-        "delete": [write.key for write in asked.writes if write.value is None],
-        "get": [*asked.reads],
+        "delete": [write.key for write in transaction.writes if write.value is None],
+        "get": [*transaction.reads],
     }
 
 
-def _condition(condition: op.Condition) -> Event:
+def _encode_condition(condition: op.Condition) -> Event:
     if condition.value is None and condition.revision is None:
         return {"key": condition.key, "exists": True}
     if condition.value is None:
         return {"key": condition.key, "version": condition.revision}
     if condition.revision is None:
         return {"key": condition.key, "value": condition.value.decode()}
-    raise ValueError(f"{condition} has two facts, and a condition in a history has one")
+    raise ValueError(f"{condition} compares both value and revision, but a history allows only one")
 
 
-def _answer_to(asked: op.Transact, answer: op.Committed | op.Unmet) -> Event:
-    """What a transaction read, and which conditions did not hold."""
-    found = {
+def _encode_result(transaction: op.Transact, answer: op.Committed | op.Unmet) -> Event:
+    """Encode a transaction's result: the values that it read and the conditions that failed."""
+    values = {
         key: [None, 0] if entry is None else [entry.value.decode(), entry.revision]
-        for key, entry in zip(asked.reads, answer.found, strict=True)
+        for key, entry in zip(transaction.reads, answer.found, strict=True)
     }
     if isinstance(answer, op.Unmet):
-        return {"value": {"failed": [place + 1 for place, _ in answer.failed], "get": found}}
-    told = {"version": answer.revision, "puts": _transaction(asked)["put"]} if asked.writes else {}
-    return {"value": {"get": found}, **told}
+        return {"value": {"failed": [index + 1 for index, _ in answer.failed], "get": values}}
+    writes = (
+        {"version": answer.revision, "puts": _encode_transaction(transaction)["put"]}
+        if transaction.writes
+        else {}
+    )
+    return {"value": {"get": values}, **writes}
 
 
-def _told(answer: op.Answer, asked: Event) -> Event:
+def _encode_answer(answer: op.Answer, invocation: Event) -> Event:
     match answer:
         case op.Entry(value, revision):
             return {"value": value.decode(), **_version(revision)}
-        case op.Written(revision) if asked["f"] == "put":
+        case op.Written(revision) if invocation["f"] == "put":
             return _version(revision)
         case op.Count(value=sum_):
             return {"value": sum_}
         case op.Granted(token):
             return {"value": token}
-        case op.Missing() if asked["f"] == "get":
+        case op.Missing() if invocation["f"] == "get":
             return {"value": None}
     return {}
 
 
-def _demanded(revision: int | None) -> Event:
+def _expected_version(revision: int | None) -> Event:
     return {} if revision is None else {"version": revision}
 
 
 def _version(revision: int) -> Event:
-    """The present revision; 0 in services without revisions."""
+    """Return the `version` field of an event. It is omitted for services without revisions, which report 0."""
     return {"version": revision} if revision else {}
 
 
@@ -134,24 +151,25 @@ def _text(value: bytes | None) -> str | None:
 
 
 EARLY = 0.5
-"""The share of a lease after which a key may expire: clocks may run too fast."""
+"""Fraction of a lease after which a key may already expire, since clocks can run fast."""
 
 
 def with_ends(history: list[Event]) -> list[Event]:
-    """The events, with those that say since when a key may expire.
+    """Return the history with an extra operation for each lease expiry.
 
-    The end of a lease is a process of its own.  It deletes the key if that still has the value, at any time, or never.
+    Each expiry is a separate process that deletes the key if it still has the leased value. It may take
+    effect at any later time, or never.
     """
     ends = [
         {
-            "process": f"lease {place} {key}",
+            "process": f"lease {index} {key}",
             "type": "invoke",
             "time": event["time"] + lease * EARLY,
             "f": "cas",
             "key": key,
             "value": [event["value"]["put"][key], None],
         }
-        for place, event in enumerate(history)
+        for index, event in enumerate(history)
         if event["type"] == "invoke"
         for key, lease in event.get("leased", {}).items()
     ]
@@ -162,64 +180,72 @@ def with_ends(history: list[Event]) -> list[Event]:
 
 
 def by_object(history: list[Event]) -> dict[str, list[Event]]:
-    """The events by object, for the objects with at least one answered operation."""
-    both: dict[str, list[Event]] = {"kv": [], "counter": [], "bank": []}
+    """Group events by history object, omitting objects without a successful operation."""
+    objects: dict[str, list[Event]] = {"kv": [], "counter": [], "bank": []}
     for event in with_ends(history):
         if event["f"] not in {LEASES, WATCH}:
-            both[OBJECTS.get(event["f"], "kv")].append(event)
-    if any(event["f"] == TRANSACTION for event in both["kv"]):
-        both["store"] = both.pop("kv")
-    return {name: events for name, events in both.items() if any(event["type"] == "ok" for event in events)}
+            objects[OBJECTS.get(event["f"], "kv")].append(event)
+    if any(event["f"] == TRANSACTION for event in objects["kv"]):
+        objects["store"] = objects.pop("kv")
+    return {
+        name: events for name, events in objects.items() if any(event["type"] == "ok" for event in events)
+    }
 
 
 def wrong_token(history: list[Event]) -> str | None:
-    """An error in the tokens of leases; None if there is none.
+    """Check the fencing tokens in a history. Return a description of the first violation, or None.
 
-    Each token has one owner, who may get it again.  A request that begins after a token was granted never gets a smaller token.
+    Each token has one owner, which may be granted it again. A request that starts after a token was granted
+    never gets a lower token.
     """
     owners: dict[tuple[str, int], str] = {}
     latest: Counter[str] = Counter()  # by lock
-    asked: dict[int, tuple[str, int]] = {}  # by process: the owner, and the latest token at the call
+    invocations: dict[int, tuple[str, int]] = {}  # by process: the owner, and the latest token at invocation
     for event in history:
         if event["f"] != LEASES:
             continue
         lock, process, value = event["key"], event["process"], event["value"]
         if event["type"] == "invoke":
-            asked[process] = value, latest[lock]
+            invocations[process] = value, latest[lock]
         elif event["type"] == "ok":
-            owner, before = asked[process]
+            owner, before = invocations[process]
             holder = owners.setdefault((lock, value), owner)
             if holder != owner:
                 return f"{owner} and {holder} both got the lock {lock} with token {value}"
             if value < before:
-                return f"{owner} got the lock {lock} with token {value}, after somebody had it with {before}"
+                return (
+                    f"{owner} got the lock {lock} with token {value}, after token {before} had been granted"
+                )
             latest[lock] = max(latest[lock], value)
     return None
 
 
 def watched(process: str, time: float, after: int, upto: int, changes: Iterable[Change]) -> Event:
-    """Somebody who watches all keys has got all changes after a revision, up to another one."""
-    told = [
-        (each.revision, each.key, None if each.value is None else each.value.decode()) for each in changes
+    """Return the history event for a watcher of all keys that received the changes from `after` (exclusive)
+    to `upto`.
+    """
+    items = [
+        (change.revision, change.key, None if change.value is None else change.value.decode())
+        for change in changes
     ]
     return {
         "process": process,
         "type": "ok",
         "time": time,
         "f": WATCH,
-        "value": told,
+        "value": items,
         "after": after,
         "upto": upto,
     }
 
 
 def wrong_watch(history: list[Event]) -> str | None:
-    """An error in what watchers were told; None if there is none.
+    """Check the watch events in a history. Return a description of the first violation, or None.
 
-    All are told the same changes, in the order of their revisions, and each acknowledged write is among them.
+    All watchers must receive the same changes in revision order, including every acknowledged write.
     """
     written: dict[tuple[int, str], Any] = {}
-    told: dict[tuple[int, str], Any] = {}
+    received: dict[tuple[int, str], Any] = {}
     watches = [event for event in history if event["f"] == WATCH]
     for event in history if watches else ():
         if event["type"] == "ok" and "version" in event:
@@ -229,21 +255,23 @@ def wrong_watch(history: list[Event]) -> str | None:
             written.update({(event["version"], key): value for key, value in puts.items()})
     for event in watches:
         for revision, key, value in event["value"]:
-            other = told.setdefault((revision, key), value)
+            other = received.setdefault((revision, key), value)
             if other != value or written.get((revision, key), value) != value:
                 return f"{event['process']} was told that {key} is {value} since revision {revision}, which is wrong"
-    every = sorted({**written, **told})
+    all_changes = sorted({**written, **received})
     upto: Counter[str] = Counter()
     for event in watches:
         name, after = event["process"], event["after"]
         if after < upto[name]:
             return f"{name} was told the changes after revision {after} again"
         upto[name] = event["upto"]
-        mine = [(revision, key) for revision, key, _ in event["value"]]
-        revisions = [revision for revision, _ in mine]
-        if len({*mine}) < len(mine) or revisions != sorted(revisions):
+        delivered = [(revision, key) for revision, key, _ in event["value"]]
+        revisions = [revision for revision, _ in delivered]
+        if len({*delivered}) < len(delivered) or revisions != sorted(revisions):
             return f"{name} was told changes twice, or in another order than that of their revisions"
-        there = every[bisect_right(every, (after, LAST)) : bisect_right(every, (event["upto"], LAST))]
-        if missing := [each for each in there if each not in {*mine}]:
+        expected = all_changes[
+            bisect_right(all_changes, (after, LAST)) : bisect_right(all_changes, (event["upto"], LAST))
+        ]
+        if missing := [change for change in expected if change not in {*delivered}]:
             return f"{name} was not told that {missing[0][1]} changed with revision {missing[0][0]}"
     return None

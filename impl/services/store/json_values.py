@@ -1,4 +1,4 @@
-"""Values and conditions in JSON: a value is a text under `value`, or any bytes under `base64`."""
+"""JSON encoding of values and conditions. A value is a string in `value`, or arbitrary bytes in `base64`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from impl.services.store.operations import Condition
 
 
 def value_in_json(value: bytes) -> dict[str, str]:
-    """A value as fields of an object."""
+    """Encode a value as a `value` field if it is UTF-8, else as a `base64` field."""
     try:
         return {"value": value.decode()}
     except UnicodeDecodeError:
@@ -18,27 +18,27 @@ def value_in_json(value: bytes) -> dict[str, str]:
 
 
 def value_from_json(fields: Mapping[str, Any]) -> bytes | None:
-    """The value in the fields of an object; None if there is none.
+    """Decode the value in a JSON object. Return None if the object has no value.
 
     Raises:
-        ValueError: if it is written in another way; the text says in which.
+        ValueError: if the value is malformed.
     """
     if "value" in fields and "base64" in fields:
-        raise ValueError("has a `value` and a `base64`, which are two ways to write a value")
+        raise ValueError("has both `value` and `base64`: use only one")
     if "value" in fields:
         if not isinstance(fields["value"], str):
-            raise ValueError("has a `value` that is no text")
+            raise ValueError("has a `value` that is not a string")
         return fields["value"].encode()
     if "base64" not in fields:
         return None
     try:
         return b64decode(fields["base64"], validate=True)
     except (ValueError, TypeError) as error:
-        raise ValueError(f"has a `base64` that is none: {error}") from error
+        raise ValueError(f"has invalid `base64`: {error}") from error
 
 
 def condition_in_json(condition: Condition) -> dict[str, Any]:
-    """A condition of a transaction."""
+    """Encode a transaction condition as a JSON object."""
     if condition.revision is None and condition.value is None:
         return {"key": condition.key, "exists": True}
     revision = {} if condition.revision is None else {"revision": condition.revision}

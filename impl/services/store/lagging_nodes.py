@@ -1,6 +1,8 @@
-"""What a leader of the store sends to nodes that lag behind: less than the spec sends, since each write would cost as much as all they lack.
+"""Limits what the leader sends to lagging nodes. The spec resends all missing entries, which would make every
+write that expensive.
 
-Each class came with a version of journals, and a journal is explained by the classes of its time.
+Each class here was introduced with a journal version, and a journal is validated with the classes of its
+version.
 """
 
 from __future__ import annotations
@@ -15,55 +17,58 @@ from specs.consensus.raft_store import StoreMessage, StoreServer, StoreState
 if TYPE_CHECKING:
     Rules = StoreServer
 else:
-    Rules = object  # as in `impl.services.store.running_membership`
+    Rules = object  # see `impl.services.store.running_membership`
 
 BEHIND = 16
-"""Committed entries that a follower lacks, at least, when its leader begins to probe it."""
+"""Number of committed entries that a follower must be missing before the leader switches to probing it."""
 PORTION_ENTRIES = 256
-"""Entries in the first message to a learner that lags behind."""
+"""Initial number of entries per message to a lagging learner."""
 GROWS_AFTER = 64
-"""A portion grows by one entry whenever the learner has taken so many."""
+"""A learner's batch grows by one entry each time it has accepted this many."""
 
 
 def portion(leader: StoreState, learner: Node) -> int:
-    """How many entries a learner gets in one message.
+    """Return the number of entries to send to a learner in one message.
 
-    A learner takes one portion in each round trip, and clients may write more than a small portion in that time.  So portions grow with the
-    leader's new entries, and with the learner's progress.
+    A learner accepts one batch per round trip, and clients may write more than a small batch in that time.
+    The batch therefore grows with the leader's uncommitted entries and with the learner's progress.
     """
-    new, taken = len(leader.log) - leader.commit_index, leader.next_index[learner] - leader.covered
-    return PORTION_ENTRIES + 2 * new + taken // GROWS_AFTER
+    uncommitted, accepted = len(leader.log) - leader.commit_index, leader.next_index[learner] - leader.covered
+    return PORTION_ENTRIES + 2 * uncommitted + accepted // GROWS_AFTER
 
 
 class Probing(Rules):
-    """A node that lags behind, and has not answered lately, gets one entry as a probe."""
+    """Sends only a one-entry probe to a lagging node that has not responded recently."""
 
     def append_to(self, leader: StoreState, peer: Node) -> Send[Node, StoreMessage]:
-        """A node that lags behind may get only the first entries that it lacks."""
+        """Build the AppendEntries for a peer, with fewer entries if the peer is lagging."""
         if leader.covered < leader.next_index[peer] <= leader.commit_index - BEHIND:
             leader = evolve(leader, log=leader.log[: self.last_to_send(leader, peer)])
         return super().append_to(leader, peer)
 
     def last_to_send(self, leader: StoreState, peer: Node) -> int:
-        """The index of the last entry for a node that lags behind."""
+        """Return the index of the last entry to send to a lagging node."""
         return len(leader.log) if peer in leader.backers else leader.next_index[peer]
 
 
 class SparingLearners(Probing):
-    """A learner also gets its entries in portions, and no questions."""
+    """Also limits the batch size for learners, and sends them no leadership confirmations for reads."""
 
     def last_to_send(self, leader: StoreState, peer: Node) -> int:
-        """The end of a portion, for a learner that answers."""
+        """Return the index of the last entry to send. A responsive learner gets one batch."""
         if peer in leader.backers and peer in self.configuration(leader).learners:
             return leader.next_index[peer] - 1 + portion(leader, peer)
         return super().last_to_send(leader, peer)
 
     def ask(self, leader: StoreState) -> tuple[Send[Node, StoreMessage], ...]:
-        """No read waits for a learner.  Questions would fill its inbox while it stores a snapshot."""
-        asked, learners = super().ask(leader), self.configuration(leader).learners
-        return tuple(send for send in asked if send.to not in learners) if learners else asked
+        """Request leadership confirmations from voters only.
+
+        Reads never wait for a learner, and the requests would fill its inbox while it stores a snapshot.
+        """
+        sends, learners = super().ask(leader), self.configuration(leader).learners
+        return tuple(send for send in sends if send.to not in learners) if learners else sends
 
 
 def rules_of(journal: int) -> tuple[type[Probing], ...]:
-    """The classes of a version of journals."""
+    """Return the mixins that apply to a journal version."""
     return (SparingLearners,) if journal >= SPARING_LEARNERS else (Probing,) if journal >= PROBING else ()

@@ -1,6 +1,6 @@
-"""The leader of a store, as one of its nodes knows it: for health checks, metrics and the log.
+"""Tracks the current leader as seen by one node, for health checks, metrics and logging.
 
-The rule it keeps: each change has one line in the log, however often a node hears of it.
+Invariant: each leader change is logged exactly once, however often the node observes it.
 """
 
 from __future__ import annotations
@@ -20,66 +20,68 @@ from specs.consensus.raft_server import Node as NodeId
 from specs.consensus.raft_server import Role
 from specs.consensus.raft_store import StoreState
 
-TAKES_OVER = "it is a new node, and takes over the data"
+TAKES_OVER = "it is a new node and is still catching up"
 
 
 class Leadership:
-    """The leader of a server.  A silence that ends before another leader is elected is no change."""
+    """A node's view of who the leader is. Losing and regaining contact with the same leader is not a change."""
 
     def __init__(self, me: str, name: Callable[[NodeId | None], str | None], log: Log) -> None:
-        """`me` is the name of this node, and `name` finds the names of others."""
+        """`me` is this node's name, and `name` looks up the names of other nodes."""
         self.leader: str | None = None
         self.changes = 0
         self._me = me
         self._name = name
         self._log = log
         self._last: tuple[str, int] | None = None  # the last leader, and its term
-        self._leads = False
+        self._is_leader = False
         self.learns = False
 
     def see_vote(self, *, learns: bool) -> None:
-        """Notice whether the server still has no vote."""
+        """Record whether this node is a learner, and log any change."""
         if learns != self.learns:
             self.learns = learns
             self._log("has no vote yet" if learns else "votes")
 
-    def see(self, server: StoreState, heard: NodeId | None) -> None:
-        """Notice the present state of the server.  `heard` is the leader whose entries it has last received."""
-        led, self._leads = self._leads, server.role is Role.LEADER
-        hears = heard is not None and server.hears_leader
-        self.leader = self._me if self._leads else (self._name(heard) or str(heard)) if hears else None
+    def see(self, server: StoreState, sender: NodeId | None) -> None:
+        """Update the leader from the server's state. `sender` is the node whose entries it last received."""
+        was_leader, self._is_leader = self._is_leader, server.role is Role.LEADER
+        in_contact = sender is not None and server.hears_leader
+        self.leader = (
+            self._me if self._is_leader else (self._name(sender) or str(sender)) if in_contact else None
+        )
         if self.leader is None:
-            if led:
+            if was_leader:
                 self._log("leads no more", term=server.current_term)
             return
-        known = self.leader, server.current_term
-        if known == self._last:
+        current = self.leader, server.current_term
+        if current == self._last:
             return
-        self._last = known
+        self._last = current
         self.changes += 1
-        if self._leads:
+        if self._is_leader:
             self._log("leads", term=server.current_term)
         else:
             self._log("follows", leader=self.leader, term=server.current_term)
 
 
 class Observed(Replicated):
-    """The service of a node that notices who leads."""
+    """The replicated service, extended to track leader changes."""
 
-    def __init__(self, nothing: Applied, leadership: Leadership, roster: Roster) -> None:
-        super().__init__(nothing, roster=roster)
+    def __init__(self, initial: Applied, leadership: Leadership, roster: Roster) -> None:
+        super().__init__(initial, roster=roster)
         self.leadership = leadership
-        self._learns = roster.learns
+        self._is_learner = roster.learns
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
-        """The same as ever; then the state of the server is on the disk, and may be told."""
-        due = super().after_write(batch)
-        self.leadership.see_vote(learns=self._learns(self._node.me))
+        """Apply the batch, then record the leadership state, which is now durable."""
+        inputs = super().after_write(batch)
+        self.leadership.see_vote(learns=self._is_learner(self._node.me))
         self.leadership.see(server_of(self._node), self.leader)
-        return due
+        return inputs
 
     def vitals(self, host: Host) -> Vitals:
-        """The health of the node.  A leader that hears no majority steps down, so a node that leads can answer."""
+        """Return the node's health. A leader steps down when it loses its majority, so a leader can serve requests."""
         if not host.figures.turns:
             return Vitals(STARTS, leads=False, limit=MAX_SIZE)
         has_leader = self.leadership.leader is not None

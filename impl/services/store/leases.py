@@ -1,8 +1,10 @@
-"""When keys expire: the leases of keys, on the clock of the log.
+"""Key leases, measured on the log's clock.
 
-A lease ends at a multiple of `TICK_MS`, so it may last longer than requested, but never shorter.  `Leases` knows the keys of each
-such moment, so time that passes costs as much as the keys that expire.  The rule it keeps: nobody reads a clock here.  Time is the
-`now_ms` of the state, which only requests move on (`impl.services.store.machine`).
+Expiry times are rounded up to a multiple of `TICK_MS`, so a lease can last longer than requested but never
+less. `Leases` indexes keys by expiry tick, so advancing time costs only as much as the keys that expire.
+
+Invariant: this module never reads a real clock. Time is the state's `now_ms`, which only requests advance
+(`impl.services.store.machine`).
 """
 
 from __future__ import annotations
@@ -13,23 +15,23 @@ from checker.lang import evolve, frozen
 from impl.tables import Table
 
 TICK_MS = 100
-"""Milliseconds between two moments at which keys can expire."""
+"""Granularity of key expiry in milliseconds."""
 
 Ends = Table[str, int]
-"""For each key with a lease the moment at which it ends, in ticks."""
+"""Maps each leased key to the tick at which it expires."""
 Due = Table[int, frozenset[str]]
-"""For each such moment its keys."""
+"""Maps each tick to the keys that expire at it."""
 
 
 @frozen
 class Leases:
-    """The leases of a store, in both directions."""
+    """The store's leases, indexed by key and by expiry tick."""
 
     ends: Ends
     due: Due
 
     def changed(self, key: str, now_ms: int, lease_ms: int) -> Leases:
-        """The leases after a write to a key.  A write without a lease ends the one that the key had."""
+        """Return the leases after a write to a key. A write without a lease removes the key's existing lease."""
         ends, due = self.ends, self.due
         before = ends[key]
         if before is not None:
@@ -41,9 +43,9 @@ class Leases:
 
 
 def over(due: Due, before_ms: int, now_ms: int) -> Iterator[str]:
-    """The keys whose leases have ended between two moments, in the order in which they ended."""
+    """Yield the keys whose leases expired between two times, in expiry order."""
     first, last = before_ms // TICK_MS + 1, now_ms // TICK_MS
-    moments = range(first, last + 1) if last - first < len(due) else sorted(due)
-    for moment in moments:
-        if moment <= last:
-            yield from sorted(due[moment] or ())
+    ticks = range(first, last + 1) if last - first < len(due) else sorted(due)
+    for tick in ticks:
+        if tick <= last:
+            yield from sorted(due[tick] or ())

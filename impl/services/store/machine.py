@@ -1,15 +1,16 @@
-"""The state machine of the store: a pure function from a state and a request to a state and an answer.
+"""The store's state machine: a pure function from a state and a request to a new state and a result.
 
-Every node applies the same requests in the same order, so the result may depend on nothing else.  Time is a part of
-the requests: each has a reading of the leader's clock.  The time that has passed is the difference between two
-readings of the same clock.  Clocks of different nodes are never compared, so no clock can be ahead.  The time between
-the last request of one leader and the first request of the next does not count.
+Every node applies the same requests in the same order, so the result must depend on nothing else. Each
+request carries a reading of the leader's clock, and elapsed time is the difference between two readings of
+the same clock. Clocks of different nodes are never compared, so clock skew does not matter. The time between
+one leader's last request and the next leader's first does not count.
 
-So a lease may last longer than requested, but it ends, at the latest when one node has led for that long.  A lease is
-too short only if a clock runs too fast, and a fencing token protects against that (`specs.locks.pessimistic_lock`).
+A lease may therefore last longer than requested, but expires at the latest once a single leader has been in
+office that long. It is cut short only if a clock runs fast, which fencing tokens guard against
+(`specs.locks.pessimistic_lock`).
 
-A key with a lease disappears with the request that moves time on to its end, before that request is done.  So it is gone for every
-reader at the same place of the log (`impl.services.store.leases`).
+A leased key is deleted just before the request that advances time past its expiry is executed. It thus
+disappears at the same log index for every reader (`impl.services.store.leases`).
 """
 
 from __future__ import annotations
@@ -23,26 +24,28 @@ from impl.services.store.leases import Leases, over
 from impl.tables import Table
 
 MAX_SESSIONS = 10_000
-"""The most sessions.  If there are more, the half that was used longest ago is forgotten."""
+"""Maximum number of sessions. At the limit, the least recently used half is evicted."""
 MAX_SIZE = 128 << 20
-"""Bytes of the whole state: a server that has to catch up gets it in one message."""
+"""Maximum size of the state in bytes. A node that needs a snapshot receives the whole state in one message."""
 OVERHEAD = 40
-"""Bytes that each entry and each counter takes, besides its name and value."""
+"""Bytes charged for each key or counter, in addition to its name and value."""
 HELD = 1000
-"""Bytes of a session, and of a lock besides its name.  They are more than it takes in memory, since all are searched at times."""
+"""Bytes charged for a session, or for a lock in addition to its name. This exceeds their memory use because
+they are scanned periodically.
+"""
 LEASED = 200
-"""Bytes of the lease of a key."""
+"""Bytes charged for a key's lease."""
 FORGETS_MS = 10_000
-"""Milliseconds between two removals of expired locks."""
+"""Milliseconds between sweeps of expired locks."""
 MAX_READ = 4 << 20
-"""Bytes of values that a transaction may read."""
+"""Maximum total size in bytes of the values that one transaction reads."""
 MAX_COUNT = (1 << 63) - 1
-"""The largest value of a counter, which fits into a record."""
+"""Maximum value of a counter: the largest signed 64-bit integer."""
 
 
 @frozen
 class Lock:
-    """The owner of a lock, the token, and the end of the lease."""
+    """A held lock: its owner, fencing token and expiry time."""
 
     owner: str
     token: int
@@ -51,7 +54,7 @@ class Lock:
 
 @frozen
 class Session:
-    """The last request of a session, its answer, and the revision at that time."""
+    """A client session: the serial number and result of its last request, and the revision at that time."""
 
     serial: int
     answer: op.Answer
@@ -64,27 +67,31 @@ class State:
     """The state of the store."""
 
     revision: int = 0  # the number of writes
-    now_ms: int = 0  # the time that has passed
-    clock: int = 0  # the clock that was read last, and ...
-    read_ms: int = 0  # ... its reading
+    now_ms: int = 0  # elapsed time on the log's clock
+    clock: int = 0  # ID of the clock that was read last
+    read_ms: int = 0  # that clock's last reading
     size: int = 0  # bytes of the whole state
     forgot_ms: int = 0  # when expired locks were last removed
     entries: Table[str, op.Entry] = Table()
     counters: Table[str, int] = Table()
     locks: Table[str, Lock] = Table()
     sessions: Table[int, Session] = Table()
-    ends: Table[str, int] = Table()  # of leased keys: `impl.services.store.leases`
+    ends: Table[str, int] = Table()  # lease expiries: see `impl.services.store.leases`
     due: Table[int, frozenset[str]] = Table()
 
 
 ADDED = frozenset({"ends", "due"})
-"""Fields that the released version lacks.  They are written only if there is something in them, so it can read all other states."""
+"""Fields that earlier versions do not have. They are omitted when empty, so those versions can still decode
+the state.
+"""
 
 Outcome = tuple[State, op.Answer]
 
 
 def apply(state: State, request: op.Request) -> Outcome:
-    """The state after a request, and the answer.  A repeated request in a session gets the same answer again; reads need no session."""
+    """Apply a request and return the new state and the result. A retry in a session gets the cached result;
+    reads bypass sessions.
+    """
     state = without_old(at_time_of(state, request))
     if not request.session or is_read(request.operation, request.session):
         return perform(state, request.operation)
@@ -96,48 +103,50 @@ def apply(state: State, request: op.Request) -> Outcome:
     if request.serial == session.serial:
         return state, session.answer if request.digest == session.digest else op.Mistaken()
     after, answer = perform(state, request.operation)
-    more = remembered_bytes(answer) - remembered_bytes(session.answer)
-    if more > 0 and not fits(state, after.size + more):
+    growth = remembered_bytes(answer) - remembered_bytes(session.answer)
+    if growth > 0 and not fits(state, after.size + growth):
         after, answer = state, op.Full(MAX_SIZE)
-        more = -remembered_bytes(session.answer)
-    if more:
-        after = evolve(after, size=after.size + more)
-    remembered = Session(request.serial, answer, after.revision, request.digest)
-    return evolve(after, sessions=after.sessions.set(request.session, remembered)), answer
+        growth = -remembered_bytes(session.answer)
+    if growth:
+        after = evolve(after, size=after.size + growth)
+    updated = Session(request.serial, answer, after.revision, request.digest)
+    return evolve(after, sessions=after.sessions.set(request.session, updated)), answer
 
 
 def remembered_bytes(answer: op.Answer) -> int:
-    """Bytes that an answer takes in its session, beyond `HELD`."""
-    found = answer.found if isinstance(answer, op.Committed | op.Unmet) else ()
-    return sum(len(entry.value) for entry in found if entry is not None)
+    """Return the bytes that a cached result adds to its session, beyond `RECORD_BYTES`."""
+    entries = answer.found if isinstance(answer, op.Committed | op.Unmet) else ()
+    return sum(len(entry.value) for entry in entries if entry is not None)
 
 
 def at_time_of(state: State, request: op.Request) -> State:
-    """The state, after the time that the clock of a request has counted since its last reading."""
+    """Advance the state's time by however much the request's clock has advanced since its last reading."""
     if request.clock != state.clock:
         return evolve(state, clock=request.clock, read_ms=request.read_ms)
-    passed = request.read_ms - state.read_ms
-    if passed <= 0:
+    elapsed = request.read_ms - state.read_ms
+    if elapsed <= 0:
         return state
     before_ms = state.now_ms
-    state = evolve(state, now_ms=before_ms + passed, read_ms=state.read_ms + passed)
+    state = evolve(state, now_ms=before_ms + elapsed, read_ms=state.read_ms + elapsed)
     return without_expired(state, before_ms) if state.due else state
 
 
 def without_expired(state: State, before_ms: int) -> State:
-    """The state without the keys that have expired since a moment.  Each gets a revision, like a deletion."""
+    """Delete the keys that have expired since `before_ms`. Each deletion gets its own revision."""
     for key in over(state.due, before_ms, state.now_ms):
         state = with_entry(state, key, None, state.revision + 1)
     return state
 
 
 def perform(state: State, operation: op.Operation) -> Outcome:
-    """The state after an operation, and the answer."""
+    """Execute an operation and return the new state and the result."""
     return PERFORMS[type(operation)](state, operation)
 
 
 def is_read(operation: op.Operation, session: int = 0) -> bool:
-    """Whether an operation leaves every state as it is.  In a session, each change of a counter has a number to remember."""
+    """True if an operation never changes the state. In a session, even adding 0 counts as a write, since its
+    serial number is recorded.
+    """
     match operation:
         case op.Get() | op.List() | op.Transact(writes=()):
             return True
@@ -146,56 +155,56 @@ def is_read(operation: op.Operation, session: int = 0) -> bool:
     return False
 
 
-def get(state: State, asked: op.Get) -> Outcome:
-    """Read an entry."""
-    return state, state.entries.get(asked.key, op.Missing())
+def get(state: State, operation: op.Get) -> Outcome:
+    """Read a key."""
+    return state, state.entries.get(operation.key, op.Missing())
 
 
-def list_entries(state: State, asked: op.List) -> Outcome:
-    """Show all entries."""
+def list_entries(state: State, operation: op.List) -> Outcome:
+    """Return all keys and values."""
     return state, op.Everything(state.entries, state.revision)
 
 
-def put(state: State, asked: op.Put) -> Outcome:
-    """Write an entry, if it has the expected revision."""
-    found = revision_of(state, asked.key)
-    if asked.revision not in {None, found}:
-        return state, op.Conflict(found)
-    return written(state, asked.key, asked.value)
+def put(state: State, operation: op.Put) -> Outcome:
+    """Write a key, provided that it has the expected revision."""
+    revision = revision_of(state, operation.key)
+    if operation.revision not in {None, revision}:
+        return state, op.Conflict(revision)
+    return written(state, operation.key, operation.value)
 
 
-def swap(state: State, asked: op.Swap) -> Outcome:
-    """Write an entry, if it has the expected value."""
-    entry = state.entries.get(asked.key)
-    if (None if entry is None else entry.value) != asked.old:
-        return state, op.Conflict(revision_of(state, asked.key))
-    return written(state, asked.key, asked.new)
+def swap(state: State, operation: op.Swap) -> Outcome:
+    """Write a key, provided that it has the expected value."""
+    entry = state.entries.get(operation.key)
+    if (None if entry is None else entry.value) != operation.old:
+        return state, op.Conflict(revision_of(state, operation.key))
+    return written(state, operation.key, operation.new)
 
 
-def delete(state: State, asked: op.Delete) -> Outcome:
-    """Delete an entry."""
-    found = revision_of(state, asked.key)
-    if not found:
+def delete(state: State, operation: op.Delete) -> Outcome:
+    """Delete a key, provided that it has the expected revision."""
+    revision = revision_of(state, operation.key)
+    if not revision:
         return state, op.Missing()
-    if asked.revision not in {None, found}:
-        return state, op.Conflict(found)
-    return written(state, asked.key, None)
+    if operation.revision not in {None, revision}:
+        return state, op.Conflict(revision)
+    return written(state, operation.key, None)
 
 
 def revision_of(state: State, key: str) -> int:
-    """The revision of an entry; 0 if there is none."""
+    """Return the revision of a key, or 0 if it does not exist."""
     entry = state.entries[key]
     return 0 if entry is None else entry.revision
 
 
 def written(state: State, key: str, value: bytes | None) -> Outcome:
-    """Store a value under a key, or remove the key."""
+    """Set a key, or delete it if `value` is None. Fails with `Full` if the store has no room."""
     after = with_entry(state, key, value, state.revision + 1)
     return (after, op.Written(after.revision)) if fits(state, after.size) else (state, op.Full(MAX_SIZE))
 
 
 def with_entry(state: State, key: str, value: bytes | None, revision: int, lease_ms: int = 0) -> State:
-    """The state with another value under a key, or without the key, however large that makes the state."""
+    """Return the state with a key set or deleted, without checking the size limit."""
     entry = None if value is None else op.Entry(value, revision)
     size = state.size + bytes_of(key, entry) - bytes_of(key, state.entries[key])
     entries = state.entries.set(key, entry)
@@ -206,28 +215,28 @@ def with_entry(state: State, key: str, value: bytes | None, revision: int, lease
     return evolve(state, revision=revision, size=size, entries=entries, ends=leases.ends, due=leases.due)
 
 
-def transact(state: State, asked: op.Transact) -> Outcome:
-    """Do several writes at once, if all conditions hold, and read what was there before."""
-    found = tuple(state.entries[key] for key in asked.reads)
-    if sum(len(entry.value) for entry in found if entry is not None) > MAX_READ:
+def transact(state: State, operation: op.Transact) -> Outcome:
+    """Apply all writes atomically if all conditions hold. Reads see the state before the writes."""
+    entries = tuple(state.entries[key] for key in operation.reads)
+    if sum(len(entry.value) for entry in entries if entry is not None) > MAX_READ:
         return state, op.TooMuch(MAX_READ)
     failed = tuple(
-        (place, revision_of(state, condition.key))
-        for place, condition in enumerate(asked.conditions)
+        (index, revision_of(state, condition.key))
+        for index, condition in enumerate(operation.conditions)
         if not holds(state, condition)
     )
     if failed:
-        return state, op.Unmet(failed, found)
-    if not asked.writes:
-        return state, op.Committed(state.revision, found)
+        return state, op.Unmet(failed, entries)
+    if not operation.writes:
+        return state, op.Committed(state.revision, entries)
     after, revision = state, state.revision + 1
-    for write in asked.writes:
+    for write in operation.writes:
         after = with_entry(after, write.key, write.value, revision, write.lease_ms)
-    return (after, op.Committed(revision, found)) if fits(state, after.size) else (state, op.Full(MAX_SIZE))
+    return (after, op.Committed(revision, entries)) if fits(state, after.size) else (state, op.Full(MAX_SIZE))
 
 
 def holds(state: State, condition: op.Condition) -> bool:
-    """Whether a condition of a transaction holds."""
+    """True if a transaction condition holds in the state."""
     entry = state.entries[condition.key]
     if condition.revision is None and condition.value is None:
         return entry is not None
@@ -236,82 +245,84 @@ def holds(state: State, condition: op.Condition) -> bool:
 
 
 def fits(state: State, size: int) -> bool:
-    """Whether the store has room for the new state.  A write that does not make it larger is always allowed."""
+    """True if the store can grow to `size` bytes. A write that does not grow the state is always allowed."""
     return size <= max(MAX_SIZE, state.size)
 
 
 def bytes_of(key: str, entry: op.Entry | None) -> int:
-    """Bytes that an entry takes."""
+    """Return the bytes charged for a key and its value."""
     return 0 if entry is None else OVERHEAD + len(key.encode()) + len(entry.value)
 
 
-def add(state: State, asked: op.Add) -> Outcome:
+def add(state: State, operation: op.Add) -> Outcome:
     """Add to a counter, or read it."""
-    value = state.counters.get(asked.counter, 0) + asked.amount
+    value = state.counters.get(operation.counter, 0) + operation.amount
     if abs(value) > MAX_COUNT:
         return state, op.TooLarge()
-    if not asked.amount:
+    if not operation.amount:
         return state, op.Count(value)
-    size = state.size + (0 if asked.counter in state.counters else OVERHEAD + len(asked.counter.encode()))
+    size = state.size + (
+        0 if operation.counter in state.counters else OVERHEAD + len(operation.counter.encode())
+    )
     if not fits(state, size):
         return state, op.Full(MAX_SIZE)
-    counters = state.counters.set(asked.counter, value)
+    counters = state.counters.set(operation.counter, value)
     return evolve(state, revision=state.revision + 1, size=size, counters=counters), op.Count(value)
 
 
-def acquire(state: State, asked: op.Acquire) -> Outcome:
+def acquire(state: State, operation: op.Acquire) -> Outcome:
     """Grant a lock, if it is free or belongs to the same owner."""
-    lock = state.locks.get(asked.lock)
+    lock = state.locks.get(operation.lock)
     free = lock is None or lock.until_ms <= state.now_ms
-    if lock is not None and not free and lock.owner != asked.owner:
+    if lock is not None and not free and lock.owner != operation.owner:
         return state, op.Held(lock.owner, lock.until_ms - state.now_ms)
-    size = state.size + (HELD + len(asked.lock.encode()) if lock is None else 0)
+    size = state.size + (HELD + len(operation.lock.encode()) if lock is None else 0)
     if not fits(state, size):
         return state, op.Full(MAX_SIZE)
     revision = state.revision + 1
     token = revision if lock is None or free else lock.token
-    until_ms = state.now_ms + asked.lease_ms
+    until_ms = state.now_ms + operation.lease_ms
     if lock is not None and not free:
         until_ms = max(until_ms, lock.until_ms)  # a late request does not shorten a lease
-    locks = state.locks.set(asked.lock, Lock(asked.owner, token, until_ms))
+    locks = state.locks.set(operation.lock, Lock(operation.owner, token, until_ms))
     return evolve(state, revision=revision, size=size, locks=locks), op.Granted(
         token, until_ms - state.now_ms
     )
 
 
 def without_old(state: State) -> State:
-    """The state, from time to time without expired locks."""
+    """Remove expired locks if a sweep is due."""
     if state.now_ms < state.forgot_ms + FORGETS_MS:
         return state
-    over = [name for name, lock in state.locks.items() if lock.until_ms <= state.now_ms]
-    return evolve(without_locks(state, over), forgot_ms=state.now_ms)
+    expired = [name for name, lock in state.locks.items() if lock.until_ms <= state.now_ms]
+    return evolve(without_locks(state, expired), forgot_ms=state.now_ms)
 
 
 def without_locks(state: State, names: Iterable[str]) -> State:
-    """The state without some of its locks."""
+    """Return the state with the named locks removed."""
     size, locks = state.size, state.locks
     for name in names:
         size, locks = size - HELD - len(name.encode()), locks.set(name, None)
     return evolve(state, size=size, locks=locks)
 
 
-def release(state: State, asked: op.Release) -> Outcome:
-    """Release a lock, if the token is that of the present lease."""
-    lock = state.locks.get(asked.lock)
-    if lock is None or lock.token != asked.token or lock.until_ms <= state.now_ms:
+def release(state: State, operation: op.Release) -> Outcome:
+    """Release a lock if the token matches its current lease."""
+    lock = state.locks.get(operation.lock)
+    if lock is None or lock.token != operation.token or lock.until_ms <= state.now_ms:
         return state, op.Released(released=False)
-    state = without_locks(state, [asked.lock])
+    state = without_locks(state, [operation.lock])
     return evolve(state, revision=state.revision + 1), op.Released(released=True)
 
 
-def open_session(state: State, asked: op.Open) -> Outcome:
+def open_session(state: State, operation: op.Open) -> Outcome:
     """Open a session."""
     revision = state.revision + 1
     opened = Session(0, op.Opened(revision), revision)
-    forgotten = too_many(state.sessions)
-    size = state.size + HELD - sum(HELD + remembered_bytes(each.answer) for _, each in forgotten)
+    evicted = too_many(state.sessions)
+    size = state.size + HELD - sum(HELD + remembered_bytes(session.answer) for _, session in evicted)
     sessions = state.sessions
-    for number, _ in forgotten:
+    for number, _ in evicted:
         sessions = sessions.set(number, None)
     sessions = sessions.set(revision, opened)
     if not fits(state, size):
@@ -320,7 +331,7 @@ def open_session(state: State, asked: op.Open) -> Outcome:
 
 
 def too_many(sessions: Table[int, Session]) -> list[tuple[int, Session]]:
-    """The sessions to forget, so that there is room for another one: those used longest ago."""
+    """Return the least recently used sessions that must be evicted to make room for a new one."""
     if len(sessions) < MAX_SESSIONS:
         return []
     by_use = sorted(sessions.items(), key=lambda item: (item[1].used, item[0]))
@@ -339,4 +350,4 @@ PERFORMS: dict[type[Any], Callable[[State, Any], Outcome]] = {
     op.Open: open_session,
     op.Transact: transact,
 }
-"""The function of each operation."""
+"""The handler for each operation type."""

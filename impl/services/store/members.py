@@ -1,8 +1,8 @@
-"""The members of a store: the configurations in its log.
+"""Cluster membership: the configurations stored in the Raft log.
 
-A cluster begins with the nodes of `cluster.toml`, numbered in their order.  Each node that joins later gets the next number,
-and no number is given out twice.  So a new node under an old name is not the old node.  The log says where to find those
-that have joined; where the first nodes are, each node reads in `cluster.toml`.
+A cluster starts with the nodes in `cluster.toml`, numbered in order. Each node that joins later gets the next
+number, and numbers are never reused, so a new node with an old name is distinct from the old node. The
+addresses of joined nodes are in the log; those of the initial nodes are in `cluster.toml`.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from specs.consensus.raft_server import Node
 
 @frozen
 class Joined:
-    """A node that has joined the cluster, and its two addresses."""
+    """A node that joined after the cluster was created, with its peer and client addresses."""
 
     node: Node
     name: str
@@ -30,7 +30,7 @@ class Joined:
 
     @property
     def label(self) -> str:
-        """The name of its links."""
+        """The label that identifies this node to its peers."""
         return label_of(self.name, number_of(self.node))
 
 
@@ -38,49 +38,53 @@ class Joined:
 class Members(Configuration):
     """The voters and the learners, with their names and addresses."""
 
-    given: int  # the highest number that was ever given out
-    joined: tuple[Joined, ...]  # the members that were not there at first
-    all: frozenset[Node]  # who votes or learns
+    given: int  # the highest node number assigned so far
+    joined: tuple[Joined, ...]  # members other than the initial nodes
+    all: frozenset[Node]  # voters and learners
 
 
 def members(
     voters: Iterable[Node], learners: Iterable[Node], given: int, joined: Iterable[Joined]
 ) -> Members:
-    """A configuration.  Its sets have the same order in every process, and so have the messages to their members."""
-    voting, learning = (frozenset(sorted(some, key=number_of)) for some in (voters, learners))
-    there = {one.node: one for one in joined if one.node in voting | learning}
-    together = frozenset(sorted(voting | learning, key=number_of))
+    """Build a configuration. Its sets iterate in the same order in every process, so messages are sent in a
+    deterministic order.
+    """
+    voting, learning = (frozenset(sorted(nodes, key=number_of)) for nodes in (voters, learners))
+    by_node = {member.node: member for member in joined if member.node in voting | learning}
+    everyone = frozenset(sorted(voting | learning, key=number_of))
     return Members(
-        voting, learning, given, tuple(there[node] for node in sorted(there, key=number_of)), together
+        voting, learning, given, tuple(by_node[node] for node in sorted(by_node, key=number_of)), everyone
     )
 
 
 @cache
 def first(nodes: int) -> Members:
-    """The configuration of a cluster that was never changed."""
+    """Return the initial configuration of a cluster with this many nodes."""
     return members(map(Node, range(1, nodes + 1)), (), nodes, ())
 
 
-# -- how commands are written ---------------------------------------------------------------------
+# -- command encoding -----------------------------------------------------------------------------
 
 CHANGE = 1000
-"""Bytes as which a configuration counts."""
+"""Nominal size of a configuration entry in bytes."""
 
 
 def size_of(command: Any) -> int:
-    """Bytes that a command takes, about."""
+    """Return the approximate size of a command in bytes."""
     return len(command) if type(command) is bytes else CHANGE
 
 
 def _to_data(command: Any) -> Any:
-    """A request is bytes.  Released versions know nothing else, and until the members change there is nothing else."""
+    """Encode a command. A client request stays raw bytes, the only form that earlier versions understand."""
     if type(command) is bytes:
         return command
     return {
         "voters": sorted(map(number_of, command.voters)),
         "learners": sorted(map(number_of, command.learners)),
         "given": command.given,
-        "joined": [[number_of(one.node), one.name, one.peers, one.clients] for one in command.joined],
+        "joined": [
+            [number_of(member.node), member.name, member.peers, member.clients] for member in command.joined
+        ],
     }
 
 
@@ -90,7 +94,7 @@ def _from_data(data: Any) -> Any:
     if not isinstance(data, Mapping) or {*data} != {"voters", "learners", "given", "joined"}:
         raise TypeError(f"a request or a configuration expected, not {type(data).__name__}")
     voters, learners = (
-        [Node(exactly(int, number)) for number in data[kind]] for kind in ("voters", "learners")
+        [Node(exactly(int, number)) for number in data[role]] for role in ("voters", "learners")
     )
     joined = [
         Joined(Node(exactly(int, number)), *(exactly(str, text) for text in texts))
@@ -100,11 +104,11 @@ def _from_data(data: Any) -> Any:
 
 
 COMMANDS: Values[Any] = Values(_to_data, _from_data)
-"""The command of an entry: a client's request as bytes, or a configuration."""
+"""Conversion for the command of a log entry: a client request as bytes, or a configuration."""
 
 
 def nodes_named(names: Mapping[Any, str]) -> Values[Node]:
-    """Nodes as they are written: the first ones by their names, and those that have joined by their numbers."""
+    """Return a conversion that encodes initial nodes by name and joined nodes by number."""
     members = {name: node for node, name in names.items()}
 
     def from_data(data: Any) -> Node:

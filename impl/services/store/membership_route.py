@@ -1,8 +1,8 @@
-"""Changes of the members of a store over HTTP: a node joins without a vote, gets a vote, or leaves.
+"""HTTP routes for membership changes: add a learner, promote it to voter, or remove a member.
 
-The leader changes one thing at a time, and only if those that answer are a majority afterwards.  Each request may be sent again.
-Every answer rests on a committed configuration: another leader may undo what is not committed, and give the same number to another node.
-`impl.cluster.membership` puts these steps together.
+The leader makes one change at a time, and only if the responsive nodes would still form a majority. Requests
+are safe to retry. Every response is based on a committed configuration, because a new leader could undo an
+uncommitted one and assign the same number to another node. `impl.cluster.membership` combines these steps.
 """
 
 from __future__ import annotations
@@ -30,19 +30,19 @@ from specs.consensus.raft_server import Node, Role
 from specs.consensus.raft_store import StoreState
 
 ANSWERS_S = 1.0
-"""Seconds within which a node has to answer the leader to count as alive."""
+"""Seconds within which a node must respond to the leader to count as alive."""
 LOOKS_S = 0.02
-"""Seconds between two looks."""
+"""Polling interval in seconds."""
 
 
 class Membership:
-    """The routes for the members of a store."""
+    """The HTTP routes under `/v1/members`."""
 
     def __init__(self, store: StoreNode) -> None:
         self._store = store
         self._host = store.host
         self._roster = store.roster
-        self._one = asyncio.Lock()  # changes are decided one after the other
+        self._lock = asyncio.Lock()  # one membership change at a time
         self.routes = [
             Exactly("/v1/members", Resource(get=self.show, post=self.join)),
             Exactly("/v1/members/{name}", Resource(put=self.vote, delete=self.leave)),
@@ -50,39 +50,41 @@ class Membership:
 
     async def show(self, request: Request) -> Response:
         """
-        summary: The members of the cluster, with the first nodes, and how many committed entries each member has and lacks
+        summary: List the members and the initial nodes, with the committed entries that each member has and is missing
         responses:
           200:
-            description: a member is named by its name, and if it has joined later by a point and its number as well.  `snapshot` says how many bytes of its snapshot the leader has sent to a member that needs it
+            description: members by name, followed by a dot and a number for those that joined later. `snapshot` shows how many bytes the leader has sent to a member that needs a snapshot
             fields: {members: {type: object}, began_with: {type: array, items: {type: string}}, bytes: integer}
-          409: a change is under way, and not committed
+          409: a membership change is not committed yet
           307:
           503:
         """
         given(request)
-        server = await self._settled()
-        now = self._roster.members
-        there = {one.node: {"peers": one.peers, "clients": one.clients} for one in now.joined}
-        told = {
+        server = await self._await_committed()
+        current = self._roster.members
+        addresses = {
+            member.node: {"peers": member.peers, "clients": member.clients} for member in current.joined
+        }
+        report = {
             self._roster.names[node]: {
-                "votes": node in now.voters,
-                "has": min(server.commit_index, self._has(server, node)),
-                "lacks": max(0, server.commit_index - self._has(server, node)),
-                **there.get(node, {}),
-                **self._snapshot(server, node),
+                "votes": node in current.voters,
+                "has": min(server.commit_index, self._match_index(server, node)),
+                "lacks": max(0, server.commit_index - self._match_index(server, node)),
+                **addresses.get(node, {}),
+                **self._snapshot_progress(server, node),
             }
-            for node in sorted(now.all, key=number_of)
+            for node in sorted(current.all, key=number_of)
         }
         size = self._store.service.applied.state.size
-        return JSONResponse({"members": told, "began_with": self._roster.first, "bytes": size})
+        return JSONResponse({"members": report, "began_with": self._roster.first, "bytes": size})
 
     async def join(self, request: Request) -> Response:
         """
-        summary: Let a new node join without a vote, perhaps in place of another one with its name
+        summary: Add a learner, optionally to replace a member with the same name
         body: {name: string, peers: string, clients: string, replaces: {type: [string, 'null']}}
         responses:
-          200: {description: how the others call it, fields: {member: string}}
-          409: 'it cannot join now: `error` says why'
+          200: {description: the label of the new member, fields: {member: string}}
+          409: 'the node cannot join now: `error` says why'
           307:
           503:
           504:
@@ -92,111 +94,119 @@ class Membership:
         )
         try:
             check_name(name)
-            peers, clients = _usable(peers), _usable(clients)
+            peers, clients = _validate_address(peers), _validate_address(clients)
         except ValueError as error:
             raise HTTPException(422, str(error)) from error
-        async with self._one:
-            await self._settled()
-            now = self._roster.members
-            if there := [one for one in now.joined if one.name == name and one.label != replaces]:
-                if (there[-1].peers, there[-1].clients) != (peers, clients):
-                    raise HTTPException(409, f"not done: {name} has joined already, at {there[-1].peers}")
-                return JSONResponse({"member": there[-1].label})
-            if others := [node for node in now.all if self._roster.name(node) == name]:
+        async with self._lock:
+            await self._await_committed()
+            current = self._roster.members
+            if existing := [
+                member for member in current.joined if member.name == name and member.label != replaces
+            ]:
+                if (existing[-1].peers, existing[-1].clients) != (peers, clients):
+                    raise HTTPException(409, f"not done: {name} has joined already, at {existing[-1].peers}")
+                return JSONResponse({"member": existing[-1].label})
+            if others := [node for node in current.all if self._roster.name(node) == name]:
                 if [self._roster.names[node] for node in others] != [replaces]:
                     raise HTTPException(409, f"not done: there is a node {name}")
             elif replaces is not None:
-                raise HTTPException(409, f"not done: there is no node {replaces} that could be replaced")
-            new = Joined(Node(now.given + 1), name, peers, clients)
+                raise HTTPException(409, f"not done: there is no node {replaces} to replace")
+            new = Joined(Node(current.given + 1), name, peers, clients)
             await self._change(
-                lambda now: members(now.voters, now.learners | {new.node}, now.given + 1, [*now.joined, new]),
-                stops=frozenset(others),
+                lambda current: members(
+                    current.voters, current.learners | {new.node}, current.given + 1, [*current.joined, new]
+                ),
+                stopping=frozenset(others),
             )
             return JSONResponse({"member": new.label})
 
     async def vote(self, request: Request) -> Response:
         """
-        summary: Give a vote to a member that has all entries
+        summary: Promote a learner that has caught up to voter
         responses:
-          200: {description: it votes, fields: {votes: boolean}}
+          200: {description: the member is a voter, fields: {votes: boolean}}
           404: there is no such member
-          409: 'it cannot vote now: `error` says why'
+          409: 'the member cannot be promoted now: `error` says why'
           307:
           503:
           504:
         """
-        async with self._one:
-            server = await self._settled()
-            node, now = self._named(request), self._roster.members
-            if node in now.voters:
+        async with self._lock:
+            server = await self._await_committed()
+            node, current = self._parse_member(request), self._roster.members
+            if node in current.voters:
                 return JSONResponse({"votes": True})
-            lacks = server.commit_index - self._has(server, node)
-            if lacks > NEARLY:
-                raise HTTPException(409, f"not done yet: it lacks {counted(lacks, 'committed entry')}")
+            lag = server.commit_index - self._match_index(server, node)
+            if lag > NEARLY:
+                raise HTTPException(409, f"not done yet: it lacks {counted(lag, 'committed entry')}")
             await self._change(
-                lambda now: members(now.voters | {node}, now.learners - {node}, now.given, now.joined)
+                lambda current: members(
+                    current.voters | {node}, current.learners - {node}, current.given, current.joined
+                )
             )
             return JSONResponse({"votes": True})
 
     async def leave(self, request: Request) -> Response:
         """
-        summary: Remove a member.  A leader hands over first
+        summary: Remove a member. A leader first transfers leadership
         responses:
-          200: {description: it is no member, fields: {members: integer}}
+          200: {description: the member was removed, fields: {members: integer}}
           404: there is no such member
-          409: 'it cannot leave now: `error` says why'
+          409: 'the member cannot be removed now: `error` says why'
           307:
           503:
           504:
         """
-        async with self._one:
-            await self._settled()
-            node, now = self._named(request), self._roster.members
-            if now.voters == {node}:
-                raise HTTPException(409, f"not done: {self._roster.name(node)} is the last one that votes")
+        async with self._lock:
+            await self._await_committed()
+            node, current = self._parse_member(request), self._roster.members
+            if current.voters == {node}:
+                raise HTTPException(409, f"not done: {self._roster.name(node)} is the last voter")
             if node == self._host.node.me:
-                await self._check_living(now.voters - {node})
+                await self._check_quorum(current.voters - {node})
                 await hand_over(self._host)
                 raise Refused(done=False, instead=self._store.leader())
             await self._change(
-                lambda now: members(now.voters - {node}, now.learners - {node}, now.given, now.joined)
+                lambda current: members(
+                    current.voters - {node}, current.learners - {node}, current.given, current.joined
+                )
             )
             return JSONResponse({"members": len(self._roster.members.all)})
 
     # -- the leader --
 
-    def _leading(self) -> StoreState:
-        """The state of this server, which has to lead.
+    def _require_leader(self) -> StoreState:
+        """Return the server's state, provided that it is the leader.
 
         Raises:
-            Refused: if it does not.
+            Refused: if this node is not the leader.
         """
         server = server_of(self._host.node)
         if server.role is not Role.LEADER:
             raise Refused(done=False, instead=self._store.leader())
         return server
 
-    async def _settled(self) -> StoreState:
-        """The state of this server, which has to lead, once the latest configuration is committed.
+    async def _await_committed(self) -> StoreState:
+        """Wait until the latest configuration is committed, then return the leader's state.
 
         Raises:
-            HTTPException: (409) if that takes too long.
-            Refused: if this node does not lead.
+            HTTPException: (409) if the wait times out.
+            Refused: if this node is not the leader.
         """
-        self._leading()
-        if not await self._comes(lambda: self._roster.is_settled):
-            self._leading()
-            silent = ", ".join(self._names(await self._silent(self._roster.members.voters)))
+        self._require_leader()
+        if not await self._wait_until(lambda: self._roster.is_settled):
+            self._require_leader()
+            silent = ", ".join(self._names(await self._find_unresponsive(self._roster.members.voters)))
             raise HTTPException(
-                409, f"not done: another change is under way, and {silent or 'a node'} does not answer"
+                409, f"not done: another change is in progress, and {silent or 'a node'} does not answer"
             )
-        return self._leading()
+        return self._require_leader()
 
-    def _named(self, request: Request) -> Node:
-        """The member in the path of a request.
+    def _parse_member(self, request: Request) -> Node:
+        """Return the member named in the request path.
 
         Raises:
-            HTTPException: (404) if there is none.
+            HTTPException: (404) if there is no such member.
         """
         name = named(request)
         node = self._roster.node(name)
@@ -204,76 +214,82 @@ class Membership:
             raise HTTPException(404, f"there is no member {name}")
         return node
 
-    def _has(self, server: StoreState, node: Node) -> int:
-        """How many entries a member has, as far as the leader knows."""
+    def _match_index(self, server: StoreState, node: Node) -> int:
+        """Return the number of entries that the leader knows a member to have."""
         return len(server.log) if node == self._host.node.me else server.match_index.get(node, 0)
 
-    def _snapshot(self, server: StoreState, node: Node) -> dict[str, Any]:
-        """How far the snapshot for a member that needs it is, once the leader has begun to send it."""
-        sent, whole = self._host.figures.progress(self._roster.names[node])
+    def _snapshot_progress(self, server: StoreState, node: Node) -> dict[str, Any]:
+        """Return the progress of the snapshot transfer to a member, or nothing if none has started."""
+        sent, total = self._host.figures.progress(self._roster.names[node])
         needs = node != self._host.node.me and server.next_index.get(node, 1) <= server.covered
-        return {"snapshot": {"sent": sent, "bytes": whole}} if whole and needs else {}
+        return {"snapshot": {"sent": sent, "bytes": total}} if total and needs else {}
 
     async def _change(
-        self, change: Callable[[Members], Members], stops: frozenset[Node] = frozenset()
+        self, change: Callable[[Members], Members], stopping: frozenset[Node] = frozenset()
     ) -> None:
-        """Change the configuration, and wait until that is committed.  Some nodes are about to stop, and keep their votes.
+        """Propose a configuration change and wait for it to commit. `stopping` are voters that are about to
+        shut down.
 
         Raises:
-            HTTPException: (409) if that is not possible, with the reason.
-            Refused: if this node does not lead any more, or the outcome is not known.
+            HTTPException: (409) if the change is not possible.
+            Refused: if this node lost leadership or the outcome is unknown.
         """
         if released := self._store.service.released:
             names = ", ".join(sorted(released))
             raise HTTPException(
-                409, f"not done: {names} runs an earlier version, which cannot follow.  Upgrade it first"
+                409,
+                f"not done: {names} runs an earlier version, which does not support membership changes. Upgrade it first",
             )
         new = change(self._roster.members)
-        await self._check_living(new.voters, stops)
-        tries_until = asyncio.get_running_loop().time() + ANSWERS_S
+        await self._check_quorum(new.voters, stopping)
+        deadline = asyncio.get_running_loop().time() + ANSWERS_S
         while True:
             try:
                 await ask(self._host, "", new, self._store.leader)
                 return
-            except Refused as error:  # a node that gets a vote has to have all entries at that moment
-                if error.done is None or asyncio.get_running_loop().time() > tries_until:
+            except Refused as error:  # a learner must be fully caught up at the moment of promotion
+                if error.done is None or asyncio.get_running_loop().time() > deadline:
                     raise
-                self._leading()
+                self._require_leader()
                 await asyncio.sleep(0.001)
 
-    async def _check_living(self, voters: frozenset[Node], stops: frozenset[Node] = frozenset()) -> None:
-        """Check that a majority of these nodes answers, and goes on.
+    async def _check_quorum(self, voters: frozenset[Node], stopping: frozenset[Node] = frozenset()) -> None:
+        """Check that a majority of `voters` responds and is not about to stop.
 
         Raises:
-            HTTPException: (409) if not.
+            HTTPException: (409) if there is no such majority.
         """
-        silent = await self._silent(voters, stops)
+        silent = await self._find_unresponsive(voters, stopping)
         if 2 * (len(voters) - len(silent)) <= len(voters):
             names = ", ".join(self._names(silent))
             left = counted(len(voters) - len(silent), "node")
             raise HTTPException(
                 409,
-                f"not done: without {names} there would be {left} of {len(voters)}, which is no majority",
+                f"not done: without {names} there would be {left} of {len(voters)}, which is not a majority",
             )
 
-    async def _silent(self, voters: frozenset[Node], stops: frozenset[Node] = frozenset()) -> list[Node]:
-        """The voters that do not answer, if the others are no majority; otherwise perhaps also some that would answer later."""
+    async def _find_unresponsive(
+        self, voters: frozenset[Node], stopping: frozenset[Node] = frozenset()
+    ) -> list[Node]:
+        """Return the voters that have not responded. The wait ends once a majority has, so slow voters may be
+        included.
+        """
         heard = self._store.service.heard
         before = Counter(heard)
 
         def silent() -> list[Node]:
-            here = frozenset({self._host.node.me}) - stops
+            here = frozenset({self._host.node.me}) - stopping
             others = sorted(voters - here, key=number_of)
-            return [node for node in others if node in stops or heard[node] == before[node]]
+            return [node for node in others if node in stopping or heard[node] == before[node]]
 
-        await self._comes(lambda: 2 * (len(voters) - len(silent())) > len(voters))
+        await self._wait_until(lambda: 2 * (len(voters) - len(silent())) > len(voters))
         return silent()
 
-    async def _comes(self, condition: Callable[[], bool]) -> bool:
-        """Wait until something is so, but not for long."""
-        end = asyncio.get_running_loop().time() + ANSWERS_S
+    async def _wait_until(self, condition: Callable[[], bool]) -> bool:
+        """Wait up to `RESPONSE_TIMEOUT_S` for a condition. Return True if it became true."""
+        deadline = asyncio.get_running_loop().time() + ANSWERS_S
         while not condition():
-            if asyncio.get_running_loop().time() > end:
+            if asyncio.get_running_loop().time() > deadline:
                 return False
             await asyncio.sleep(LOOKS_S)
         return True
@@ -282,11 +298,11 @@ class Membership:
         return [str(self._roster.name(node)) for node in nodes]
 
 
-def _usable(text: str) -> str:
-    """An address as all nodes will read it in the log.
+def _validate_address(text: str) -> str:
+    """Validate an address and normalise it for the log.
 
     Raises:
-        ValueError: if they could not.  They would end, and end again at each start.
+        ValueError: if the address is invalid. Once in the log, it would crash every node at every start.
     """
     address = address_of(text)
     check_host(address.host)

@@ -1,8 +1,9 @@
-"""The operations of the store, and their answers.
+"""The store's operations and their results.
 
-Every write gets a *revision*: a number that grows with each write to the store, and is never used twice.  The
-revision of an entry is that of the last write to it.  So a client that knows the revision can tell whether somebody
-else has written since.
+Every write gets a *revision*: a number that increases with each write to the store and is never reused. A
+key's revision is that of its last write, so a client can use it to detect concurrent writes.
+
+Class and field names are part of the disk and wire formats.
 """
 
 from __future__ import annotations
@@ -15,19 +16,19 @@ from impl.tables import Table
 
 @frozen
 class Get:
-    """The value under a key."""
+    """Read the value of a key."""
 
     key: str
 
 
 @frozen
 class List:
-    """All entries at one moment."""
+    """Read a consistent snapshot of all keys."""
 
 
 @frozen
 class Put:
-    """Store a value; with `revision`, only if the entry still has that revision (0: if the entry does not exist)."""
+    """Set a key. If `revision` is given, the key must be at that revision (0: it must not exist)."""
 
     key: str
     value: bytes
@@ -36,7 +37,7 @@ class Put:
 
 @frozen
 class Swap:
-    """Compare and swap: store `new` if the value is `old`; None stands for no entry."""
+    """Compare and swap: set the key to `new` if its value is `old`. None means that the key is absent."""
 
     key: str
     old: bytes | None
@@ -45,7 +46,7 @@ class Swap:
 
 @frozen
 class Delete:
-    """Delete an entry; with `revision`, only if it still has that revision."""
+    """Delete a key. If `revision` is given, the key must be at that revision."""
 
     key: str
     revision: int | None = None
@@ -53,7 +54,7 @@ class Delete:
 
 @frozen
 class Add:
-    """Add to a counter, which begins at 0.  To add 0 is to read it."""
+    """Add to a counter, which starts at 0. Adding 0 reads the counter."""
 
     counter: str
     amount: int
@@ -61,7 +62,7 @@ class Add:
 
 @frozen
 class Acquire:
-    """Request a lock for some milliseconds.  The holder extends its lease with the same request."""
+    """Acquire a lock for `lease_ms`. The holder extends its lease by acquiring again."""
 
     lock: str
     owner: str
@@ -70,7 +71,7 @@ class Acquire:
 
 @frozen
 class Release:
-    """Release a lock.  With the token of an earlier lease this has no effect."""
+    """Release a lock. The token of an earlier lease has no effect."""
 
     lock: str
     token: int
@@ -78,12 +79,12 @@ class Release:
 
 @frozen
 class Open:
-    """Open a session, in which a repeated request has its effect once."""
+    """Open a session, in which retried requests take effect only once."""
 
 
 @frozen
 class Condition:
-    """A key has this revision (0: it does not exist), and this value; with neither, it exists."""
+    """Requires a key to have this revision (0: absent) and this value. If neither is given, the key must exist."""
 
     key: str
     revision: int | None = None
@@ -92,7 +93,7 @@ class Condition:
 
 @frozen
 class Write:
-    """Store a value, or delete the key, if the value is None.  With `lease_ms`, the key expires after so many milliseconds."""
+    """Set a key in a transaction, or delete it if `value` is None. With `lease_ms`, the key expires after that long."""
 
     key: str
     value: bytes | None
@@ -101,7 +102,9 @@ class Write:
 
 @frozen
 class Transact:
-    """If all conditions hold, do all writes, with one revision.  In any case, read some keys as they were before the writes."""
+    """Apply all writes at one revision if all conditions hold. Either way, read `reads` as they were before
+    the writes.
+    """
 
     conditions: tuple[Condition, ...]
     writes: tuple[Write, ...]
@@ -113,14 +116,14 @@ Operation = Get | List | Put | Swap | Delete | Add | Acquire | Release | Open | 
 
 @frozen
 class Request:
-    """An operation, with the data that show whether it was done before."""
+    """An operation with the clock reading and the session data needed to detect duplicates."""
 
     operation: Operation
-    read_ms: int  # the clock of the node that received it
+    read_ms: int  # clock reading of the node that received the request
     session: int = 0  # 0: none
-    serial: int = 0  # counts the requests of a session
-    clock: int = 0  # which clock that was: each starts at a random number
-    digest: bytes = b""  # of the operation, in a session: two operations with one number are a mistake
+    serial: int = 0  # sequence number within the session
+    clock: int = 0  # ID of that clock, chosen at random at each start
+    digest: bytes = b""  # hash of the operation, to detect a reused serial number
 
 
 # -- answers --------------------------------------------------------------------------------------
@@ -136,7 +139,7 @@ class Entry:
 
 @frozen
 class Everything:
-    """All entries.  The node that received the request selects the wanted ones, so the others have no work with it."""
+    """The result of `List`. Only the node that received the request filters it, so other nodes do no work."""
 
     entries: Table[str, Entry]
     revision: int = 0  # of the store
@@ -149,21 +152,23 @@ class Missing:
 
 @frozen
 class Written:
-    """The write is done, with this revision."""
+    """The write succeeded at this revision."""
 
     revision: int
 
 
 @frozen
 class Full:
-    """The store is full.  Nothing was done."""
+    """The operation was rejected because the store is full."""
 
     limit: int  # bytes of the whole store
 
 
 @frozen
 class Conflict:
-    """Nothing was done, since the entry has this revision, and not the expected one (0: it does not exist)."""
+    """The write was rejected because the key did not match. `revision` is the key's current revision, or 0 if
+    absent.
+    """
 
     revision: int
 
@@ -177,12 +182,14 @@ class Count:
 
 @frozen
 class TooLarge:
-    """The sum would be too large for a counter.  Nothing was done."""
+    """The addition was rejected because the counter would overflow."""
 
 
 @frozen
 class Granted:
-    """The lock is granted.  The token grows with each lease: send it with every write to the locked resource."""
+    """The lock was acquired. The fencing token increases with each lease; send it with every write to the
+    locked resource.
+    """
 
     token: int
     lease_ms: int
@@ -190,7 +197,7 @@ class Granted:
 
 @frozen
 class Held:
-    """Another owner has the lock, for at most this time."""
+    """Another owner holds the lock for up to `left_ms` more."""
 
     owner: str
     left_ms: int
@@ -198,42 +205,42 @@ class Held:
 
 @frozen
 class Released:
-    """Whether the lock was released; False if the lease had ended before."""
+    """The result of `Release`. `released` is False if the lease had already ended."""
 
     released: bool
 
 
 @frozen
 class Opened:
-    """A session, whose requests count from 1."""
+    """A new session. Its serial numbers start at 1."""
 
     session: int
 
 
 @frozen
 class Expired:
-    """The session is unknown, or was forgotten.  Nothing was done now; an earlier attempt may have been done."""
+    """The session is unknown or was evicted. This attempt had no effect, but an earlier one may have."""
 
 
 @frozen
 class Passed:
-    """The session has had later requests.  Nothing was done now; an earlier attempt may have been done."""
+    """The session has moved on to later requests. This attempt had no effect, but an earlier one may have."""
 
-    latest: int  # the number of its last request
+    latest: int  # serial number of the session's last request
 
 
 @frozen
 class Mistaken:
-    """The last request of the session had the same number and another operation.  Nothing was done."""
+    """The request was rejected because it reuses the session's last serial number for a different operation."""
 
 
 Found = tuple[Entry | None, ...]
-"""The entries of some keys, in the order of the keys."""
+"""The entries that a transaction read, in the order of its keys."""
 
 
 @frozen
 class Committed:
-    """All writes of a transaction are done, with this revision.  Without writes, it is the revision of the store."""
+    """The transaction committed at this revision. For a read-only transaction, this is the store's current revision."""
 
     revision: int
     found: Found
@@ -241,15 +248,15 @@ class Committed:
 
 @frozen
 class Unmet:
-    """Nothing was done, since some conditions of a transaction do not hold."""
+    """The transaction was rejected because some of its conditions failed."""
 
-    failed: tuple[tuple[int, int], ...]  # the place of each of these conditions, and the revision of its key
+    failed: tuple[tuple[int, int], ...]  # (index, current revision of the key) per failed condition
     found: Found
 
 
 @frozen
 class TooMuch:
-    """The values that a transaction reads are too long together.  Nothing was done."""
+    """The transaction was rejected because the values that it reads are too large in total."""
 
     limit: int  # bytes
 

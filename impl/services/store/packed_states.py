@@ -1,7 +1,7 @@
-"""The state of the store as bytes in a message, and back.
+"""Encodes and decodes the store's state for snapshot messages.
 
-A large state takes seconds to pack and to unpack, so that happens in threads.  The rule it keeps: the bytes are
-those that released versions write and read.
+A large state takes seconds to encode or decode, so this runs in threads. Invariant: the encoding is the same
+as in earlier versions.
 """
 
 from __future__ import annotations
@@ -25,18 +25,19 @@ PLAIN = Codec({})
 
 
 def state_to_data(state: machine.State) -> Any:
-    """A state as plain data, without fields that the released version lacks, as long as they are empty."""
+    """Convert a state to plain data, omitting empty fields that earlier versions do not have."""
     data = PLAIN.plain(state, machine.State)
-    return {name: part for name, part in data.items() if part or name not in machine.ADDED}
+    return {name: value for name, value in data.items() if value or name not in machine.ADDED}
 
 
 STATES = Values(state_to_data, lambda data: PLAIN.value(data, machine.State))
 
 
 class Packing:
-    """Packs the state of the last snapshot that was sent.  A large state is packed in a thread, which often lets others run.
+    """Encodes the latest snapshot's state in a background thread that yields the GIL often, and caches the result.
 
-    The snapshot cannot be sent meanwhile.  For the leader that is a lost message, and it sends the snapshot again.
+    A large snapshot cannot be sent until it is encoded. The leader treats this as a lost message and sends it
+    again.
     """
 
     def __init__(self) -> None:
@@ -45,14 +46,14 @@ class Packing:
         self._packed = Future[Parts]()
 
     def __call__(self, snapshot: Applied) -> Parts:
-        """The state in parts.
+        """Return the encoded state in chunks.
 
         Raises:
-            NotYet: if it takes a while.
+            NotReady: if a large state is still being encoded.
         """
         if snapshot is not self._snapshot:
             self._snapshot = snapshot
-            self._packed.cancel()  # unless it has begun
+            self._packed.cancel()  # has no effect once encoding has started
             self._packed = self._thread.submit(self._pack, snapshot.state)
         if snapshot.state.size > AT_ONCE and not self._packed.done():
             raise NotYet
@@ -63,37 +64,37 @@ class Packing:
 
 
 def plain_rows(state: machine.State) -> dict[str, Any]:
-    """A state as plain data.  The items of its tables are converted while they are packed, since there are many."""
+    """Convert a state to plain data whose large tables are converted lazily during encoding."""
     tables = {name: getattr(state, name) for name in TABLES}
-    nothing: dict[str, Any] = dict.fromkeys(tables, Table())
-    rest = state_to_data(evolve(state, **nothing))
+    empty: dict[str, Any] = dict.fromkeys(tables, Table())
+    rest = state_to_data(evolve(state, **empty))
     rows = {name: Rows(len(table), row(table, *TABLES[name])) for name, table in tables.items() if len(table)}
     return {name: rows.get(name, rest.get(name)) for name in HINTS if name in rows or name in rest}
 
 
-def row(table: Table[Any, Any], key_kind: Any, value_kind: Any) -> Iterator[tuple[Any, Any]]:
-    """The items of a table as plain data."""
-    plain_key, plain_value = PLAIN.plainer(key_kind), PLAIN.plainer(value_kind)
+def row(table: Table[Any, Any], key_type: Any, value_type: Any) -> Iterator[tuple[Any, Any]]:
+    """Yield the items of a table as plain data."""
+    plain_key, plain_value = PLAIN.plainer(key_type), PLAIN.plainer(value_type)
     for key, value in table.items():
         yield plain_key(key), plain_value(value)
 
 
 def unpack_state(apply: Apply, data: Any) -> Applied:
-    """The state that a message has in these bytes.  The items of its tables are converted in groups, since there are many."""
+    """Decode the state in a snapshot message. Tables can be large, so their items are converted in groups."""
     plain = exactly(dict, unpacked(exactly(bytes, data)))
     rows = {name: exactly(list, plain[name]) for name in TABLES if name in plain}
     rest = PLAIN.value({**plain, **dict.fromkeys(rows, ())}, machine.State)
-    tables: dict[str, Any] = {name: table_of(found, name) for name, found in rows.items()}
+    tables: dict[str, Any] = {name: table_of(items, name) for name, items in rows.items()}
     return Applied(apply, evolve(rest, **tables))
 
 
 def table_of(rows: list[Any], name: str) -> Table[Any, Any]:
-    """A table of the state, from its items as plain data."""
-    kind: Any = tuple[tuple[TABLES[name]], ...]  # type: ignore[valid-type]  # the types of key and value
+    """Build the named table of the state from its items as plain data."""
+    type_: Any = tuple[tuple[TABLES[name]], ...]  # type: ignore[valid-type]  # the types of key and value
     groups = (rows[start : start + MANY] for start in range(0, len(rows), MANY))
-    return Table(chain.from_iterable(PLAIN.value(group, kind) for group in groups))
+    return Table(chain.from_iterable(PLAIN.value(group, type_) for group in groups))
 
 
 def whole_states(apply: Apply) -> Values[Applied]:
-    """How the state of a snapshot is written in a message, and read."""
+    """Return the conversion that encodes a snapshot's full state in a message."""
     return Values(Packing(), partial(unpack_state, apply))

@@ -1,10 +1,10 @@
-"""A snapshot on disk, in pieces: a record for each key, counter, lock and session.
+"""Stores a snapshot on disk as one record per key, counter, lock and session.
 
-So the cost of a new snapshot depends on the changes since the last one, and not on the size of the store.
+A new snapshot therefore costs as much as the changes since the last one, regardless of the store's size.
 
-    head                     the number of entries that it covers, the last entry, and the fields of the state that are no tables
+    head                     the number of entries that it covers, the last entry, and the state's scalar fields
     <table>/<key in hex>     an item of a table
-    members                  the latest configuration that it covers, if there is any
+    members                  the latest configuration that it covers, if any
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from specs.consensus.raft_server import Command, Entry
 CODEC = Codec({}, {Command: COMMANDS})
 HINTS = field_hints(machine.State)
 TABLES = {name: get_args(hint) for name, hint in HINTS.items() if get_origin(hint) is Table}
-"""The tables of a state, each with its types of keys and values."""
+"""Maps each table of the state to its key and value types."""
 REST = [name for name in HINTS if name not in TABLES]
 HEAD = "head"
 MEMBERS = "members"
@@ -32,41 +32,41 @@ Head = tuple[int, Entry | None, dict[str, int]]
 
 
 def pieces(snapshot: Applied, older: Applied) -> Changes:
-    """The pieces that differ between a snapshot and an older one."""
-    changes: dict[str, bytes | None] = {HEAD: _head(snapshot)}
+    """Return the records that differ between a snapshot and an older one."""
+    changes: dict[str, bytes | None] = {HEAD: _encode_head(snapshot)}
     if snapshot.configuration is not older.configuration:
         changes[MEMBERS] = CODEC.pack(snapshot.configuration, Command)
     for name in TABLES:
         table, old = getattr(snapshot.state, name), getattr(older.state, name)
-        # In a leader's snapshot all keys count as set, but its follower has most of the values.
+        # In a snapshot received from the leader every key counts as set, but most values are unchanged.
         if changed := [key for key in table.set_since(old) if table[key] != old[key]]:
-            changes.update(_items(name, table, changed))
+            changes.update(_encode_items(name, table, changed))
     return changes
 
 
-def _items(name: str, table: Table[Any, Any], keys: Iterable[Any]) -> Iterator[tuple[str, Any]]:
-    """The pieces for some keys of a table; None for a key that is absent."""
+def _encode_items(name: str, table: Table[Any, Any], keys: Iterable[Any]) -> Iterator[tuple[str, Any]]:
+    """Yield the records for some keys of a table. A deleted key yields None."""
     pack_key, pack_value = map(CODEC.packer, TABLES[name])
     for key in keys:
         value = table[key]
         yield f"{name}/{pack_key(key).hex()}", None if value is None else pack_value(value)
 
 
-def _head(snapshot: Applied) -> bytes:
-    rest = {name: getattr(snapshot.state, name) for name in REST}
-    return CODEC.pack((snapshot.length, snapshot.last, rest), Head)
+def _encode_head(snapshot: Applied) -> bytes:
+    scalars = {name: getattr(snapshot.state, name) for name in REST}
+    return CODEC.pack((snapshot.length, snapshot.last, scalars), Head)
 
 
 def joined(apply: Apply, records: Records) -> Applied:
-    """The snapshot that consists of these pieces."""
-    length, last, rest = CODEC.unpack(records[HEAD], Head)
+    """Rebuild a snapshot from its records."""
+    length, last, scalars = CODEC.unpack(records[HEAD], Head)
     items: dict[str, list[tuple[Any, Any]]] = {name: [] for name in TABLES}
-    for place, packed in records.items():
-        if place not in {HEAD, MEMBERS}:
-            name, _, key = place.partition("/")
-            key_kind, value_kind = TABLES[name]
-            items[name].append((CODEC.unpack(bytes.fromhex(key), key_kind), CODEC.unpack(packed, value_kind)))
-    tables: dict[str, Any] = {name: Table(found) for name, found in items.items()}
-    state = machine.State(**rest, **tables)
+    for path, packed in records.items():
+        if path not in {HEAD, MEMBERS}:
+            name, _, key = path.partition("/")
+            key_type, value_type = TABLES[name]
+            items[name].append((CODEC.unpack(bytes.fromhex(key), key_type), CODEC.unpack(packed, value_type)))
+    tables: dict[str, Any] = {name: Table(pairs) for name, pairs in items.items()}
+    state = machine.State(**scalars, **tables)
     configuration = CODEC.unpack(records[MEMBERS], Command) if MEMBERS in records else None
     return Applied(apply, state, length, last, configuration)

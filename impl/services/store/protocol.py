@@ -1,4 +1,4 @@
-"""Raft as the store runs it: the functions of `specs.consensus`, with other representations of commands and snapshots."""
+"""Raft as the store runs it: the code of `specs.consensus`, with runtime representations of commands and snapshots."""
 
 from __future__ import annotations
 
@@ -27,9 +27,9 @@ from specs.consensus.raft_store import HintingServer, StoreRequest, StoreServer,
 
 Entries = tuple[Entry, ...]
 MAX_ENTRIES = 4 << 20
-"""Bytes of commands in one message."""
+"""Maximum total size in bytes of the commands in one message."""
 REQUESTS = Codec({}, {machine.State: STATES})
-"""The codec of requests, and of states.  Commands are requests as bytes, since servers do not read them."""
+"""The codec for requests and states. Raft treats commands as opaque, so a command is an encoded request."""
 
 
 def storing(
@@ -38,35 +38,37 @@ def storing(
     *,
     journal: int = VERSION,
 ) -> type[SnapshotServer]:
-    """The same protocol on logs whose beginning is the state of the store.
+    """Subclass a Raft server so that a snapshot of the store's state replaces the prefix of its log.
 
-    It also does what the usual servers of the store do, unless its own rules say otherwise.  With `journal` it is the
-    protocol of that version of journals.
+    The result also inherits the behaviour of `usual`, except where `server` overrides it. `journal` selects
+    the protocol of that journal version.
     """
 
-    # Other servers know neither backers nor learners.
+    # Other server classes do not track responsive peers or learners.
     lagging = rules_of(journal) if issubclass(usual, StoreServer) else ()
-    whole = server if issubclass(server, usual) else frozen(type(server.__name__, (server, usual), {}))
-    if issubclass(whole, MembershipServer):
-        whole = frozen(type(server.__name__, (*lagging, RunningMembership, whole), {}))
+    base = server if issubclass(server, usual) else frozen(type(server.__name__, (server, usual), {}))
+    if issubclass(base, MembershipServer):
+        base = frozen(type(server.__name__, (*lagging, RunningMembership, base), {}))
 
     @frozen
-    class Storing(whole):  # type: ignore[valid-type, misc]  # any of them
+    class Storing(base):  # type: ignore[valid-type, misc]  # dynamic base class
         def boot(self, me: Node) -> Compacted:
             server: Compacted = super().boot(me)
             return evolve(server, log=cast(Any, CompactedLog(Applied(apply, machine.State()))))
 
         def compacted(self, server: Compacted) -> Compacted:
-            """What the snapshot covers becomes a part of the state."""
+            """Compact the log, folding the covered entries into the snapshot's state."""
             after: Compacted = super().compacted(server)
             return evolve(after, log=cast(Any, log_of(after).compacted(after.covered)))
 
         def first_entries(self, leader: Compacted) -> Entries:
-            """A read, which changes nothing, so that a new leader soon knows what is committed."""
+            """Return the no-op entry that a new leader appends to learn its commit index quickly."""
             return (Entry(leader.current_term, cast(Any, NOTHING_TO_DO)),)
 
         def follower_of(self, follower: StoreState, leader: Node) -> StoreState:
-            """A usual server that hears a leader is such a follower already, unless its members have changed."""
+            """Become a follower. Fast path: a default server that hears a leader is unchanged, unless the
+            membership changed.
+            """
             if (
                 server is StoreServer
                 and follower.hears_leader
@@ -76,12 +78,12 @@ def storing(
             return cast(StoreState, super().follower_of(follower, leader))
 
         def in_one_message(self, entries: Entries) -> Entries:
-            """The first entries, up to some megabytes; the next heartbeat sends more."""
+            """Return the entries that fit in one message, at least one. The next heartbeat sends more."""
             size = 0
-            for fitting, entry in enumerate(entries):
+            for count, entry in enumerate(entries):
                 size += size_of(entry.command)
                 if size > MAX_ENTRIES:
-                    return entries[: max(1, fitting)]
+                    return entries[: max(1, count)]
             return entries
 
     Storing.__name__ = Storing.__qualname__ = f"Storing{server.__name__}"
@@ -89,55 +91,55 @@ def storing(
 
 
 def command_of(operation: op.Operation, read_ms: int, clock: int, session: int = 0, serial: int = 0) -> bytes:
-    """The command for a client's operation, with a clock and its reading."""
+    """Encode a client operation as a command, stamped with a clock ID and its reading."""
     digest = b""
     if session:
         digest = blake2b(REQUESTS.pack(operation, op.Operation), digest_size=16).digest()
     request = op.Request(operation, read_ms, session, serial, clock, digest)
     command = REQUESTS.pack(request, op.Request)
     if type(operation) is op.Put and type(operation.value) is bytes and len(command) <= SHORT:
-        if len(MADE) >= MOST_MADE:  # of other leaders, or never committed
+        if len(MADE) >= MOST_MADE:  # leftovers that went to another leader or never committed
             MADE.clear()
         MADE[command] = request
     return command
 
 
 MADE: dict[bytes, op.Request] = {}
-"""Short writes that this process has packed, and not applied yet: a leader need not unpack what it has packed."""
+"""Short writes that this process has encoded but not yet applied, so that the leader need not decode them again."""
 MOST_MADE = 10_000
 SHORT = 1000
-"""Bytes of a command that is kept in memory for later use."""
+"""Maximum size in bytes of a command that is cached."""
 
 
 def request_of(command: bytes) -> op.Request:
-    """The request that a command stands for."""
+    """Decode a command into a request."""
     request: op.Request = REQUESTS.unpack(command, op.Request)
     return request
 
 
 NOTHING_TO_DO = command_of(op.Get(""), read_ms=0, clock=0)
-"""A command without effect, which released versions know."""
+"""A no-op command that earlier versions also understand."""
 
 remembered = lru_cache(maxsize=10_000)(request_of)
-"""The same with a cache, for short commands: each is applied twice, when it is committed and in a snapshot."""
+"""Cached decoding for short commands. Each is applied twice: when it commits and when it is compacted."""
 
 
 def apply(state: machine.State, command: bytes) -> machine.Outcome:
     """Apply a committed command to the state of the store."""
-    known = MADE.pop(command, None)
-    return machine.apply(state, known or (remembered if len(command) <= SHORT else request_of)(command))
+    cached = MADE.pop(command, None)
+    return machine.apply(state, cached or (remembered if len(command) <= SHORT else request_of)(command))
 
 
 EMPTY = Applied(apply, machine.State())
-"""The store before any request."""
+"""The initial, empty store."""
 
 
 WHOLE = whole_states(apply)
-"""The state of a snapshot in a message."""
+"""The conversion that encodes a snapshot's full state in a message."""
 
 
 def codec_of(names: Names, content: Values[Applied] = WHOLE) -> Codec:
-    """The codec of messages and states.  `content` converts the state of a snapshot."""
+    """Build the codec for Raft messages and server states. `content` converts the state inside a snapshot."""
     nodes = nodes_named(names)
     plain = Codec(names, {Command: COMMANDS, Node: nodes})
 
@@ -156,7 +158,7 @@ def codec_of(names: Names, content: Values[Applied] = WHOLE) -> Codec:
         return evolve(content.from_data(data["state"]), length=length, last=last, configuration=members)
 
     def log_to_data(log: Any) -> Any:
-        """In a message a log is some entries, or a snapshot."""
+        """Encode the log field of a message, which holds either entries or a snapshot."""
         return snapshot_to_data(log.snapshot) if isinstance(log, CompactedLog) else plain.plain(log, Entries)
 
     def log_from_data(data: Any) -> Any:
@@ -181,7 +183,7 @@ REQUESTED: Values[Any] = Values(
     lambda command: None if isinstance(command, Read) else COMMANDS.to_data(command),
     lambda data: Read() if data is None else COMMANDS.from_data(data),
 )
-"""What a server is asked: a command, or None for a read."""
+"""Conversion for client requests: a command, or None for a read."""
 ALL_TIMERS: dict[str, Any] = {timer.value: timer for kind in get_args(StoreTimer) for timer in kind}
 TIMERS: Values[Any] = Values(lambda timer: timer.value, ALL_TIMERS.__getitem__)
-"""All timers have different values, so these are enough."""
+"""Conversion for timers. Their values are unique across all timer enums, so no tag is needed."""

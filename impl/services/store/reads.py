@@ -1,8 +1,10 @@
-"""Reads that wait for a leader's confirmation.
+"""Batches linearizable reads while the leader confirms its leadership.
 
-A node is asked for one read at a time.  All reads that come meanwhile are the next one together: a round of
-confirmations costs the same for one read and for a thousand.  The rule it keeps: a read shares a request that the node
-has not been given yet, so each round begins after all reads that it answers.
+The node handles one read request at a time. Reads that arrive meanwhile form the next batch, since a
+confirmation round costs the same for one read as for a thousand.
+
+Invariant: a read only joins a batch that has not been submitted yet, so each round starts after every read
+that it serves.
 """
 
 from __future__ import annotations
@@ -22,100 +24,102 @@ from impl.node import Input
 from specs.consensus.raft_reads import Read
 
 LOOKS_S = 0.05
-"""Seconds, at least, between two looks for reads that have waited too long."""
+"""Minimum seconds between checks for timed-out reads."""
 
 Waiting = list[tuple[float, Caller]]
-"""Reads, and when they came, in their order."""
+"""Pending reads with their arrival times, oldest first."""
 
 
 class Round:
-    """Reads that are answered together: the caller of one read in the node."""
+    """A batch of reads that share one confirmation round. The node sees it as a single caller."""
 
-    def __init__(self, reads: Waiting, all_: Reads) -> None:
+    def __init__(self, reads: Waiting, owner: Reads) -> None:
         self.reads = reads
-        self._all = all_
+        self._owner = owner
 
     def answer(self, answer: Any) -> None:
-        """Pass the state on.  Each client gets it by itself, so a fault of one connection does not reach the node."""
+        """Deliver the state to each client in a separate callback, so that one failing connection cannot
+        affect the node.
+        """
         now, loop = time.perf_counter(), asyncio.get_running_loop()
-        for began, caller in self.reads:
+        for arrived, caller in self.reads:
             loop.call_soon(caller.answer, answer)
-            self._all.figures.answers.took(now - began)
-        self._all.end(self)
+            self._owner.figures.answers.took(now - arrived)
+        self._owner.end(self)
 
     def refuse(self, *, done: bool | None) -> None:
-        """This node cannot answer."""
+        """Fail every read in the batch."""
         loop = asyncio.get_running_loop()
         for _, caller in self.reads:
             loop.call_soon(partial(caller.refuse, done=done))
-        self._all.end(self)
+        self._owner.end(self)
 
 
 class Reads:
-    """The reads of a node.  Each gets the state of the store, or a refusal."""
+    """The pending reads of a node. Each receives either the store's state or a failure."""
 
     def __init__(self, host: Host) -> None:
         self._host = host
         self._round: Round | None = None
-        self._next: Waiting = []
-        self._looks = False
+        self._queued: Waiting = []
+        self._check_scheduled = False
 
     @property
     def figures(self) -> Figures:
-        """The figures of the node."""
+        """The node's metrics."""
         return self._host.figures
 
     def __len__(self) -> int:
-        """How many wait."""
-        return len(self._next) + (0 if self._round is None else len(self._round.reads))
+        """Return the number of pending reads."""
+        return len(self._queued) + (0 if self._round is None else len(self._round.reads))
 
     def add(self, caller: Caller) -> None:
-        """Let a client wait for the state."""
-        self._next.append((time.perf_counter(), caller))
-        if len(self._next) == 1:
+        """Queue a read for the next round."""
+        self._queued.append((time.perf_counter(), caller))
+        if len(self._queued) == 1:
             loop = asyncio.get_running_loop()
             if self._round is None:
-                loop.call_soon(self._begin)  # after all requests that have arrived with this one
-            if not self._looks:
-                self._looks = True
-                loop.call_later(PATIENCE_S, self._look)
+                loop.call_soon(self._start_round)  # runs after the other requests that arrived with this one
+            if not self._check_scheduled:
+                self._check_scheduled = True
+                loop.call_later(PATIENCE_S, self._check_timeouts)
 
     def end(self, round_: Round) -> None:
-        """A round is over.  Reads that wait are the next one."""
+        """Finish a round, and start the next one if reads are queued."""
         if round_ is self._round:
             self._round = None
-            if self._next:
-                asyncio.get_running_loop().call_soon(self._begin)
+            if self._queued:
+                asyncio.get_running_loop().call_soon(self._start_round)
 
-    def _begin(self) -> None:
-        """Give the node a read for all that wait, unless it has one."""
-        if self._round is not None or not self._next:
+    def _start_round(self) -> None:
+        """Submit one read request for all queued reads, unless a round is in flight."""
+        if self._round is not None or not self._queued:
             return
-        self._round, self._next = Round(self._next, self), []
+        self._round, self._queued = Round(self._queued, self), []
         try:
             self._host.ask(Input("", Request(Read()), self._round))
         except Busy:
             self._round.refuse(done=False)
 
-    def _look(self) -> None:
-        """Refuse the reads that have waited too long, and look again when the next one will have."""
-        latest = time.perf_counter() - PATIENCE_S
-        late: Waiting = []
+    def _check_timeouts(self) -> None:
+        """Fail the reads that have timed out, and schedule the next check."""
+        cutoff = time.perf_counter() - PATIENCE_S
+        timed_out: Waiting = []
         if self._round is not None:
-            gone, self._round.reads = _parted(self._round.reads, latest)
-            late += gone
+            expired, self._round.reads = _split_at(self._round.reads, cutoff)
+            timed_out += expired
             if not self._round.reads:
-                self.end(self._round)  # perhaps the node can answer the next read
-        gone, self._next = _parted(self._next, latest)
-        for _, caller in late + gone:
+                self.end(self._round)  # the next round may succeed
+        expired, self._queued = _split_at(self._queued, cutoff)
+        for _, caller in timed_out + expired:
             caller.refuse(done=None)
-        left = [*([] if self._round is None else self._round.reads[:1]), *self._next[:1]]
-        self._looks = bool(left)
-        if left:
-            asyncio.get_running_loop().call_later(max(LOOKS_S, left[0][0] - latest), self._look)
+        oldest = [*([] if self._round is None else self._round.reads[:1]), *self._queued[:1]]
+        self._check_scheduled = bool(oldest)
+        if oldest:
+            asyncio.get_running_loop().call_later(max(LOOKS_S, oldest[0][0] - cutoff), self._check_timeouts)
 
 
-def _parted(reads: Waiting, latest: float) -> tuple[Waiting, Waiting]:
-    """The reads that came until some time, and those that came later."""
-    count = bisect_right(reads, latest, key=itemgetter(0))
+def _split_at(reads: Waiting, cutoff: float) -> tuple[Waiting, Waiting]:
+    """Split reads into those that arrived up to `cutoff` and those that arrived later."""
+    count = bisect_right(reads, cutoff, key=itemgetter(0))
     return reads[:count], reads[count:]

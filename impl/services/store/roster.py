@@ -1,11 +1,11 @@
-"""Where the nodes of a store are, as far as one node knows.
+"""One node's view of the cluster's members and their addresses.
 
-The first nodes are in `cluster.toml`, and the latest configuration in the log has those that have joined.  Links, redirects and the
-status look here.  The rules it keeps:
+The initial nodes come from `cluster.toml`, and joined nodes from the latest configuration in the log. Peer
+connections, redirects and the status all use this view. Invariants:
 
-- A node that leaves is known until that is committed, since its vote may be needed until then.
-- A node that has joined later is heard before the log says so (section 4.2 of the thesis of Raft's author): it may be the leader that
-  has to tell.
+- A removed node stays known until its removal commits, since its vote may be needed until then.
+- Messages from a joined node are accepted even before the local log names it (section 4.2 of the Raft
+  dissertation), because it may be the leader that has to deliver that entry.
 """
 
 from __future__ import annotations
@@ -20,88 +20,90 @@ from specs.consensus.raft_membership import Configuration
 from specs.consensus.raft_server import Node
 
 Told = Callable[[Mapping[str, str | None]], None]
-"""Hears which nodes there are: their labels, each with an address for other nodes, or None for the first nodes."""
+"""A callback that receives the peer address of each node by label. The address is None for initial nodes."""
 
 
 class Roster:
-    """The nodes that one node knows.  `names` changes while it runs."""
+    """The nodes that this node knows. `names` is updated in place at runtime."""
 
     def __init__(self, names: Mapping[Any, str], urls: Mapping[str, str]) -> None:
-        """`names` are the first nodes, and `urls` are their addresses for clients."""
-        self.names: dict[Any, str] = dict(names)  # the labels of links
+        """`names` are the initial nodes, and `urls` are their client addresses."""
+        self.names: dict[Any, str] = dict(names)  # node labels
         self.urls = dict(urls)
         self.members: Members = first(len(names))
         self.is_settled = True
-        self._first = dict(names)
+        self._initial = dict(names)
         self._scheme = next(iter(urls.values()), "").partition("://")[0]
-        self._told: Told | None = None
-        self._there: dict[str, str | None] = dict.fromkeys(names.values())
-        self._met: dict[
-            str, str
-        ] = {}  # nodes that the log did not have when they connected, with their addresses
+        self._callback: Told | None = None
+        self._addresses: dict[str, str | None] = dict.fromkeys(names.values())
+        self._early_peers: dict[str, str] = {}  # addresses of nodes that connected before the log named them
 
     @property
     def first(self) -> list[str]:
-        """The names of the first nodes."""
-        return [*self._first.values()]
+        """The names of the initial nodes."""
+        return [*self._initial.values()]
 
-    def tell(self, told: Told) -> None:
-        """Tell somebody which nodes there are, and again whenever that changes."""
-        self._told = told
-        told(self._there)
+    def tell(self, callback: Told) -> None:
+        """Register a callback, and call it with the known nodes now and after every change."""
+        self._callback = callback
+        callback(self._addresses)
 
     def follow(self, latest: Configuration | None, *, is_settled: bool) -> None:
-        """Take note of the latest configuration in the log, or that it is committed."""
-        members = first(len(self._first)) if latest is None else cast(Members, latest)
+        """Update the roster from the latest configuration in the log. `is_settled` is True once it is committed."""
+        members = first(len(self._initial)) if latest is None else cast(Members, latest)
         if members is self.members and is_settled == self.is_settled:
             return
         self.members, self.is_settled = members, is_settled
-        for one in members.joined:
-            self.names[one.node] = one.label
-            self.urls[one.label] = f"{self._scheme}://{one.clients}"
-        now = {
-            **{self._first[node]: None for node in members.all if node in self._first},
-            **{one.label: one.peers for one in members.joined},
+        for member in members.joined:
+            self.names[member.node] = member.label
+            self.urls[member.label] = f"{self._scheme}://{member.clients}"
+        current = {
+            **{self._initial[node]: None for node in members.all if node in self._initial},
+            **{member.label: member.peers for member in members.joined},
         }
-        self._there = now if is_settled else {**self._there, **now}
-        self._met = {label: place for label, place in self._met.items() if number_in(label) > members.given}
-        self._there.update(self._met)
-        if self._told is not None:
-            self._told(self._there)
+        self._addresses = current if is_settled else {**self._addresses, **current}
+        self._early_peers = {
+            label: address for label, address in self._early_peers.items() if number_in(label) > members.given
+        }
+        self._addresses.update(self._early_peers)
+        if self._callback is not None:
+            self._callback(self._addresses)
 
     def expect(self, members: Configuration | None) -> None:
-        """Take note of a configuration that is not written yet.  Nobody is dismissed before it is, and committed."""
+        """Add the nodes of a configuration that is not durable yet. No node is dropped until it commits."""
         if members is not None and members is not self.members:
             self.follow(members, is_settled=False)
 
     def meet(self, label: str, address: str) -> None:
-        """A node has connected that is not known."""
+        """Add a node that connected before the log named it."""
         self.names[Node(number_in(label))] = label
-        self._met[label] = self._there[label] = address
-        if self._told is not None:
-            self._told(self._there)
+        self._early_peers[label] = self._addresses[label] = address
+        if self._callback is not None:
+            self._callback(self._addresses)
 
     def is_former(self, label: str) -> bool:
-        """Whether a node was removed, for good.  Nobody else comes under the number of a member."""
+        """True if a node was permanently removed, or its label claims a number assigned to another node."""
         if not self.is_settled:
             return False
         if number := number_in(label):
-            return number <= self.members.given and label not in {one.label for one in self.members.joined}
+            return number <= self.members.given and label not in {
+                member.label for member in self.members.joined
+            }
         node = self.node(label)
         return node is not None and node not in self.members.all
 
     def learns(self, node: Node) -> bool:
-        """Whether a node has no vote yet.  A new node does not find itself among the members until it has the entry that names it."""
+        """True if a node is a learner. That includes a new node that has not yet received the entry that adds it."""
         return node in self.members.learners or number_of(node) > self.members.given
 
     def name(self, node: Node | None) -> str | None:
-        """The name of a node, for people; None if it is not known."""
+        """Return a node's display name, or None if the node is unknown."""
         return name_in(self.names[node]) if node in self.names else None
 
     def url(self, node: Node) -> str | None:
-        """The address of a node for clients."""
+        """Return a node's client URL."""
         return self.urls.get(self.names[node])
 
     def node(self, label: str) -> Node | None:
-        """The node with a label; None if there was never any, as far as this node knows."""
-        return next((node for node, known in self.names.items() if known == label), None)
+        """Return the node with this label, or None if this node has never known one."""
+        return next((node for node, candidate in self.names.items() if candidate == label), None)

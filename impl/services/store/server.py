@@ -1,4 +1,4 @@
-"""One running node of the store: Raft, the state machine, HTTP."""
+"""A running store node: connects the HTTP routes to Raft and the state machine."""
 
 from __future__ import annotations
 
@@ -26,27 +26,27 @@ from specs.consensus.raft_server import Role
 from specs.consensus.raft_transfer import Transfer
 
 MAX_WAITING = 64 << 20
-"""Bytes of requests that may wait for their commit or their answer.  This limits a leader that cannot reach the others."""
+"""Maximum bytes of pending requests. This bounds the memory of a leader that cannot reach its followers."""
 OVERHEAD = 10_000
-"""Bytes that are added for each request: a long log takes more memory than its bytes."""
+"""Bytes charged per request on top of its size, since a long log uses more memory than its payload."""
 
 
 HANDS_OVER_S = 1.0
-"""Seconds, at most, for which a leader that stops waits for the next one."""
+"""Maximum seconds that a stopping leader waits for a leadership transfer."""
 
 
 async def leave(host: Host) -> None:
-    """A node is about to stop: those who watch here go on at another node, and another one leads."""
+    """Prepare for shutdown: end all watches so that they resume elsewhere, and transfer leadership."""
     cast(Replicated, host.service).watchers.end()
     await hand_over(host)
 
 
 async def hand_over(host: Host) -> None:
-    """If a node leads, let another one take its place, and wait until it does, or until that takes too long."""
+    """If this node is the leader, transfer leadership and wait until that completes or times out."""
 
     if not is_leader(host.node) or host.service.released or len(server_of(host.node).match_index) == 1:
         return
-    with suppress(TimeoutError, Busy):  # a node that was halted takes no input
+    with suppress(TimeoutError, Busy):  # a halted node accepts no input
         async with asyncio.timeout(HANDS_OVER_S):
             await host.room()
             host.ask(Input("", Timeout(Transfer.TRANSFER)))
@@ -55,7 +55,7 @@ async def hand_over(host: Host) -> None:
 
 
 class StoreNode:
-    """The operations and the status of a node, for HTTP."""
+    """Executes operations and reports status on behalf of the HTTP routes."""
 
     def __init__(self, host: Host, service: Replicated, roster: Roster) -> None:
         self.host = host
@@ -63,61 +63,63 @@ class StoreNode:
         self.roster = roster
         self._waiting = 0
         self._reads = Reads(host)
-        self._clock = SystemRandom().getrandbits(62)  # a different number after each start
+        self._clock = SystemRandom().getrandbits(62)  # a new clock ID at each start
         service.time_passes = PassingTime(host, lambda: service.applied.state, self._clock).look
 
     async def ask(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
-        """Execute an operation.  A read is answered without an entry in the log, if all nodes know how.
+        """Execute an operation. Reads bypass the log if all nodes support that.
 
         Raises:
-            Refused: if there is no answer.
+            Refused: if the request is rejected or times out.
         """
         if is_read(operation, session) and not self.service.released:
             pending = Pending(self.leader)
             self.read(pending)
             return perform(await pending.future, operation)[1]
         if isinstance(operation, op.Transact):
-            self._check_others()
+            self._check_peer_versions()
         pending = Pending(self.leader)
         self.write(operation, pending, session, serial)
         answer: op.Answer = await pending.future
         return answer
 
     def write(self, operation: op.Operation, caller: Caller, session: int = 0, serial: int = 0) -> None:
-        """Put an operation into the log.  The caller hears the answer, or that there is none."""
+        """Append an operation to the log. The caller receives either the result or a failure."""
         command = command_of(operation, read_clock(), self._clock, session, serial)
         size = len(command) + OVERHEAD
         if not self._has_room(size):
             caller.refuse(done=False)
             return
         self._waiting += size
-        give(self.host, "", command, caller, partial(self._forget, size))
+        give(self.host, "", command, caller, partial(self._release, size))
 
-    def _forget(self, size: int) -> None:
-        """Count a request of this size no more."""
+    def _release(self, size: int) -> None:
+        """Stop counting a finished request towards the pending bytes."""
         self._waiting -= size
 
-    def _check_others(self) -> None:
-        """Check that all nodes know transactions, and keys that expire.
+    def _check_peer_versions(self) -> None:
+        """Check that all connected nodes support transactions and key leases.
 
         Raises:
-            HTTPException: (503) if a node runs a released version, which cannot read them in the log.
+            HTTPException: (503) if a node runs an earlier version that cannot decode them.
         """
         if self.service.released:
             names = ", ".join(sorted(self.service.released))
             raise HTTPException(
-                503, f"not done: upgrade {names} first, which cannot read transactions or leases of keys"
+                503, f"not done: upgrade {names} first, which cannot read transactions or key leases"
             )
 
     def read(self, caller: Caller) -> None:
-        """Let a client wait for the state of the store, which has all writes that were answered before."""
+        """Start a linearizable read. The caller receives a state that includes every write acknowledged so far."""
         if self._has_room(0):
             self._reads.add(caller)
         else:
             caller.refuse(done=False)
 
     async def is_current(self, beats: int) -> bool:
-        """Whether this node still follows the others: it leads them, or has heard a leader more often than so many times."""
+        """True if this node is in contact with the cluster: it is a confirmed leader, or has received more
+        than `beats` heartbeats.
+        """
         if server_of(self.host.node).role is not Role.LEADER:
             return self.service.beats > beats
         pending = Pending(self.leader)
@@ -129,18 +131,18 @@ class StoreNode:
         return True
 
     def _has_room(self, length: int) -> bool:
-        """Whether another request of so many bytes may wait."""
+        """True if another request of `length` bytes fits under `MAX_WAITING`."""
         return (
             self._waiting + len(self._reads) * OVERHEAD + self.service.waiting.bytes + length <= MAX_WAITING
         )
 
     def leader(self) -> str | None:
-        """The URL of the node that leads, as far as this one knows."""
+        """Return the leader's URL, or None if the leader is unknown or is this node."""
         leader = self.service.leader
         return None if leader is None or leader == self.host.node.me else self.roster.url(leader)
 
     def status(self) -> dict[str, Any]:
-        """The status of a server."""
+        """Return the node's status for `/v1/status`."""
         server = server_of(self.host.node)
         leads = server.role is Role.LEADER
         return {

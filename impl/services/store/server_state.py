@@ -1,7 +1,8 @@
-"""The state of a store's Raft server: typed access to it, and its form on disk and in journals.
+"""Typed access to the state of the store's Raft server, and its format on disk and in journals.
 
-On disk the snapshot and the entries that follow are two fields.  In memory they are one log (`impl.services.store.snapshot`).  So the rules
-may change their record, and what released versions have written stays readable.
+On disk the snapshot and the entries after it are two fields; in memory they are one log
+(`impl.services.store.snapshot`). The separate format lets the spec change its record while data from earlier
+versions stays readable.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ def is_leader(running: node.Node) -> bool:
 
 @frozen
 class StoredServer:
-    """The fields of a server, in the order of its digests."""
+    """The serialised form of a server. State digests depend on the order of the fields."""
 
     current_term: Durable[int]
     voted_for: Durable[Node | None]
@@ -43,7 +44,7 @@ class StoredServer:
 
 
 def stored(server: Compacted) -> StoredServer:
-    """A server as it is written."""
+    """Convert a server to its serialised form."""
     log = log_of(server)
     return StoredServer(
         current_term=server.current_term,
@@ -58,12 +59,14 @@ def stored(server: Compacted) -> StoredServer:
     )
 
 
-def form_of(kind: type[Compacted]) -> Form[Any]:
-    """How servers are written whose state is of this type.  What released versions lack is volatile, and not written."""
+def form_of(state_type: type[Compacted]) -> Form[Any]:
+    """Return the serialised representation for a server state class. Fields that earlier versions lack are
+    volatile and omitted.
+    """
 
-    def held(record: StoredServer) -> Compacted:
+    def from_stored(record: StoredServer) -> Compacted:
         log: Any = CompactedLog(record.snapshot, record.log)
-        return kind(
+        return state_type(
             current_term=record.current_term,
             voted_for=record.voted_for,
             log=log,
@@ -75,4 +78,4 @@ def form_of(kind: type[Compacted]) -> Form[Any]:
             covered=len(record.snapshot),
         )
 
-    return Form(StoredServer, stored, held)
+    return Form(StoredServer, stored, from_stored)

@@ -1,4 +1,4 @@
-"""The parts of a node of the store."""
+"""Builds a store node."""
 
 from __future__ import annotations
 
@@ -29,15 +29,15 @@ from specs.consensus.raft_store import HintingServer, StoreServer
 from specs.consensus.raft_transfer import Transfer
 
 
-def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
-    """A server of Raft with a state machine, and HTTP in front of it."""
-    names = place.members(Server)
-    usual: type[Any] = HintingServer if place.journal == EARLIER else StoreServer
-    server = storing(fitting(spec or usual, SnapshotServer), usual, journal=place.journal)
+def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
+    """Build a store node: a Raft server, its state machine and its HTTP application."""
+    names = config.members(Server)
+    default: type[Any] = HintingServer if config.journal == EARLIER else StoreServer
+    server = storing(fitting(spec or default, SnapshotServer), default, journal=config.journal)
     protocol = server(nodes=len(names))
-    roster = Roster(names, place.urls)
-    service = Observed(EMPTY, Leadership(name_in(place.name), roster.name, place.log), roster)
-    node = Node(protocol, place.member(Server))
+    roster = Roster(names, config.urls)
+    service = Observed(EMPTY, Leadership(name_in(config.name), roster.name, config.log), roster)
+    node = Node(protocol, config.member(Server))
 
     def app(host: Host) -> Any:
         store = StoreNode(host, service, roster)
@@ -45,7 +45,7 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
         routes = [
             *http.Store(store.ask, service.changes).routes,
             *Watch(store).routes,
-            *ExportRoute(store, {"cluster": place.cluster}).routes,
+            *ExportRoute(store, {"cluster": config.cluster}).routes,
             *Membership(store).routes,
         ]
         return application(
@@ -54,7 +54,7 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
             routes,
             host,
             store.status,
-            place.token,
+            config.token,
             partial(service.vitals, host),
         )
 
@@ -66,9 +66,9 @@ def assemble(place: Place, spec: type[Any] | None = None) -> Assembly:
         brief=codec_of(names, NOTHING),
         names=roster.names,
         delays={
-            Timer.ELECTION: place.timing.patience,
-            Timer.HEARTBEAT: place.timing.heartbeat,
-            Transfer.PATIENCE: place.timing.patience,
+            Timer.ELECTION: config.timing.patience,
+            Timer.HEARTBEAT: config.timing.heartbeat,
+            Transfer.PATIENCE: config.timing.patience,
         },
         patient={Timer.ELECTION},
         heartbeat=Timer.HEARTBEAT,

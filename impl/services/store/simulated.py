@@ -1,4 +1,4 @@
-"""The store in simulated time, and its clients."""
+"""The store and its clients in simulation."""
 
 from __future__ import annotations
 
@@ -32,35 +32,35 @@ from specs.consensus.raft_transfer import Transfer
 
 MAX_LOG = 6
 GIVES_UP = 0.01
-"""The share of retries at which a client gives up, and never learns the outcome."""
+"""Probability that a client gives up instead of retrying, and never learns the outcome."""
 LEASE_MS = 100
 EXPIRES_MS = 150
 TELLS_S = 0.05
-"""Seconds between two looks whether the log has to hear that time has passed."""
+"""Seconds between checks for whether the log needs a clock update."""
 LOOKS_S = (0.02, 0.2)
-"""Seconds between two looks of a watcher."""
+"""Range of seconds between two polls by a watcher."""
 MOVES = 0.1
-"""How often it goes to another node without need."""
+"""Probability that a watcher switches to another node on a poll."""
 HANDS_OVER_S = (0.1, 3.0)
 AT_ONCE_S = (0.01, 1.0)
 
 
 class StoreUser(User):
-    """A user whose operations are those of the store."""
+    """A simulated client that issues store operations."""
 
     left: list[op.Operation]
 
     def called(self, time: float) -> Event | None:
-        """All operations belong to the history, except for the opening of a session."""
+        """Return the invocation event, or None when opening a session, which is not part of the history."""
         return None if isinstance(self.left[0], op.Open) else called(self.name, time, self.left[0])
 
     def answered(self, time: float, answer: op.Answer | None) -> Event | None:
-        """The same for the end of an operation."""
+        """Return the completion event, or None when opening a session."""
         return None if isinstance(self.left[0], op.Open) else answered(self.name, time, self.left[0], answer)
 
 
 class Client(StoreUser):
-    """A client with a session of its own, in which a repeated request has its effect once."""
+    """A simulated client with its own session, so its retries take effect only once."""
 
     def __init__(
         self, cluster: Cluster, name: int, operations: Sequence[op.Operation], history: History
@@ -68,12 +68,14 @@ class Client(StoreUser):
         super().__init__(cluster, name, [op.Open(), *operations], history)
         self._session = 0
         self._serial = 0
-        self._seen: dict[str, op.Answer] = {}  # by key: the last answer about an entry
+        self._seen: dict[str, op.Answer] = {}  # the last result seen for each key
 
     @classmethod
-    def drawn(cls, chance: Random) -> op.Operation:
-        """Operations on two keys, a counter and a lock.  Expected values are filled in when the request is sent."""
-        key, value = chance.choice("xy"), b"%d" % chance.getrandbits(48)
+    def drawn(cls, rng: Random) -> op.Operation:
+        """Generate a random operation on a few keys, a counter or a lock. Expected values are filled in when
+        it is sent.
+        """
+        key, value = rng.choice("xy"), b"%d" % rng.getrandbits(48)
         operations: list[op.Operation] = [
             op.Get(key),
             op.Get(key),
@@ -92,15 +94,15 @@ class Client(StoreUser):
             op.Transact((), (op.Write(key, value, EXPIRES_MS), op.Write("z", value))),
             op.Transact((op.Condition(key, value=b""),), (op.Write("y", value), op.Write("x", None)), ("x",)),
         ]
-        return chance.choice(operations)
+        return rng.choice(operations)
 
     def ask(self) -> None:
-        """Send the next request.  A conditional operation expects the value that the client saw last."""
+        """Send the next request. A conditional operation expects the value that the client last saw."""
         if self.left:
-            self.left[0] = self._expecting(self.left[0])
+            self.left[0] = self._fill_expected(self.left[0])
         super().ask()
 
-    def _expecting(self, operation: op.Operation) -> op.Operation:
+    def _fill_expected(self, operation: op.Operation) -> op.Operation:
         match operation:
             case op.Swap(key):
                 seen = self._seen.get(key)
@@ -110,13 +112,13 @@ class Client(StoreUser):
             case op.Delete(key, revision=int()):
                 return evolve(operation, revision=getattr(self._seen.get(key), "revision", 0) or None)
             case op.Transact(conditions=(condition,)):
-                return evolve(operation, conditions=(self._known(condition),))
+                return evolve(operation, conditions=(self._last_seen_condition(condition),))
             case op.Acquire():
                 return evolve(operation, owner=f"client {self.name}")
         return operation
 
-    def _known(self, condition: op.Condition) -> op.Condition:
-        """A condition with the value or the revision that the client saw last."""
+    def _last_seen_condition(self, condition: op.Condition) -> op.Condition:
+        """Return a condition on the value or revision that the client last saw."""
         seen = self._seen.get(condition.key)
         if not isinstance(seen, op.Entry):
             return op.Condition(condition.key, 0)
@@ -125,21 +127,21 @@ class Client(StoreUser):
         return op.Condition(condition.key, value=seen.value)
 
     def command(self, host: Host) -> tuple[str, Any]:
-        """A request of the session, or a read."""
+        """Return the next operation as a session command, or as a read that bypasses the log."""
         if is_read(self.left[0], self._session):
             return "", Read()
         read_ms, clock = int(host.clock() * 1000), number_of(host.me)
         return "", command_of(self.left[0], read_ms, clock, self._session, self._serial)
 
     def retry(self, *, done: bool | None) -> None:
-        """Send the request again, since it has its effect once.  From time to time the client gives up."""
+        """Resend the request, which the session makes safe. Occasionally give up instead."""
         if self.cluster.chance.random() < GIVES_UP and not isinstance(self.left[0], op.Open):
             self.give_up()
         else:
             self.later()
 
     def learn(self, answer: op.Answer | State) -> None:
-        """Remember the answer.  That to a read is the state."""
+        """Record the result. A read receives the whole state and extracts its result from that."""
         if isinstance(answer, State):
             answer = perform(answer, self.left[0])[1]
         if isinstance(answer, op.Opened):
@@ -151,13 +153,13 @@ class Client(StoreUser):
         super().learn(answer)
 
     def end(self, answer: op.Answer | None) -> None:
-        """The next request has the next number."""
+        """Finish the operation and advance the serial number."""
         super().end(answer)
         self._serial += 1
 
 
 class SimulatedWatcher:
-    """Watches all keys at one node after the other, and goes on where it was."""
+    """Watches all keys, switching between nodes and resuming from its last revision."""
 
     def __init__(self, cluster: Cluster, name: str, history: History) -> None:
         self._cluster = cluster
@@ -168,17 +170,19 @@ class SimulatedWatcher:
         self._watcher: Watcher | None = None
 
     def look(self) -> None:
-        """Read the changes at the node, or go to another node that has come as far."""
+        """Poll for changes, first switching nodes if necessary or at random. The new node must have reached
+        the same revision.
+        """
         self._cluster.clockwork.after(self._cluster.chance.uniform(*LOOKS_S), self.look)
-        there = [cast(Replicated, host.parts.service) for host in self._cluster.hosts.values() if host.up]
-        if self._watcher is None or self._service not in there or self._cluster.chance.random() < MOVES:
-            self._move([service for service in there if service.changes.revision >= self._revision])
+        services = [cast(Replicated, host.parts.service) for host in self._cluster.hosts.values() if host.up]
+        if self._watcher is None or self._service not in services or self._cluster.chance.random() < MOVES:
+            self._switch_node([service for service in services if service.changes.revision >= self._revision])
         if self._service is None or self._watcher is None:
             return
         after = self._revision
         try:
             changes = self._service.watchers.take(self._watcher)
-        except Missing as error:  # it would list the keys
+        except Missing as error:  # a real client would list the keys again
             self._revision, self._watcher = max(after, error.since), None
             return
         self._revision = self._watcher.revision
@@ -186,10 +190,10 @@ class SimulatedWatcher:
             now = self._cluster.clockwork.now
             self._history.append(watched(self._name, now, after, self._revision, changes))
 
-    def _move(self, there: list[Replicated]) -> None:
+    def _switch_node(self, services: list[Replicated]) -> None:
         if self._service is not None and self._watcher is not None:
             self._service.watchers.remove(self._watcher)
-        self._service = self._cluster.chance.choice(there) if there else None
+        self._service = self._cluster.chance.choice(services) if services else None
         self._watcher = None
         if self._service is not None:
             self._watcher = Watcher(Keys("", prefix=True), self._revision)
@@ -197,38 +201,40 @@ class SimulatedWatcher:
 
 
 class Unheard:
-    """Nobody waits for the answer."""
+    """A caller that discards the outcome of its request."""
 
     def answer(self, answer: Any) -> None:
-        """The log knows the time."""
+        """Ignore the reply."""
 
     def refuse(self, *, done: bool | None) -> None:
-        """Another node leads."""
+        """Ignore the failure."""
 
 
 class SimulatedStore(Served):
-    """The store in a simulation.  `server` is its protocol, which may be a broken variant."""
+    """The simulation of the store. `server` is its protocol, which may be a deliberately broken variant."""
 
     def __init__(self, server: type[SnapshotServer] | None = None) -> None:
         super().__init__("store", Client, server)
 
-    def pace(self, chance: Random) -> Delays:
-        """Leaders hand over now and then, and some candidates do not wait for pre-votes: operators and upgrades cause this."""
-        return {**super().pace(chance), Transfer.TRANSFER: HANDS_OVER_S, Candidacy.AT_ONCE: AT_ONCE_S}
+    def pace(self, rng: Random) -> Delays:
+        """Add timers for leadership transfers and for elections without pre-vote, which operators and
+        upgrades cause.
+        """
+        return {**super().pace(rng), Transfer.TRANSFER: HANDS_OVER_S, Candidacy.AT_ONCE: AT_ONCE_S}
 
-    def work(self, chance: Random, seconds: float) -> tuple[Any, ...]:
-        """The operations of all users, and the changes of an operator."""
-        return super().work(chance, seconds) + simulated_changes.drawn(chance, seconds / 2)
+    def work(self, rng: Random, seconds: float) -> tuple[Any, ...]:
+        """Generate the client operations and the membership changes."""
+        return super().work(rng, seconds) + simulated_changes.drawn(rng, seconds / 2)
 
     def parts(self, me: Any) -> Parts:
-        """A server whose log is compacted often, so that others need its snapshots."""
+        """Build a server that compacts its log often, so that peers need snapshots."""
         parts = super().parts(me)
         service = cast(Replicated, parts.service)
         service.max_log, service.patience = MAX_LOG, 1
         return parts
 
     def begin(self, cluster: Cluster, work: Sequence[Any], history: History) -> Callable[[], bool]:
-        """Start all users, two watchers, the operator, and what tells the log that time has passed."""
+        """Start the clients, two watchers, the membership changes and the lease timer."""
         for number in (1, 2):
             SimulatedWatcher(cluster, f"watcher {number}", history).look()
         tell_time(cluster)
@@ -238,7 +244,7 @@ class SimulatedStore(Served):
 
 
 def tell_time(cluster: Cluster) -> None:
-    """Let nodes that lead tell the log what their clock says, when a lease is over."""
+    """Periodically make each leader propose a clock update if a lease is due."""
     cluster.clockwork.after(TELLS_S, partial(tell_time, cluster))
     for host in cluster.hosts.values():
         server = host.parts.node.states.get("") if host.up else None

@@ -1,6 +1,7 @@
-"""An operator in simulated time, who changes the members of a store at random: nodes join, get votes and leave.
+"""A simulated operator that randomly adds, promotes and removes members of the store.
 
-The operator asks for everything that the protocol may allow, also for what `impl.services.store.membership_route` refuses, and removed nodes run on.
+It tries everything that the protocol allows, including changes that `impl.services.store.membership_route`
+rejects. Removed nodes keep running.
 """
 
 from __future__ import annotations
@@ -23,39 +24,41 @@ from specs.consensus.raft_server import Node
 from specs.consensus.raft_store import StoreState
 
 SHARE = 0.5
-"""The share of runs in which members change."""
+"""Fraction of simulation runs that include membership changes."""
 CHANGES = 8
-"""The most changes in a run."""
+"""Maximum number of membership changes per run."""
 HIGHEST = 6
-"""The highest number of a node."""
+"""Maximum node number."""
 AGAIN_S = 0.1
-"""Seconds until the operator asks again."""
+"""Seconds before the operator retries."""
 
 
 @frozen
 class Change:
-    """From some time on the operator asks for a change, until a leader has taken one; `choice` says which of those that are possible."""
+    """A membership change, retried from time `at` until a leader accepts it. `choice` selects among the
+    allowed changes.
+    """
 
     at: float
     choice: float
 
 
-def drawn(chance: Random, seconds: float) -> tuple[Change, ...]:
-    """The changes in a run."""
-    if chance.random() > SHARE:
+def drawn(rng: Random, seconds: float) -> tuple[Change, ...]:
+    """Generate the random membership changes for one run."""
+    if rng.random() > SHARE:
         return ()
-    times = sorted(round(chance.uniform(0, seconds), 4) for _ in range(chance.randint(1, CHANGES)))
-    return tuple(Change(at, round(chance.random(), 4)) for at in times)
+    times = sorted(round(rng.uniform(0, seconds), 4) for _ in range(rng.randint(1, CHANGES)))
+    return tuple(Change(at, round(rng.random(), 4)) for at in times)
 
 
 def begin(cluster: Cluster, changes: tuple[Change, ...]) -> None:
-    """Plan the changes."""
+    """Schedule the membership changes."""
     for change in changes:
         cluster.clockwork.after(change.at, partial(ask, cluster, change))
 
 
 def ask(cluster: Cluster, change: Change) -> None:
-    """Ask a leader for a change.  If there is none, or it does not take the change, ask again later."""
+    """Submit a change to a leader, or retry later if no leader can accept one."""
     for host in [*cluster.hosts.values()]:
         if host.up and is_leader(host.parts.node):
             protocol = cast(RunningMembership, host.parts.node.protocol)
@@ -68,30 +71,32 @@ def ask(cluster: Cluster, change: Change) -> None:
 
 
 def allowed(protocol: RunningMembership, leader: StoreState) -> list[Members]:
-    """The configurations that a leader would take now."""
+    """Return the configurations that the leader would accept now."""
     return [new for new in possible(protocol.configuration(leader)) if protocol.may_follow(leader, new)]
 
 
-def possible(now: Members) -> list[Members]:
-    """All configurations that may follow."""
+def possible(current: Members) -> list[Members]:
+    """Return every configuration that adds, promotes or removes one node."""
 
     def changed(voters: frozenset[Node], learners: frozenset[Node], *joined: Joined) -> Members:
-        return members(voters, learners, now.given + len(joined), [*now.joined, *joined])
+        return members(voters, learners, current.given + len(joined), [*current.joined, *joined])
 
-    new = Node(now.given + 1)
-    joins = [changed(now.voters, now.learners | {new}, Joined(new, f"n{now.given + 1}", "", ""))]
-    votes = [changed(now.voters | {node}, now.learners - {node}) for node in ordered(now.learners)]
-    leaves = [changed(now.voters - {node}, now.learners - {node}) for node in ordered(now.all)]
-    return [*(joins if now.given < HIGHEST else []), *votes, *leaves]
+    new = Node(current.given + 1)
+    joins = [changed(current.voters, current.learners | {new}, Joined(new, f"n{current.given + 1}", "", ""))]
+    votes = [
+        changed(current.voters | {node}, current.learners - {node}) for node in ordered(current.learners)
+    ]
+    leaves = [changed(current.voters - {node}, current.learners - {node}) for node in ordered(current.all)]
+    return [*(joins if current.given < HIGHEST else []), *votes, *leaves]
 
 
 def ordered(nodes: frozenset[Node]) -> list[Node]:
-    """Nodes by their numbers."""
+    """Sort nodes by number."""
     return sorted(nodes, key=number_of)
 
 
 def make_room(cluster: Cluster, new: Members) -> None:
-    """Start the machine of a node that is new."""
+    """Start a simulated host for each new learner."""
     for node in ordered(new.learners - cluster.hosts.keys()):
         cluster.hosts[node] = host = Host(cluster, node)
         host.start()

@@ -1,11 +1,11 @@
-"""Logs whose beginning is a snapshot: the state of the store in place of the entries that made it.
+"""Raft logs whose prefix is replaced by a snapshot of the store's state.
 
-In `specs.consensus.raft_snapshots` the log is the whole log, so that properties can read it.  The rules read no entry that the
-snapshot covers, but for the last one.  So the same functions run on a `CompactedLog`, which does not have the others.  A rule
-that reads one of them gets an `IndexError`.
+`specs.consensus.raft_snapshots` keeps the whole log so that properties can read it, but its rules never read
+a covered entry other than the last. The same code can therefore run on a `CompactedLog`, which drops the
+rest. Reading a dropped entry raises `IndexError`.
 
-The latest configuration counts for a server at each step.  So a snapshot has that of the entries that it covers, and a log knows
-where its other configurations are.
+A server needs its latest configuration at every step, so a snapshot stores the last configuration that it
+covers, and the log indexes later ones.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ from specs.consensus.raft_server import Entry
 from specs.consensus.raft_snapshots import Compacted
 
 Apply = Callable[[Any, Any], tuple[Any, Any]]
-"""A function from a state and a command to the next state and the answer."""
+"""A function from a state and a command to the next state and the result."""
 
 
 @frozen(eq=False)
 class Applied:
-    """The state after `length` entries, of which `last` was the last."""
+    """The state machine after applying `length` entries, the last of which is `last`."""
 
     apply: Apply = field(repr=False)
     state: Any = field(repr=False)
@@ -34,13 +34,13 @@ class Applied:
     last: Entry | None = None
     configuration: Configuration | None = None  # the latest among these entries
     later: list[Applied] = field(factory=list, repr=False)
-    """States after further entries that were applied already, so that a new snapshot need not apply these entries again."""
+    """Cached states after further entries, so that compaction need not apply those entries again."""
 
     def __len__(self) -> int:
         return self.length
 
     def __eq__(self, other: object) -> bool:
-        """Whether the same entries were applied, with the same result."""
+        """True if both have the same length, last entry and state."""
         if not isinstance(other, Applied) or (self.length, self.last) != (other.length, other.last):
             return False
         return self.state is other.state or bool(self.state == other.state)
@@ -49,18 +49,21 @@ class Applied:
         return hash((self.length, self.last))
 
     def after(self, entries: tuple[Entry, ...]) -> Applied:
-        """The state after some more entries."""
-        for (
-            known
-        ) in self.later:  # if the last entry and its index are the same, all earlier entries are the same too
-            if entries and len(known) == len(self) + len(entries) and known.last == entries[-1]:
-                return known
+        """Return the state after applying more entries, reusing a cached state if possible."""
+        # Log Matching: if the last entry and its index agree, so do all earlier entries.
+        for cached in self.later:
+            if entries and len(cached) == len(self) + len(entries) and cached.last == entries[-1]:
+                return cached
         return self.answering(entries)[0]
 
     def answering(
-        self, entries: tuple[Entry, ...], note: Callable[[Any, Any], object] = lambda before, after: None
+        self,
+        entries: tuple[Entry, ...],
+        on_request: Callable[[Any, Any], object] = lambda before, after: None,
     ) -> tuple[Applied, list[Any]]:
-        """The state after some more entries, and the answer to each.  `note` gets the states before and after each request."""
+        """Apply entries and return the new state and each entry's result. `on_request` gets the states before
+        and after each request.
+        """
         state, configuration, answers = self.state, self.configuration, list[Any]()
         for entry in entries:
             if isinstance(entry.command, Configuration):
@@ -68,7 +71,7 @@ class Applied:
             else:
                 before = state
                 state, answer = self.apply(state, entry.command)
-                note(before, state)
+                on_request(before, state)
             answers.append(answer)
         if not entries:
             return self, []
@@ -76,11 +79,11 @@ class Applied:
 
 
 Changes = tuple[tuple[int, Configuration], ...]
-"""Configurations, each with the index of its entry."""
+"""Configurations, each paired with its log index."""
 
 
 def changes_in(entries: Iterable[Entry], before: int) -> Changes:
-    """The configurations among some entries, which follow the index `before`."""
+    """Return the configurations in `entries`, which start after index `before`."""
     return tuple(
         [
             (index, entry.command)
@@ -96,7 +99,7 @@ def _shared(entries: Iterable[Entry]) -> SharedTuple[Entry]:
 
 @frozen(eq=False)
 class CompactedLog:
-    """A log as a server holds it: a snapshot, and the entries that follow.  It stands for the tuple of all entries."""
+    """A snapshot plus the entries after it. It behaves like the tuple of all entries that the spec uses."""
 
     snapshot: Applied
     entries: SharedTuple[Entry] = field(default=(), converter=_shared)
@@ -108,12 +111,12 @@ class CompactedLog:
 
     @property
     def configuration(self) -> Configuration | None:
-        """The latest, committed or not; None if there was never any."""
+        """The latest configuration, committed or not, or None if the membership never changed."""
         return self.changes[-1][1] if self.changes else self.snapshot.configuration
 
     @property
     def changed_at(self) -> int:
-        """The index of the latest configuration, or one that the snapshot covers."""
+        """The index of the latest configuration entry, or 0 if there is none after the snapshot."""
         return self.changes[-1][0] if self.changes else 0
 
     def __len__(self) -> int:
@@ -127,26 +130,28 @@ class CompactedLog:
     def __hash__(self) -> int:
         return hash((self.snapshot, self.entries))
 
-    def __getitem__(self, part: Any) -> Any:
-        """The last covered entry and those that follow; slices of what follows; and the log up to an entry."""
+    def __getitem__(self, key: Any) -> Any:
+        """Index or slice the log. Supports the last covered entry, later entries and slices of them, and
+        prefixes of the log.
+        """
         covered, entries = self.snapshot.length, self.entries
-        if isinstance(part, int):
-            place = len(entries) - 1 if part == -1 else part - covered
-            if 0 <= place < len(entries):
-                return entries[place]
-            if place >= len(entries):
-                raise IndexError(f"{part} of a log of {len(self)} entries")
-            if part in (-1, covered - 1) and self.snapshot.last is not None:
+        if isinstance(key, int):
+            offset = len(entries) - 1 if key == -1 else key - covered
+            if 0 <= offset < len(entries):
+                return entries[offset]
+            if offset >= len(entries):
+                raise IndexError(f"{key} of a log of {len(self)} entries")
+            if key in (-1, covered - 1) and self.snapshot.last is not None:
                 return self.snapshot.last
-        elif part.step is None and part.start is None and part.stop is not None and part.stop >= covered:
-            changes = tuple([change for change in self.changes if change[0] <= part.stop])
+        elif key.step is None and key.start is None and key.stop is not None and key.stop >= covered:
+            changes = tuple([change for change in self.changes if change[0] <= key.stop])
             # An empty slice would keep all entries in memory for as long as a snapshot is in flight.
-            return CompactedLog(self.snapshot, entries[: part.stop - covered] or (), changes)
-        elif part.step is None and part.start is not None and part.start >= covered:
+            return CompactedLog(self.snapshot, entries[: key.stop - covered] or (), changes)
+        elif key.step is None and key.start is not None and key.start >= covered:
             return tuple(
-                entries[part.start - covered : None if part.stop is None else max(0, part.stop - covered)]
+                entries[key.start - covered : None if key.stop is None else max(0, key.stop - covered)]
             )
-        raise IndexError(f"{part} of a log whose first {covered} entries are in its snapshot")
+        raise IndexError(f"{key} of a log whose first {covered} entries are in its snapshot")
 
     __iter__ = None  # otherwise Python would iterate over the indices
 
@@ -156,7 +161,7 @@ class CompactedLog:
         )
 
     def compacted(self, end: int) -> CompactedLog:
-        """The same log with its first entries, up to `end`, in the snapshot."""
+        """Return the log with the entries up to `end` folded into the snapshot."""
         new = end - self.snapshot.length
         if not 0 <= new <= len(self.entries):
             raise IndexError(f"a snapshot of {end} entries cannot be made of a log of {len(self)}")

@@ -1,9 +1,9 @@
-"""The keys of a store in their order, for clients that list many pages.
+"""A sorted key index that speeds up paginated listing.
 
-The store keeps its keys unordered, so one page takes a look at every key.  For the second page of a list all keys are sorted.  Later pages
-take these keys, together with the keys that have changed since.
+The store's keys are unordered, so a single page requires a full scan. A request for a second page sorts all
+keys. Later pages merge that index with the keys that changed since.
 
-The rule it keeps: a page is the same, however it was found.
+Invariant: a page has the same contents whichever way it is computed.
 """
 
 from __future__ import annotations
@@ -21,26 +21,26 @@ from impl.services.store.changes import Changes, Missing
 from impl.tables import Table
 
 MOST_CHANGED = 20_000
-"""Changes after which the keys are sorted again."""
+"""Number of changes after which the index is rebuilt."""
 AT_ONCE = 20_000
-"""Keys that are sorted in one call, during which no other thread runs."""
+"""Number of keys to sort in one call, which holds the GIL."""
 
 Entries = Table[str, op.Entry]
 
 
 class SortedKeys:
-    """Answers requests for pages of keys.  Without `changes`, each page looks at every key."""
+    """Serves pages of keys. Without `changes`, every page needs a full scan."""
 
     def __init__(self, changes: Changes | None = None) -> None:
         self._changes = changes
         self._keys: Sequence[str] = ()
-        self._revision: int | None = None  # of these keys
-        self._sorting = asyncio.Lock()  # so that clients who list together share the work
+        self._revision: int | None = None  # the revision at which `_keys` was built
+        self._sorting = asyncio.Lock()  # concurrent listings share one sort
 
     async def listed(self, store: op.Everything, prefix: str, after: str, limit: int) -> dict[str, Any]:
-        """What `listed` returns."""
+        """Return a page of keys with their revisions, using the index if it is usable."""
         async with self._sorting:
-            keys, changed = self._keys, self._changed_until(store.revision)
+            keys, changed = self._keys, self._changed_keys(store.revision)
             if changed is None and after and self._changes is not None:
                 keys, changed = await asyncio.to_thread(in_order, store.entries), []
                 self._keys, self._revision = keys, store.revision
@@ -48,8 +48,8 @@ class SortedKeys:
             return await asyncio.to_thread(listed, store.entries, prefix, after, limit)
         return await asyncio.to_thread(listed_among, store.entries, [keys, changed], prefix, after, limit)
 
-    def _changed_until(self, revision: int) -> list[str] | None:
-        """The keys, in their order, that a revision may have besides the sorted keys; None if they are many, or not known."""
+    def _changed_keys(self, revision: int) -> list[str] | None:
+        """Return the sorted keys that changed since the index was built, or None if they are unknown or too many."""
         if self._changes is None or self._revision is None or revision < self._revision:
             return None
         try:
@@ -60,25 +60,27 @@ class SortedKeys:
 
 
 def listed(entries: Entries, prefix: str, after: str, limit: int) -> dict[str, Any]:
-    """At most `limit` keys that follow `after` and begin with a prefix, each with its revision, and whether there are more."""
+    """Scan for up to `limit` keys with `prefix` that sort after `after`. The result has their revisions and
+    whether more follow.
+    """
     return first_of(((key, entry.revision) for key, entry in entries.items()), prefix, after, limit)
 
 
 def listed_among(
     entries: Entries, candidates: Iterable[Sequence[str]], prefix: str, after: str, limit: int
 ) -> dict[str, Any]:
-    """The same, if each key is in one of some sorted sequences."""
-    rests = (
+    """Return a page of keys by merging sorted sequences, which together must contain every key."""
+    tails = (
         map(keys.__getitem__, range(max(bisect_left(keys, prefix), bisect_right(keys, after)), len(keys)))
         for keys in candidates
     )
-    matching = takewhile(lambda key: key.startswith(prefix), (key for key, _ in groupby(merge(*rests))))
-    found = ((key, entry.revision) for key in matching if (entry := entries[key]) is not None)
-    return first_of(islice(found, limit + 1), prefix, after, limit)
+    matching = takewhile(lambda key: key.startswith(prefix), (key for key, _ in groupby(merge(*tails))))
+    items = ((key, entry.revision) for key in matching if (entry := entries[key]) is not None)
+    return first_of(islice(items, limit + 1), prefix, after, limit)
 
 
 def in_order(keys: Iterable[str]) -> list[str]:
-    """Some keys, sorted in a way that lets other threads run."""
+    """Sort keys in short runs and merge them, so that other threads can run in between."""
     rest, runs = iter(keys), list[list[str]]()
     while run := sorted(islice(rest, AT_ONCE)):
         runs.append(run)

@@ -1,10 +1,10 @@
-"""Reads the state of a store from the folders of its stopped nodes, where no majority runs any more.
+"""Recovers a store's state from the folders of stopped nodes, for when no majority is running.
 
-The rule it keeps: these folders stay as they are.  SQLite changes the files that it opens, so it gets copies.
+Invariant: the folders are never modified. SQLite writes to files that it opens, so it is given copies.
 
-The state is that after the whole log of the node which would win an election among those that are there.  So this does what
-such an election would do.  If the folders are those of a majority, that log has all committed entries.  Otherwise it may lack
-some, and entries at its end may never have been committed: nobody can tell, since the other nodes would have to say so.
+The recovered state comes from applying the whole log of the node that would win an election among those
+available. If they form a majority, that log has every committed entry. Otherwise it may be missing some, and
+its last entries may never have been committed; only the missing nodes could tell.
 """
 
 from __future__ import annotations
@@ -38,38 +38,38 @@ from impl.storage.integrity import ANYBODY, VERSION, Files, has_content, look, o
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_store import StoreServer, StoreState
 
-OTHERS = "Name the folder of another node, or put back a backup of this folder."
+OTHERS = "Use the folder of another node, or restore this folder from a backup."
 
 
 @frozen
 class StoppedNode:
-    """What a folder has."""
+    """The data read from one stopped node's folder."""
 
     name: str
     cluster: str
     me: Server
     protocol: StoreServer
-    server: StoreState  # what the server held
-    after: Applied  # its whole log
-    is_whole: bool  # whether all writes are there that the node has counted
+    server: StoreState  # the durable Raft state
+    after: Applied  # the state after applying the whole log
+    is_whole: bool  # True if the database has every write that the node counted
     label: str  # the name by which other nodes know it
-    memories: Mapping[str, frozenset[str]]  # which `born` it knows of each node (`impl.cluster.identity`)
+    memories: Mapping[str, frozenset[str]]  # the `born` IDs seen for each node (`impl.cluster.identity`)
 
     @property
     def rank(self) -> tuple[int, int]:
-        """Servers vote for a candidate whose log has at least this: the term of the last entry, and the length."""
+        """How up to date the log is, as compared in elections: the term of the last entry, then the length."""
         return self.after.last.term if self.after.last else 0, len(self.after)
 
 
 def folders_of_nodes(folder: Path) -> list[Path]:
-    """The folder of a node itself, or those in the folder of a cluster.
+    """Return `folder` itself if it is a node's folder, else the node folders inside it.
 
     Raises:
-        CallError: if there is no node.
+        CallError: if no node is found.
     """
     if has_content(Files(folder).database):
         return [folder]
-    inner = sorted(each.parent for each in folder.glob("*/node.db") if has_content(each))
+    inner = sorted(file.parent for file in folder.glob("*/node.db") if has_content(file))
     if inner:
         return inner
     raise CallError(
@@ -82,30 +82,32 @@ def folders_of_nodes(folder: Path) -> list[Path]:
 
 @frozen
 class Remains:
-    """What is left of a cluster: the node with the best log, and the servers that have all their writes, and never lost a disk."""
+    """What survives of a cluster: the node with the most up-to-date log, and the nodes that never lost a
+    write or a disk.
+    """
 
     best: StoppedNode
     whole: frozenset[Server]
-    unreadable: tuple[str, ...]  # why others cannot be read
+    unreadable: tuple[str, ...]  # errors for the folders that could not be read
 
     @property
     def state(self) -> State:
-        """The state after the best log."""
+        """The state after applying the most up-to-date log."""
         return cast(State, self.best.after.state)
 
     def is_majority(self) -> bool:
-        """Whether nothing that was committed can be missing."""
+        """True if the intact nodes form a majority, so no committed entry can be missing."""
         return self.best.protocol.is_quorum(self.best.server, self.whole)
 
     def doubts(self) -> list[str]:
-        """What may be missing, in sentences for the operator."""
+        """Return notes for the operator about which writes may be missing."""
         voters = self.best.protocol.voters(self.best.server)
         count = len(self.whole & voters)
-        there = f"{count} of {len(voters)} nodes {'is' if count == 1 else 'are'} there"
+        summary = f"{count} of {len(voters)} nodes {'is' if count == 1 else 'are'} there"
         if self.is_majority():
-            return [*self.unreadable, f"{there}, a majority: no write that was acknowledged is missing"]
+            return [*self.unreadable, f"{summary}, a majority: no write that was acknowledged is missing"]
         last, committed = self.state.revision, log_of(self.best.server).snapshot.state.revision
-        lines = [f"{there}, which is no majority: writes after revision {last} may be missing"]
+        lines = [f"{summary}, which is not a majority: writes after revision {last} may be missing"]
         if committed < last:
             which = f"those after revision {committed}" if committed else "all of them"
             lines.append(f"of the writes that {self.best.name} has, {which} may never have been acknowledged")
@@ -113,141 +115,145 @@ class Remains:
 
 
 def read_best(folders: Sequence[Path]) -> Remains:
-    """The node with the best log among those that can be read.
+    """Read the folders and select the node with the most up-to-date log.
 
     Raises:
-        CallError: if none can be read, if one of them runs, or if they do not belong together.
+        CallError: if no folder is readable, a node is running, or the folders belong to different clusters.
     """
     best: StoppedNode | None = None
-    whole: list[StoppedNode] = []
-    memories: dict[str, frozenset[str]] = {}
+    intact: list[StoppedNode] = []
+    born_ids: dict[str, frozenset[str]] = {}
     errors: list[CallError] = []
     for folder in folders:
         try:
-            found = read(folder)
+            stopped = read(folder)
         except CallError as error:
             if error.problem.code == "export/runs":
                 raise
             errors.append(error)
             continue
-        if best is not None and found.cluster != best.cluster:
+        if best is not None and stopped.cluster != best.cluster:
             raise CallError(
                 "export/no-node",
                 f"`{folder}` belongs to another cluster than `{folders[0]}`",
                 instead="Name folders of one cluster.",
             )
-        for label, born in found.memories.items():
-            memories[label] = memories.get(label, frozenset()) | born
-        if found.is_whole:
-            whole.append(found)
-        if best is None or found.rank > best.rank:
-            best = found
+        for label, born in stopped.memories.items():
+            born_ids[label] = born_ids.get(label, frozenset()) | born
+        if stopped.is_whole:
+            intact.append(stopped)
+        if best is None or stopped.rank > best.rank:
+            best = stopped
     if best is None:
         raise errors[0]
-    remember = frozenset(node.me for node in whole if len(memories.get(node.label, ())) < 2)
-    return Remains(best, remember, tuple(f"{e.problem.what}: {e.problem.why}" for e in errors))
+    trusted = frozenset(node.me for node in intact if len(born_ids.get(node.label, ())) < 2)
+    return Remains(best, trusted, tuple(f"{e.problem.what}: {e.problem.why}" for e in errors))
 
 
 def read(folder: Path) -> StoppedNode:
-    """The state of a stopped node.
+    """Read the state of a stopped node.
 
     Raises:
-        CallError: if the node runs, or its data are damaged.
+        CallError: if the node is running or its data is corrupt.
     """
     try:
-        with _unused(folder), tempfile.TemporaryDirectory(prefix="quorate-") as copy:
-            return _read(folder, _copied(folder, Path(copy)))
+        with _lock_folder(folder), tempfile.TemporaryDirectory(prefix="quorate-") as copy:
+            return _read(folder, _copy_database(folder, Path(copy)))
     except (OSError, sqlite3.Error) as error:
-        place = Path(getattr(error, "filename", None) or folder)
-        raise _unreadable(folder, reason(error, place)) from error
+        path = Path(getattr(error, "filename", None) or folder)
+        raise _unreadable_error(folder, reason(error, path)) from error
 
 
 @contextmanager
-def _unused(folder: Path) -> Iterator[None]:
-    """See that no process uses a folder meanwhile."""
-    opened = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+def _lock_folder(folder: Path) -> Iterator[None]:
+    """Lock a node's folder so that no process can use it meanwhile."""
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        fcntl.flock(opened, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         yield
     except BlockingIOError as error:
         raise CallError(
             "export/runs",
-            f"the node in `{folder}` runs",
+            f"the node in `{folder}` is running",
             why="Its files change all the time.",
-            instead="Leave --from-folder out if most nodes run; or stop this one first: `quorate cluster stop`.",
+            instead="Omit --from-folder if a majority is running, or stop this node first: `quorate cluster stop`.",
         ) from error
     finally:
-        os.close(opened)
+        os.close(descriptor)
 
 
-def _copied(folder: Path, copy: Path) -> Files:
-    """A copy of the files of a database."""
-    found = Files(folder)
-    for file in (found.database, found.log, found.undo, found.needs_log, found.write_count().path):
+def _copy_database(folder: Path, copy: Path) -> Files:
+    """Copy a node's database files into the folder `copy`."""
+    files = Files(folder)
+    for file in (files.database, files.log, files.undo, files.needs_log, files.write_count().path):
         if file.exists():
             shutil.copyfile(file, copy / file.name)
     return Files(copy)
 
 
 def _read(folder: Path, files: Files) -> StoppedNode:
-    found = look(files)
-    if found.version != VERSION:
-        raise _unreadable(
-            folder, f"another version of Quorate wrote them (schema {found.version}, not {VERSION})"
+    info = look(files)
+    if info.version != VERSION:
+        raise _unreadable_error(
+            folder, f"another version of Quorate wrote the files (schema {info.version}, not {VERSION})"
         )
-    if not found.fits:
-        raise _unreadable(folder, "they are damaged, or of different times")
-    is_whole = not objection(files, ANYBODY)  # before they are opened, which empties the log
-    owner = found.owner or ANYBODY
-    service, nodes = _born(folder)
+    if not info.fits:
+        raise _unreadable_error(folder, "the files are damaged, or date from different times")
+    is_whole = not objection(files, ANYBODY)  # check first: opening the database empties the WAL
+    owner = info.owner or ANYBODY
+    service, nodes = _read_origin(folder)
     if service != "store":
-        raise _unreadable(folder, f"they are those of a `{service}`, and only a store can be exported")
-    place = Place(owner.node or folder.resolve().name, nodes, dict.fromkeys(nodes, ""), Timing(), "")
+        raise _unreadable_error(
+            folder, f"the files belong to a `{service}`, and only a store can be exported"
+        )
+    config = Place(owner.node or folder.resolve().name, nodes, dict.fromkeys(nodes, ""), Timing(), "")
     try:
-        node = assemble(place)
+        node = assemble(config)
     except ValueError as error:  # an earlier version did not write the name
-        raise _unreadable(
+        raise _unreadable_error(
             folder,
-            f"this version does not know whose they are: give the folder one of the names {', '.join(nodes)}",
+            f"the files do not name their node: rename the folder to one of {', '.join(nodes)}",
         ) from error
-    records = _records(folder, files)
+    records = _read_records(folder, files)
     states = Archive(node.node.protocol, node.node.me, node.codec).states(records)
-    known = Identities(place.name, owner.cluster, records).known
+    identities = Identities(config.name, owner.cluster, records).known
     server: StoreState = states.get("") or node.node.protocol.boot(node.node.me)
     return StoppedNode(
-        name=name_in(place.name),
+        name=name_in(config.name),
         cluster=owner.cluster,
         me=node.node.me,
         protocol=cast(StoreServer, node.node.protocol),
         server=server,
         after=log_of(server).snapshot.after(tuple(log_of(server).entries)),
         is_whole=is_whole,
-        label=place.name,
-        memories={label: frozenset(identity.born) for label, identity in known.items()},
+        label=config.name,
+        memories={label: frozenset(identity.born) for label, identity in identities.items()},
     )
 
 
-def _born(folder: Path) -> tuple[str, tuple[str, ...]]:
-    """The service, and the nodes with which the cluster has begun."""
+def _read_origin(folder: Path) -> tuple[str, tuple[str, ...]]:
+    """Return the service and the initial nodes of the cluster."""
     file = folder / BORN
     if not file.exists():
-        raise _unreadable(folder, f"`{file.name}` is missing, which names the nodes of the cluster")
+        raise _unreadable_error(folder, f"`{file.name}` is missing, which names the nodes of the cluster")
     service, *nodes = file.read_text(encoding="utf-8").split("\n")
-    return service, tuple(name for name in nodes if " " not in name)  # a later version may say more there
+    return service, tuple(name for name in nodes if " " not in name)  # later versions may add other lines
 
 
-def _records(folder: Path, files: Files) -> Records:
-    """All records of a database."""
+def _read_records(folder: Path, files: Files) -> Records:
+    """Read all records of a database and verify their checksums."""
     records = {}
-    with closing(sqlite3.connect(files.database)) as opened:
-        for key, value, checksum in opened.execute("select key, value, checksum from record order by key"):
+    with closing(sqlite3.connect(files.database)) as connection:
+        for key, value, checksum in connection.execute(
+            "select key, value, checksum from record order by key"
+        ):
             if checksum != checksum_of(key, value):
-                raise _unreadable(folder, f"the record {key!r} is damaged")
+                raise _unreadable_error(folder, f"the record {key!r} is damaged")
             records[key] = value
     return records
 
 
-def _unreadable(folder: Path, why: str) -> CallError:
+def _unreadable_error(folder: Path, why: str) -> CallError:
     return CallError(
         "export/no-node",
         f"the data of the node in `{folder}` cannot be read",

@@ -1,7 +1,8 @@
-"""When the timers of a server fire sooner than by the clock, which a protocol allows at any moment.
+"""Decides when to fire a server's timers early, which the protocol allows at any time.
 
-A heartbeat is sent as soon as there is something to send, the log is compacted when it has grown long, and a server that is ahead of a
-candidate stands for election at once.  A leader hands over before a compaction that would keep its clients waiting for seconds.
+The leader sends a heartbeat as soon as it has new entries. A server compacts its log when it grows long, and
+starts an election at once if its log is ahead of a candidate's. A leader transfers leadership before a
+compaction that would stall its clients for seconds.
 """
 
 from __future__ import annotations
@@ -18,27 +19,32 @@ from specs.consensus.raft_snapshots import Compaction
 from specs.consensus.raft_store import StoreServer, StoreState
 
 MAX_LOG = 1024
-"""The log is compacted when more entries than this are applied, or ..."""
+"""Number of applied entries that triggers a compaction."""
 MAX_BYTES = 16 << 20
-"""... so many bytes."""
+"""Size in bytes of the applied entries that triggers a compaction."""
 KEY_BYTES = 2000
-"""Bytes that a key counts as, if an entry changes several keys.  A compaction writes a record for each changed key, and all clients wait for it."""
+"""Bytes charged for each key that a multi-key entry changes. Compaction writes one record per changed key
+while all clients wait.
+"""
 PATIENCE = 16
-"""The factor by which the log of a leader may grow beyond these limits while another server lacks some entries."""
+"""Factor by which a leader's log may exceed the compaction limits while a peer is lagging."""
 MANY_KEYS = 50_000
-"""Changed keys that take about a second to write.  A leader that has kept its log for another server may have far more."""
+"""Number of changed keys that take about a second to write. A leader that retained its log for a peer may
+have far more.
+"""
 MOST_KEPT = 1 << 18
-"""Entries, at most, that a leader keeps for a server that is about to get them."""
+"""Maximum number of entries that a leader retains for a peer that is catching up."""
 NEARLY = 1000
-"""Entries that a node may lack, and soon have: clients may add entries all the time."""
+"""Maximum lag, in entries, at which a node counts as nearly caught up. Clients may be appending all the time."""
 MOST_GATHERED = 256
-"""Requests at which a leader writes, although it cannot send them yet."""
+"""Number of batched requests at which a leader writes even though it cannot send them yet."""
 
 
 def is_better_candidate(step: Step, node: Node, leader: NodeId | None) -> bool:
-    """Whether this server refuses its vote in a new term, and should be the next candidate.
+    """True if this server just refused its vote in a new term and should be the next candidate.
 
-    The other candidate lacks entries that this server has.  So there is no reason to wait for another timeout.
+    The other candidate's log is behind this server's, so there is no reason to wait for another election
+    timeout.
     """
     match step.event:
         case Receive(sender, RequestVote()) if step.after.current_term > step.before.current_term:
@@ -54,13 +60,13 @@ def is_better_candidate(step: Step, node: Node, leader: NodeId | None) -> bool:
 
 
 def heartbeats(server: StoreState, sent: int) -> list[Input]:
-    """A heartbeat now, if a leader has new entries, and all entries that it has `sent` are committed."""
-    news = server.role is Role.LEADER and len(server.log) > sent <= server.commit_index
-    return [Input("", Timeout(Timer.HEARTBEAT))] if news else []
+    """Return an immediate heartbeat if the leader has unsent entries and everything up to `sent` is committed."""
+    should_send = server.role is Role.LEADER and len(server.log) > sent <= server.commit_index
+    return [Input("", Timeout(Timer.HEARTBEAT))] if should_send else []
 
 
 def only_gathers(steps: Sequence[Step], sent: int) -> bool:
-    """Whether a few steps only add requests to the log of a leader that waits for the commit of what it has `sent`."""
+    """True if a small batch only appends requests to the log of a leader that is still waiting for `sent` to commit."""
     return (
         0 < len(steps) < MOST_GATHERED
         and steps[-1].after.commit_index < sent
@@ -69,9 +75,10 @@ def only_gathers(steps: Sequence[Step], sent: int) -> bool:
 
 
 def stays_far_behind(step: Step) -> bool:
-    """Whether a server has taken entries in a step, and still lacks many committed entries.
+    """True if the server committed entries in this step but is still far behind the leader's commit index.
 
-    A learner then compacts its log before the write.  So the entries never reach its disk, which halves their cost.
+    A learner then compacts its log before the write. The entries never reach its disk, which halves their
+    cost.
     """
     match step.event:
         case Receive(_, AppendEntries(leader_commit=committed)):
@@ -80,17 +87,18 @@ def stays_far_behind(step: Step) -> bool:
 
 
 def compactions(
-    me: NodeId, server: StoreState, size: int, max_log: int, patience: int, worth: int = 0
+    me: NodeId, server: StoreState, size: int, max_log: int, patience: int, min_retained: int = 0
 ) -> list[Input]:
-    """Compaction, once the log is long, or has so many bytes (`size`).
+    """Return a compaction timeout if the log has too many entries or its `size` in bytes is too large.
 
-    A leader waits until no server lacks a committed entry: it would have to send such a server the whole snapshot.  That is `worth`
-    so many entries, if the server can take them now.
+    A leader delays compaction while a peer is missing committed entries, since it would have to send that
+    peer a snapshot. It waits until the log is `patience` times too long, or has `min_retained` entries if
+    that is more.
     """
     length = server.commit_index - server.covered
     if length < max_log and size < MAX_BYTES:
         return []
     others = (index for node, index in server.match_index.items() if node != me)
     complete = server.role is not Role.LEADER or all(index >= server.commit_index for index in others)
-    too_long = length >= max(patience * max_log, worth) or size >= patience * MAX_BYTES
+    too_long = length >= max(patience * max_log, min_retained) or size >= patience * MAX_BYTES
     return [Input("", Timeout(Compaction.COMPACTION))] if complete or too_long else []

@@ -1,4 +1,4 @@
-"""Watching keys of a running store from Python, over one node after another: no change is lost, and none comes twice."""
+"""Python client for watching keys. It fails over between nodes without losing or repeating a change."""
 
 from __future__ import annotations
 
@@ -15,27 +15,30 @@ from impl.http.names import in_url
 from impl.services.store.client import StoreClient
 
 SILENT_S = 25.0
-"""Seconds after which a connection without a word is given up.  A node says something every ten seconds."""
+"""Seconds of silence after which a connection is abandoned. A node sends a progress line every ten seconds."""
 AGAIN_S = 0.05
 
 
 class Refused(Exception):
-    """The store cannot send these changes.  The text says why."""
+    """Raised when the store cannot serve a watch."""
 
 
 class Forgotten(Refused):
-    """No node keeps the changes after this revision any more.  Those after `since` are there: list the keys before."""
+    """Raised when no node retains the requested changes. List the keys again, then watch from `since` or later."""
 
     def __init__(self, after: int, since: int) -> None:
-        super().__init__(f"the changes after revision {after} are not kept any more; those after {since} are")
+        super().__init__(
+            f"the changes after revision {after} are no longer retained; history is available after {since}"
+        )
         self.after = after
         self.since = since
 
 
 class Watching:
-    """The changes of a key, or of all keys with a prefix, as a node sends them.
+    """A stream of the changes to one key, or to all keys with a prefix.
 
-    `revision` is how far it has come.  Somebody who begins again with `after=revision` misses nothing.
+    `revision` is the position reached so far. A new watch with `after=revision` resumes without missing a
+    change.
     """
 
     def __init__(
@@ -43,67 +46,69 @@ class Watching:
     ) -> None:
         self.revision = after
         self._store = store
-        self._asked = f"/v1/watch?{'prefix' if prefix else 'key'}={in_url(key)}"
+        self._path = f"/v1/watch?{'prefix' if prefix else 'key'}={in_url(key)}"
         self._urls = self._all_urls()
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
-        """Each revision that has changed a key, with its `changes`.  This waits for ever, as long as a node answers.
+        """Yield each revision that changed a watched key, with its `changes`. Runs forever as long as some
+        node responds.
 
         Raises:
-            Refused: if the revision is one that the store has never had; `Forgotten` if changes are missing.
-            Unanswered: if no node has answered for as long as the client is patient.
+            Refused: if the revision is in the store's future, or `Forgotten` if the changes are no longer
+                retained.
+            Unanswered: if no node responds within the client's timeout.
         """
-        deadline, why = time.monotonic() + self._store.patience_s, "nothing"
+        deadline, last_error = time.monotonic() + self._store.patience_s, "nothing"
         forgotten: dict[str, int] = {}
         while time.monotonic() < deadline:
             url = self._urls[0]
             after = "" if self.revision is None else f"&after={self.revision}"
             try:
-                with self._store.stream(url + self._asked + after, SILENT_S) as answer:
-                    if answer.is_success:
+                with self._store.stream(url + self._path + after, SILENT_S) as response:
+                    if response.is_success:
                         forgotten = {}
-                        for line in whole_lines(answer):
+                        for line in whole_lines(response):
                             self.revision = line["revision"]
                             if line["changes"]:
                                 yield line
                             deadline = time.monotonic() + self._store.patience_s
-                        why = "the answer has ended"
+                        last_error = "the stream ended"
                     else:
-                        answer.read()
-                        why = reason(answer)
-                        self._refused(answer, url, forgotten)
+                        response.read()
+                        last_error = reason(response)
+                        self._handle_error(response, url, forgotten)
             except httpx.TransportError as error:
-                why = str(error)
+                last_error = str(error)
             self._store.follow_folder()
             if {*self._all_urls()} != {*self._urls}:
                 self._urls, forgotten = self._all_urls(), {}
             elif self._urls[0] == url:
                 self._urls.append(self._urls.pop(0))
             time.sleep(AGAIN_S)
-        raise Unanswered(why, done=False, runs=self._store.who_runs())
+        raise Unanswered(last_error, done=False, runs=self._store.who_runs())
 
     def _all_urls(self) -> list[str]:
-        """Those of the nodes that the client may ask."""
+        """Return the URLs of the nodes that the client may use."""
         store = self._store
         return [*store.urls.values()] if store.node is None else [store.urls[store.node]]
 
-    def _refused(self, answer: httpx.Response, url: str, forgotten: dict[str, int]) -> None:
-        """Go on with the leader, or end if no node can help."""
-        if answer.status_code == 307:
-            leader = httpx.URL(answer.headers["Location"]).netloc
-            self._urls.sort(key=lambda each: httpx.URL(each).netloc != leader)
-        elif answer.status_code == 410:
-            forgotten[url] = answer.json()["revision"]
+    def _handle_error(self, response: httpx.Response, url: str, forgotten: dict[str, int]) -> None:
+        """Handle an error response: follow a redirect to the leader, or raise if no node can serve the watch."""
+        if response.status_code == 307:
+            leader = httpx.URL(response.headers["Location"]).netloc
+            self._urls.sort(key=lambda candidate: httpx.URL(candidate).netloc != leader)
+        elif response.status_code == 410:
+            forgotten[url] = response.json()["revision"]
             if len(forgotten) == len(self._urls):
                 raise Forgotten(self.revision or 0, min(forgotten.values()))
-        elif answer.status_code < 500 and not is_of_earlier_version(answer):
-            raise Refused(reason(answer))
+        elif response.status_code < 500 and not is_of_earlier_version(response):
+            raise Refused(reason(response))
 
 
-def whole_lines(answer: httpx.Response) -> Iterator[dict[str, Any]]:
-    """The lines of an answer, without one that was cut off."""
-    left = b""
-    with suppress(httpx.RemoteProtocolError):  # the node has ended in the middle
-        for part in answer.iter_bytes():
-            *lines, left = (left + part).split(b"\n")
+def whole_lines(response: httpx.Response) -> Iterator[dict[str, Any]]:
+    """Yield the parsed JSON lines of a response, dropping a truncated last line."""
+    remainder = b""
+    with suppress(httpx.RemoteProtocolError):  # the node stopped mid-response
+        for chunk in response.iter_bytes():
+            *lines, remainder = (remainder + chunk).split(b"\n")
             yield from map(json.loads, lines)

@@ -1,10 +1,10 @@
-"""Watching keys over HTTP: an answer that goes on, a line of JSON for each revision that changes one of them.
+"""The watch endpoint: a streaming response with one JSON line for each revision that changes a watched key.
 
     {"revision": 8, "changes": [{"key": "a", "value": "1"}, {"key": "b", "deleted": true}]}
 
-A line without changes says that there were none up to its revision.  It is the first one, and comes whenever there was nothing to say for a
-while.  A client that loses the connection asks any node for what comes after the last line.  A node that stops, or has lost the others, ends
-the answer.
+A line without changes is a progress notification: nothing else changed up to its revision. One is sent first, and
+another after each idle period. A client that loses its connection resumes at any node from the last revision that it
+received. A node ends the stream when it stops or loses contact with the cluster.
 """
 
 from __future__ import annotations
@@ -30,15 +30,15 @@ from impl.services.store.server import StoreNode
 from impl.services.store.watching import Keys, Watcher
 
 SILENT_S = 10.0
-"""Seconds after which a watcher hears that nothing has changed."""
+"""Idle seconds after which a watcher gets a progress notification."""
 PART = 1 << 16
-"""Letters that are sent at once."""
+"""Approximate number of characters to send per chunk."""
 LINES = "application/x-ndjson"
-GONE = "the changes after revision {} are not kept any more: list the keys, and watch after the revision of that list"
+GONE = "the changes after revision {} are no longer retained: list the keys, then watch from the revision of that list"
 
 
 class Watch:
-    """The route for those who watch."""
+    """The HTTP route for watches."""
 
     def __init__(self, store: StoreNode) -> None:
         self._store = store
@@ -46,53 +46,53 @@ class Watch:
 
     async def watch(self, request: Request) -> Response:
         """
-        summary: The changes of a key, or of all keys with a prefix, as they happen
+        summary: Stream the changes to a key, or to all keys with a prefix
         parameters:
           - {name: key, in: query, schema: {type: string}}
-          - {name: prefix, in: query, schema: {type: string}, description: "in place of `key`; empty for all keys"}
-          - {name: after, in: query, schema: {type: integer}, description: "a revision; without it, only what changes from now on"}
+          - {name: prefix, in: query, schema: {type: string}, description: "use instead of `key`; empty matches all keys"}
+          - {name: after, in: query, schema: {type: integer}, description: "start after this revision; by default only new changes are sent"}
         responses:
           200:
-            description: "a line for each revision: an object with `revision`, and in `changes` each key with a value or `base64`, `deleted` or `expired`"
+            description: "one JSON line per revision, with `revision` and `changes`; each change has a `key` and one of `value`, `base64`, `deleted` or `expired`"
             content: {application/x-ndjson: {schema: {type: string}}}
           410:
-            description: "changes after this revision are not kept any more; those after `revision` are"
+            description: "the requested changes are no longer retained; history is available after `revision`"
             fields: {error: string, revision: integer}
           307:
           422:
           503:
           504:
         """
-        keys, after = _asked(given(request, "key", "prefix", "after"))
+        keys, after = _parse_query(given(request, "key", "prefix", "after"))
         changes, watchers = self._store.service.changes, self._store.service.watchers
         if after is None or after > changes.revision:
-            present = await self._store.ask(op.List(), 0, 0)  # a node that does not lead sends the client on
-            assert isinstance(present, op.Everything)
-            if after is not None and after > present.revision:
+            current = await self._store.ask(op.List(), 0, 0)  # a follower redirects the client
+            assert isinstance(current, op.Everything)
+            if after is not None and after > current.revision:
                 raise HTTPException(
-                    422, f"the store has revision {present.revision}, and has never had {after}"
+                    422, f"the store has revision {current.revision}, and has never had {after}"
                 )
-            after = present.revision if after is None else after
+            after = current.revision if after is None else after
         if after < changes.since:
             return JSONResponse({"error": GONE.format(after), "revision": changes.since}, 410)
         if watchers.ended:
-            raise HTTPException(503, "this node stops: watch at another one")
-        return StreamingResponse(self._lines(Watcher(keys, after)), media_type=LINES)
+            raise HTTPException(503, "this node is stopping: watch on another node")
+        return StreamingResponse(self._stream(Watcher(keys, after)), media_type=LINES)
 
-    async def _lines(self, watcher: Watcher) -> AsyncIterator[str]:
-        """What a watcher is sent, until it goes or the node cannot tell it any more."""
-        watchers, silent = self._store.service.watchers, True
+    async def _stream(self, watcher: Watcher) -> AsyncIterator[str]:
+        """Yield the response lines for a watcher until it disconnects or this node can no longer serve it."""
+        watchers, is_idle = self._store.service.watchers, True
         watchers.add(watcher)
         try:
-            yield _line(watcher.revision, ())
+            yield _format_line(watcher.revision, ())
             beats = self._store.service.beats
             while not watchers.ended:
                 watcher.news.clear()
                 changes = watchers.take(watcher)
                 if changes:
-                    silent = False
-                    for part in _parts(changes):
-                        yield part
+                    is_idle = False
+                    for chunk in _format_chunks(changes):
+                        yield chunk
                 if watcher.behind:
                     await asyncio.sleep(0)
                     continue
@@ -103,30 +103,30 @@ class Watch:
                     if not await self._store.is_current(beats):
                         return
                     beats = self._store.service.beats
-                    if silent:
-                        yield _line(watcher.revision, ())
-                    silent = True
-        except Missing:  # it asks again, and is told
+                    if is_idle:
+                        yield _format_line(watcher.revision, ())
+                    is_idle = True
+        except Missing:  # the client reconnects and gets a 410
             return
         finally:
             watchers.remove(watcher)
 
 
-def _asked(parameters: dict[str, str]) -> tuple[Keys, int | None]:
-    """Which keys somebody watches, and since when."""
+def _parse_query(parameters: dict[str, str]) -> tuple[Keys, int | None]:
+    """Parse the query into the keys to watch and the starting revision."""
     if ("key" in parameters) is ("prefix" in parameters):
-        raise HTTPException(422, "say which keys: `key` for one, or `prefix` for all that begin with it")
+        raise HTTPException(422, "specify either `key` or `prefix`")
     after = whole(parameters["after"], "after", 0, MAX_COUNT) if "after" in parameters else None
     if "prefix" in parameters:
         return Keys(parameters["prefix"], prefix=True), after
     return Keys(parameters["key"]), after
 
 
-def _parts(changes: Sequence[Change]) -> Iterator[str]:
-    """The lines for some changes, in pieces of a size that a connection can take."""
+def _format_chunks(changes: Sequence[Change]) -> Iterator[str]:
+    """Format changes as JSON lines, grouped into chunks for sending."""
     lines, length = list[str](), 0
-    for revision, same in groupby(changes, attrgetter("revision")):
-        lines.append(_line(revision, same))
+    for revision, group in groupby(changes, attrgetter("revision")):
+        lines.append(_format_line(revision, group))
         length += len(lines[-1])
         if length > PART:
             yield "".join(lines)
@@ -135,13 +135,13 @@ def _parts(changes: Sequence[Change]) -> Iterator[str]:
         yield "".join(lines)
 
 
-def _line(revision: int, changes: Iterable[Change]) -> str:
-    """All changes of a revision."""
-    told = [{"key": change.key, **_told(change)} for change in changes]
-    return json.dumps({"revision": revision, "changes": told}, ensure_ascii=False) + "\n"
+def _format_line(revision: int, changes: Iterable[Change]) -> str:
+    """Format the changes of one revision as a JSON line."""
+    items = [{"key": change.key, **_encode_change(change)} for change in changes]
+    return json.dumps({"revision": revision, "changes": items}, ensure_ascii=False) + "\n"
 
 
-def _told(change: Change) -> dict[str, Any]:
+def _encode_change(change: Change) -> dict[str, Any]:
     if change.value is not None:
         return value_in_json(change.value)
     return {"expired": True} if change.expired else {"deleted": True}

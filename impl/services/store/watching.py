@@ -1,8 +1,10 @@
-"""Those who watch keys of a store at one node, and what each has not been sent yet.
+"""The watchers on one node and their undelivered changes.
 
-A change costs as much as there are watchers of its key.  Somebody who reads slowly has a short queue here.  Beyond that it reads the
-changes that the node keeps, once it has time.  The rule it keeps: each watcher gets every change of its keys once, in their order, with
-all that has the same revision together, or an end.
+The cost of a change is proportional to the number of watchers of its key. Each watcher has a short queue. A
+slow watcher that overflows it catches up later from the node's change history.
+
+Invariant: until its watch ends, a watcher receives every change to its keys exactly once and in order, and a
+revision is never split.
 """
 
 from __future__ import annotations
@@ -15,11 +17,11 @@ from checker.lang import frozen
 from impl.services.store.changes import Change, Changes, Missing
 
 MAX_WAITING = 1000
-"""Changes that wait for a watcher, before it has to read them again later, and ..."""
+"""Maximum number of changes queued for a watcher before it falls back to the change history."""
 MAX_BYTES = 1 << 18
-"""... bytes in them: what a slow watcher waits for stays in memory."""
+"""Maximum bytes queued for a watcher, which bounds the memory that a slow watcher holds."""
 AT_ONCE = 1000
-"""Changes that are looked through in one turn of the event loop."""
+"""Maximum number of changes to scan in one iteration of the event loop."""
 
 
 @frozen
@@ -34,18 +36,18 @@ class Keys:
 
 
 class Watcher:
-    """Somebody who watches some keys, and has all of their changes up to a revision."""
+    """A subscription to some keys. All their changes up to `revision` have been delivered."""
 
     def __init__(self, keys: Keys, revision: int) -> None:
         self.keys = keys
         self.revision = revision
-        self.behind = True  # whether there may be changes that are not in `waiting`
+        self.behind = True  # True if `waiting` may be missing changes
         self.waiting: list[Change] = []
         self._bytes = 0
         self.news = asyncio.Event()
 
     def tell(self, change: Change) -> None:
-        """There is another change."""
+        """Queue a change and wake the watcher. If the queue overflows, drop it and mark the watcher as behind."""
         self.news.set()
         if self.behind or change.revision <= self.revision:
             return
@@ -56,21 +58,21 @@ class Watcher:
             self.behind = True
 
     def empty(self) -> list[Change]:
-        """Take what waits."""
-        found, self.waiting, self._bytes = self.waiting, [], 0
-        return found
+        """Remove and return the queued changes."""
+        changes, self.waiting, self._bytes = self.waiting, [], 0
+        return changes
 
 
 class Watchers:
-    """All who watch at a node."""
+    """All watchers on one node."""
 
     def __init__(self, changes: Changes) -> None:
         self._changes = changes
-        self._told = changes.revision
-        self._of: dict[bool, defaultdict[str, set[Watcher]]] = {
+        self._notified = changes.revision
+        self._by_key: dict[bool, defaultdict[str, set[Watcher]]] = {
             False: defaultdict(set),
             True: defaultdict(set),
-        }  # by whether they watch a prefix, and its text
+        }  # keyed by whether the watch is on a prefix, then by its key or prefix
         self._count = 0
         self.ended = False
 
@@ -78,62 +80,62 @@ class Watchers:
         return self._count
 
     def add(self, watcher: Watcher) -> None:
-        """Somebody begins to watch."""
-        self._of[watcher.keys.prefix][watcher.keys.text].add(watcher)
+        """Register a watcher."""
+        self._by_key[watcher.keys.prefix][watcher.keys.text].add(watcher)
         self._count += 1
 
     def remove(self, watcher: Watcher) -> None:
-        """Somebody has gone."""
-        of = self._of[watcher.keys.prefix]
-        of[watcher.keys.text].remove(watcher)
-        if not of[watcher.keys.text]:
-            del of[watcher.keys.text]
+        """Unregister a watcher."""
+        index = self._by_key[watcher.keys.prefix]
+        index[watcher.keys.text].remove(watcher)
+        if not index[watcher.keys.text]:
+            del index[watcher.keys.text]
         self._count -= 1
 
     def end(self) -> None:
-        """The node stops: all watchers go on at another one."""
+        """End all watches because the node is stopping. Clients resume on another node."""
         self.ended = True
         self._wake()
 
     def look(self) -> None:
-        """The node has applied some requests: tell those who watch these keys."""
-        last, self._told = self._told, self._changes.revision
-        if not self._count or last == self._told:
+        """Deliver newly applied changes to the watchers of their keys."""
+        last, self._notified = self._notified, self._changes.revision
+        if not self._count or last == self._notified:
             return
         try:
             new = self._changes.after(last)
-        except Missing:  # the node has taken over a snapshot
+        except Missing:  # the node installed a snapshot
             self._wake()
             return
-        lengths = sorted({len(text) for text in self._of[True]})
+        lengths = sorted({len(text) for text in self._by_key[True]})
         for change in new:
-            for watcher in self._watching(change.key, lengths):
+            for watcher in self._find_watchers(change.key, lengths):
                 watcher.tell(change)
 
-    def _watching(self, key: str, lengths: list[int]) -> Iterator[Watcher]:
-        yield from self._of[False].get(key, ())
+    def _find_watchers(self, key: str, lengths: list[int]) -> Iterator[Watcher]:
+        yield from self._by_key[False].get(key, ())
         for length in lengths:
             if length <= len(key):
-                yield from self._of[True].get(key[:length], ())
+                yield from self._by_key[True].get(key[:length], ())
 
     def _wake(self) -> None:
-        for of in self._of.values():
-            for watchers in of.values():
+        for index in self._by_key.values():
+            for watchers in index.values():
                 for watcher in watchers:
                     watcher.behind = True
                     watcher.news.set()
 
     def take(self, watcher: Watcher) -> list[Change]:
-        """Some changes that a watcher lacks.  While it is `behind`, there may be more.
+        """Return the next undelivered changes for a watcher. More may follow while it is `behind`.
 
         Raises:
-            Missing: if some are not kept any more.
+            HistoryCompacted: if some of them are no longer retained.
         """
         if not watcher.behind:
-            found = watcher.empty()
+            changes = watcher.empty()
             watcher.revision = max(watcher.revision, self._changes.revision)
-            return found
-        some = self._changes.some_after(watcher.revision, AT_ONCE, MAX_BYTES)
-        watcher.behind = bool(some)
-        watcher.revision = some[-1].revision if some else max(watcher.revision, self._changes.revision)
-        return [change for change in some if change.key in watcher.keys]
+            return changes
+        page = self._changes.some_after(watcher.revision, AT_ONCE, MAX_BYTES)
+        watcher.behind = bool(page)
+        watcher.revision = page[-1].revision if page else max(watcher.revision, self._changes.revision)
+        return [change for change in page if change.key in watcher.keys]
