@@ -303,7 +303,9 @@ class Codec:
                 raise ValueError(f"expected one of {', '.join(by_name)}")
             ((name, content),) = data.items()
             if name not in by_name:
-                raise ValueError(f"unknown tag {name!r:.40}: expected one of {', '.join(by_name)}")
+                raise ValueError(
+                    f"there is no {name!r:.40} in this union: expected one of {', '.join(by_name)}"
+                )
             return self._converter.structure(content, by_name[name])
 
         return from_data

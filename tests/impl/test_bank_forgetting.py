@@ -286,7 +286,7 @@ def test_a_question_about_an_old_transfer_gets_a_clear_answer() -> None:
     assert asked(parts, "GET", dated(6)).json()["outcome"] is None
     assert asked(parts, "GET", "1f").json()["outcome"] is None
     early = asked(parts, "PUT", dated(10 * 365 * 24 * 3600 * 1000))
-    assert (early.status_code, "set the clock" in early.json()["error"]) == (422, True)
+    assert (early.status_code, "correct the client's clock" in early.json()["error"]) == (422, True)
 
 
 def test_the_command_says_that_the_outcome_of_an_old_transfer_is_unknown(

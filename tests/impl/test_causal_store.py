@@ -72,7 +72,7 @@ def test_what_a_replica_keeps_for_one_that_is_down_is_limited(
         async with replica(tmp_path) as (_, client):
             answers = [await put(client, "a") for _ in range(6)]
             assert [status for status, _ in answers] == [200] * 5 + [413]
-            assert "another replica lacks too many writes" in answers[-1][1]
+            assert "another replica is missing too many writes" in answers[-1][1]
             assert (await client.delete("/v1/kv/a")).status_code == 413
         async with replica(tmp_path) as (host, client):
             assert (await client.get("/v1/kv/a")).status_code == 200
@@ -99,7 +99,7 @@ def test_what_is_in_the_store_is_limited(tmp_path: Path, monkeypatch: pytest.Mon
                 assert (await put(client, str(number)))[0] == 200
             await arrives(5)
             status, error = await put(client, "5")
-            assert (status, "all keys and values together" in error) == (413, True)
+            assert (status, "keys and values are limited" in error) == (413, True)
             assert (await client.delete("/v1/kv/0")).status_code == 200
             assert (await put(client, "5"))[0] == 200
 

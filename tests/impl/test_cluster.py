@@ -59,7 +59,7 @@ def test_the_commands_do_what_they_say(cluster: Path) -> None:
     assert run("kv", "swap", "a", "2", "3", cluster=cluster)[0] == 1
     assert run("kv", "swap", "a", "1", "3", cluster=cluster)[0] == 0
     assert run("kv", "put", "a", "4", "--revision", "0", cluster=cluster)[0] == 1
-    missing = "there is no `b`: with --revision 0 it is made\n"
+    missing = "there is no `b`: use --revision 0 to create it\n"
     assert run("kv", "put", "b", "1", "--revision", "5", cluster=cluster) == (1, missing)
     assert run("kv", "swap", "b", "1", "2", cluster=cluster) == (1, "there is no `b`\n")
     assert run("kv", "put", "b", "1", "--revision", "0", cluster=cluster)[0] == 0
@@ -76,7 +76,7 @@ def test_the_commands_do_what_they_say(cluster: Path) -> None:
     assert run("lock", "release", "l", token, cluster=cluster) == (0, "released true\n")
     assert run("lock", "release", "l", token, cluster=cluster) == (
         1,
-        "released false\nThe lock does not have this token: its lease is over, or it was released before.\n",
+        "released false\nThis token does not hold the lock: the lease expired or was already released.\n",
     )
 
 

@@ -110,7 +110,7 @@ def test_without_a_majority_it_says_what_to_do(folders: Path) -> None:
     code, told = run("cluster", "export", "--cluster", str(folders / "old"), str(folders / "file"))
     assert (code, "--from-folder" in told, (folders / "file").exists()) == (3, True, False)
     code, told = run("cluster", "export", "--from-folder", str(folders / "old"), str(folders / "file"))
-    assert (code, "runs" in told, (folders / "file").exists()) == (2, True, False)
+    assert (code, "is running" in told, (folders / "file").exists()) == (2, True, False)
 
 
 @pytest.mark.parametrize("service", ["causal-store", "failover", "two-phase-bank", "failure-detector"])
@@ -153,7 +153,7 @@ def test_a_node_that_stops_meanwhile_is_replaced_by_another(tmp_path: Path) -> N
     with (tmp_path / "file").open("wb") as out:
         assert fetch(Broken(2), out)["cluster"] == "that"  # type: ignore[arg-type]
     assert read(str(tmp_path / "file")).state == State()
-    with (tmp_path / "file").open("wb") as out, pytest.raises(Unanswered, match="has stopped meanwhile"):
+    with (tmp_path / "file").open("wb") as out, pytest.raises(Unanswered, match="stopped before it finished"):
         fetch(Broken(99), out)  # type: ignore[arg-type]
 
 

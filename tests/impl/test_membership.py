@@ -116,10 +116,10 @@ def test_what_cannot_be_done_is_refused_with_the_reason(tmp_path: Path) -> None:
         assert "no node `n9`" in run(folder, "remove n9", code=2)
         assert "no node `n9`" in run(folder, "replace n9", code=2)
         local.kill(folder, "n3")
-        assert "without n3 there would be 1 node of 2, which is no majority" in run(
+        assert "without n3 there would be 1 node of 2, which is not a majority" in run(
             folder, "remove n2", code=1
         )
-        assert "which is no majority" in run(folder, "replace n2", code=1)
+        assert "which is not a majority" in run(folder, "replace n2", code=1)
         assert local.running(folder, "n2") is not None
         assert members(folder) == before
         run(folder, "remove n3")

@@ -68,7 +68,7 @@ def test_a_change_that_is_not_committed_is_not_done(
 
     answer = asyncio.run(run())
     assert answer.status_code == 409, answer.text
-    assert "another change is under way" in answer.text
+    assert "another change is in progress" in answer.text
 
 
 @pytest.mark.parametrize("kind", ["peers", "clients"])

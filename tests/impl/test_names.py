@@ -147,9 +147,9 @@ def test_what_can_be_no_name_is_refused(store: StoreClient, name: str) -> None:
 
 
 def test_no_text_is_refused_where_json_holds_texts(store: StoreClient) -> None:
-    with pytest.raises(CallError, match="is no text"):
+    with pytest.raises(CallError, match="is not valid UTF-8"):
         store.swap("a", "\udcff", None)
-    with pytest.raises(CallError, match="is no text"):
+    with pytest.raises(CallError, match="is not valid UTF-8"):
         store.acquire("a", "\udcff", 1)
 
 
@@ -205,5 +205,5 @@ def test_registers_keep_the_names_that_they_had() -> None:
     for name in ("a", "a:b", "::a", "x" * 200, "..", "@._-"):
         assert instance_of(name) == name
     for name in ("x" * 201, "\xe9" * 100):
-        with pytest.raises(ValueError, match="at most 200"):
+        with pytest.raises(ValueError, match="limited to 200"):
             instance_of(name)

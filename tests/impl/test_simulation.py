@@ -192,7 +192,7 @@ LEASED = [
     ("a", 1, "b", 2, True, None),
     ("a", 1, "a", 1, True, None),
     ("a", 2, "b", 1, False, None),
-    ("a", 2, "b", 1, True, "b got the lock l with token 1, after somebody had it with 2"),
+    ("a", 2, "b", 1, True, "b got the lock l with token 1, after token 2 had been granted"),
     ("a", 1, "b", 1, False, "b and a both got the lock l with token 1"),
 ]
 

@@ -55,7 +55,7 @@ def test_a_page_is_the_same_however_it_was_found(rounds):
                 expected["more"],
             )
 
-    with patch.multiple(sorted_keys, AT_ONCE=2, MOST_CHANGED=8):
+    with patch.multiple(sorted_keys, RUN_LENGTH=2, MAX_CHANGED=8):
         asyncio.run(main())
 
 

@@ -79,7 +79,7 @@ def test_it_says_what_may_be_missing(left: Path) -> None:
     alone = read_best([left / "n3"])
     assert not alone.is_majority()
     assert (
-        "1 of 3 nodes is there, which is no majority: writes after revision 1 may be missing"
+        "1 of 3 nodes is there, which is not a majority: writes after revision 1 may be missing"
         in alone.doubts()
     )
     two = read_best([left / "n3", left / "n2"])
@@ -113,7 +113,7 @@ def test_a_node_that_runs_is_refused(left: Path) -> None:
     opened = os.open(left / "n1", os.O_RDONLY)
     try:
         fcntl.flock(opened, fcntl.LOCK_EX)
-        with pytest.raises(CallError, match="runs"):
+        with pytest.raises(CallError, match="is running"):
             read_best(folders_of_nodes(left))
     finally:
         os.close(opened)

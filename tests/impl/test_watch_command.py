@@ -14,4 +14,4 @@ def test_a_watch_without_an_answer_names_its_revision(tmp_path, monkeypatch):
         StoreClient, "__init__", lambda *given, **named: begin(*given, **named, patience_s=0.1)
     )
     code, said = run("kv", "watch", "a", "--after", "7", cluster=folder)
-    assert (code, said.splitlines()[-1]) == (3, "To miss nothing, go on with `--after 7`.")
+    assert (code, said.splitlines()[-1]) == (3, "To resume without missing a change, use `--after 7`.")

@@ -103,8 +103,8 @@ def test_the_answer_ends_when_the_node_stops_or_has_lost_the_others(monkeypatch:
 @pytest.mark.parametrize(
     ("query", "why"),
     [
-        ("", "say which keys"),
-        ("key=a&prefix=b", "say which keys"),
+        ("", "specify either"),
+        ("key=a&prefix=b", "specify either"),
         ("key=a&after=x", "whole number"),
         ("key=a&after=8", "has revision 7, and has never had 8"),
         ("key=a&since=8", "no parameter `since`"),

@@ -120,7 +120,7 @@ def loses_one(self: Changes, before: machine.State, after: machine.State) -> lis
     """A node that forgets every tenth revision."""
     new = [] if after.revision % 10 == 0 else kept.made(before, after)
     self.revision = after.revision
-    self._kept += new
+    self._changes += new
     return new
 
 
@@ -128,7 +128,7 @@ def repeats(self: Changes, before: machine.State, after: machine.State) -> list[
     """A node that keeps some changes twice."""
     new = kept.made(before, after) * (1 + (after.revision % 10 == 0))
     self.revision = after.revision
-    self._kept += new
+    self._changes += new
     return new
 
 

@@ -20,9 +20,9 @@ from impl.services.store import operations as op
 from impl.services.store.changes import Changes, Missing
 from impl.tables import Table
 
-MOST_CHANGED = 20_000
+MAX_CHANGED = 20_000
 """Number of changes after which the index is rebuilt."""
-AT_ONCE = 20_000
+RUN_LENGTH = 20_000
 """Number of keys to sort in one call, which holds the GIL."""
 
 Entries = Table[str, op.Entry]
@@ -56,7 +56,7 @@ class SortedKeys:
             changes = self._changes.after(self._revision)
         except Missing:
             return None
-        return sorted({change.key for change in changes}) if len(changes) <= MOST_CHANGED else None
+        return sorted({change.key for change in changes}) if len(changes) <= MAX_CHANGED else None
 
 
 def listed(entries: Entries, prefix: str, after: str, limit: int) -> dict[str, Any]:
@@ -82,6 +82,6 @@ def listed_among(
 def in_order(keys: Iterable[str]) -> list[str]:
     """Sort keys in short runs and merge them, so that other threads can run in between."""
     rest, runs = iter(keys), list[list[str]]()
-    while run := sorted(islice(rest, AT_ONCE)):
+    while run := sorted(islice(rest, RUN_LENGTH)):
         runs.append(run)
     return [*merge(*runs)]
