@@ -1,17 +1,32 @@
-"""Histories of the clients of a cluster, judged for `quorate cluster simulate` and `quorate cluster torture`."""
+"""Checks client histories and prints the verdict, for `quorate cluster simulate` and `quorate cluster torture`."""
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NoReturn
+
+import click
+
+from checker.cli.streams import reports
+
+VERDICTS = {0: "PASS", 1: "FAIL", 3: "INCONCLUSIVE"}
+"""The verdict for each exit code."""
+
+
+def exit_with_verdict(ctx: click.Context, code: int, evidence: str) -> NoReturn:
+    """Print the verdict as the last line of output, and exit with the matching code."""
+    click.echo(f"{VERDICTS[code]}: {evidence}", file=reports())
+    ctx.exit(code)
 
 
 def violation_seen(history: list[dict[str, Any]], model: str = "linearizable") -> str | None:
-    """The violation that clients saw, or why that is unknown, in words; None if the history is correct."""
+    """Return None if a history satisfies the model, or else a description of the violation or of why the
+    check was inconclusive.
+    """
     return judged(history, model)[0]
 
 
 def judged(history: list[dict[str, Any]], model: str, seconds: float = 60.0) -> tuple[str | None, int]:
-    """The same with the exit code, after at most so many seconds for each object."""
+    """Check a history, spending at most `seconds` on each object. Returns the problem, if any, and the exit code."""
     from checker.history import Budget, judge
     from checker.history.events import event, pair
     from checker.lang.errors import Location
@@ -19,14 +34,16 @@ def judged(history: list[dict[str, Any]], model: str, seconds: float = 60.0) -> 
 
     unknown = None
     for name, events in by_object(history).items():
-        told = [event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)]
-        found = judge(pair(told).operations, object=name, model=model, budget=Budget(seconds))
-        if found.holds or found.says_nothing:
+        parsed = [
+            event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)
+        ]
+        result = judge(pair(parsed).operations, object=name, model=model, budget=Budget(seconds))
+        if result.holds or result.says_nothing:
             continue
-        words = f"what clients saw of the {name}: {found.words}"
-        if found.exit_code == 1:
-            return words, 1
-        unknown = words
-    if wrong := wrong_token(history) or wrong_watch(history):
-        return wrong, 1
+        message = f"what clients saw of the {name}: {result.words}"
+        if result.exit_code == 1:
+            return message, 1
+        unknown = message
+    if violation := wrong_token(history) or wrong_watch(history):
+        return violation, 1
     return unknown, 3 if unknown else 0

@@ -1,4 +1,4 @@
-"""`quorate cluster`: make, start, watch and stop a cluster of real processes."""
+"""`quorate cluster`: create, operate and test a cluster of real processes."""
 
 from __future__ import annotations
 
@@ -30,28 +30,33 @@ folder = click.option(
 names = click.argument("names", nargs=-1, metavar="[NODE]...")
 
 
-@click.group("cluster", short_help="Make, start, watch and stop a cluster.")
+@click.group("cluster", short_help="Create, operate and test a cluster.")
 def command() -> None:
-    """Make, start, watch and stop a cluster of nodes that run a protocol on sockets and disks."""
+    """Create, operate and test a cluster of nodes that run a protocol on real sockets and disks."""
 
 
 @command.command("init", cls=Command)
 @folder
 @click.option(
-    "--nodes", "count", type=click.IntRange(1, 9), default=3, show_default=True, help="How many, all here."
+    "--nodes",
+    "count",
+    type=click.IntRange(1, 9),
+    default=3,
+    show_default=True,
+    help="The number of nodes, all on this machine.",
 )
 @click.option(
-    "--node", "places", multiple=True, metavar="NAME=HOST", help="A node on another machine; for each."
+    "--node", "places", multiple=True, metavar="NAME=HOST", help="A node and its host. Repeat for each node."
 )
-@click.option("--service", default="store", show_default=True, help="What they run.")
+@click.option("--service", default="store", show_default=True, help="The service that the nodes run.")
 @click.option(
-    "--from", "source", metavar="FILE", help="Begin with what `quorate cluster export` has written to FILE."
+    "--from", "source", metavar="FILE", help="Import the data in FILE, written by `quorate cluster export`."
 )
 @click.pass_context
 def init(
     ctx: click.Context, folder: Path, count: int, places: tuple[str, ...], service: str, source: str | None
 ) -> None:
-    """Make a cluster: settings, certificates, and a token for clients."""
+    """Create a cluster: settings, certificates and a client token."""
     from impl.cluster.creation import make
     from impl.services.registry import check_service
 
@@ -66,8 +71,8 @@ def init(
         make(folder, nodes, service, hosts)
         _say(f"made {folder} with the nodes {', '.join(nodes)}")
         return
-    told = make_from(source, folder, nodes, service, hosts)
-    _say(f"made {folder} with the nodes {', '.join(nodes)}, which begin with {told}")
+    summary = make_from(source, folder, nodes, service, hosts)
+    _say(f"made {folder} with the nodes {', '.join(nodes)}, which begin with {summary}")
 
 
 def _refuse_both(count: int) -> NoReturn:
@@ -77,7 +82,7 @@ def _refuse_both(count: int) -> NoReturn:
     raise CallError(
         "call/contradiction",
         "--nodes and --node do not go together",
-        why="The one asks for so many nodes on this machine, the other names each node and its machine.",
+        why="--nodes creates a number of local nodes, whereas --node names each node and its host.",
         instead="Leave --nodes out, and give --node for each node; or leave out every --node.",
         at=on_command_line(f"--nodes {count}"),
     )
@@ -91,7 +96,7 @@ def _place(text: str) -> tuple[str, str]:
         check_name(name)
         check_host(host)
     except ValueError as error:
-        raise click.UsageError(f"`{text}` is no node: write NAME=HOST.  {error}") from error
+        raise click.UsageError(f"`{text}` is not a valid node: write NAME=HOST. {error}") from error
     return name, host
 
 
@@ -100,9 +105,9 @@ def _place(text: str) -> tuple[str, str]:
 @names
 @click.option("--foreground", is_flag=True, help="Run one node in this process, and log to standard error.")
 def start(folder: Path, names: tuple[str, ...], foreground: bool) -> None:
-    """Start all nodes, or those that are named.
+    """Start all nodes, or the named ones.
 
-    Exit code 1: the other nodes refuse one of them.
+    Exit code 1: a node was refused by its peers.
     """
     from impl.cluster import local, settings
 
@@ -117,21 +122,21 @@ def start(folder: Path, names: tuple[str, ...], foreground: bool) -> None:
     if run := [name for name in nodes if name not in refused]:
         _say(f"{', '.join(run)}: running")
     for name, why in refused.items():
-        click.echo(f"{name}: takes no part, since it {why}", err=True)
+        click.echo(f"{name}: was refused, since it {why}", err=True)
     click.get_current_context().exit(1 if refused else 0)
 
 
 @command.command("stop", cls=Command)
 @folder
 @names
-@click.option("--kill", is_flag=True, help="As a crash would: with SIGKILL.")
+@click.option("--kill", is_flag=True, help="Simulate a crash with SIGKILL.")
 def stop(folder: Path, names: tuple[str, ...], kill: bool) -> None:
-    """Stop all nodes, or those that are named."""
+    """Stop all nodes, or the named ones."""
     from impl.cluster import local, settings
 
     nodes = local.chosen(settings.read(folder), names)
     if kill and not names:
-        raise click.UsageError("say which nodes are to be killed: without their names it would be all")
+        raise click.UsageError("--kill requires the names of the nodes to kill")
     ran = [name for name in nodes if local.running(folder, name) is not None]
     if kill:
         for name in nodes:
@@ -148,7 +153,7 @@ def stop(folder: Path, names: tuple[str, ...], kill: bool) -> None:
 @folder
 @click.pass_context
 def leader(ctx: click.Context, folder: Path) -> None:
-    """Print the name of the node of a store that leads, once there is one."""
+    """Wait for a store's leader and print its name."""
     from checker.cli.store_answers import serves
     from impl.cluster import settings
     from impl.cluster.status import leader_in_time
@@ -163,13 +168,13 @@ def leader(ctx: click.Context, folder: Path) -> None:
 
 @command.command("status", cls=Command)
 @folder
-@click.option("--watch", is_flag=True, help="Show it again every second, until Ctrl-C.")
+@click.option("--watch", is_flag=True, help="Refresh every second, until Ctrl-C.")
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
 @click.pass_context
 def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
-    """Show what each node does: role, term, log, and how long its clients waited for their latest answers.
+    """Show each node's role, term, log and latency.
 
-    Exit code 0: most nodes answer; 1: they do not.
+    Exit code 0: a majority of the nodes answers. 1: no majority answers.
     """
     import json
     import time
@@ -180,19 +185,21 @@ def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
         rows = survey(folder)
         if watch:
             click.clear()
-        table, troubles = without_troubles(rows)
-        lack = without_majority(rows)
-        _say(json.dumps(rows, indent=2) if form == "json" else "\n".join([_table(table), *troubles, *lack]))
+        table, problems = without_troubles(rows)
+        warning = without_majority(rows)
+        _say(
+            json.dumps(rows, indent=2) if form == "json" else "\n".join([_table(table), *problems, *warning])
+        )
         if not watch:
-            ctx.exit(1 if lack else 0)
+            ctx.exit(1 if warning else 0)
         time.sleep(1)
 
 
 def _table(rows: list[dict[str, Any]]) -> str:
-    """A line for each node, a column for each thing that any of them tells."""
+    """Format a table with a row for each node and a column for each status field."""
     columns = [*dict.fromkeys(name for row in rows for name in row)]
     cells = [columns, *([_cell(row.get(name)) for name in columns] for row in rows)]
-    widths = [max(len(line[place]) for line in cells) for place in range(len(columns))]
+    widths = [max(len(line[column]) for line in cells) for column in range(len(columns))]
     return "\n".join(
         "  ".join(text.ljust(width) for text, width in zip(line, widths, strict=True)).rstrip()
         for line in cells
@@ -200,7 +207,7 @@ def _table(rows: list[dict[str, Any]]) -> str:
 
 
 def _cell(value: Any) -> str:
-    """A value in a table: a hyphen where there is none."""
+    """Format a table cell, using a hyphen for a missing value."""
     return ", ".join(value) or "-" if isinstance(value, list) else "-" if value is None else str(value)
 
 

@@ -1,4 +1,4 @@
-"""`quorate cluster certify`: new certificates for nodes, and a new authority."""
+"""`quorate cluster certify`: renew node certificates and rotate the certificate authority."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from checker.cli.streams import Command, reports
 
 @click.command("certify", cls=Command)
 @click.option(
-    "--new-authority", "begins", is_flag=True, help="Make a new authority, which counts beside the old one."
+    "--new-authority", "begins", is_flag=True, help="Create a new authority, trusted alongside the old one."
 )
-@click.option("--drop-old-authority", "ends", is_flag=True, help="Let only the new authority count.")
+@click.option("--drop-old-authority", "ends", is_flag=True, help="Stop trusting the old authority.")
 def certify(folder: Path, names: tuple[str, ...], begins: bool, ends: bool) -> None:
-    """Make new certificates for all nodes, or for those that are named.
+    """Renew the certificates of all nodes, or the named ones.
 
-    It needs `authority.key`.  A running node takes over its new certificate within some seconds.
+    Requires `authority.key`. A running node loads its new certificate within a few seconds.
 
-    If others may know `authority.key`, replace the authority in three steps: `--new-authority`, then new certificates for
-    all nodes, then `--drop-old-authority`.  Copy the new files to all machines after each step.
+    If `authority.key` may have leaked, rotate the authority in three steps: `--new-authority`, then renew all
+    certificates, then `--drop-old-authority`. Copy the new files to all machines after each step.
     """
     from impl.cluster import authorities, local, settings
     from impl.cluster.certificates import renew
@@ -32,12 +32,12 @@ def certify(folder: Path, names: tuple[str, ...], begins: bool, ends: bool) -> N
     cluster = settings.read(folder)
     if begins:
         authorities.begin(folder)
-        text = "two authorities count: copy authority.pem to all machines of nodes and clients, then run `quorate cluster certify`"
+        text = "two authorities are trusted: copy authority.pem to all machines of nodes and clients, then run `quorate cluster certify`"
         click.echo(text, file=reports())
     elif ends:
         authorities.end(folder, cluster.nodes)
         click.echo(
-            "only the new authority counts: copy authority.pem to all machines of nodes and clients",
+            "only the new authority is trusted: copy authority.pem to all machines of nodes and clients",
             file=reports(),
         )
     else:

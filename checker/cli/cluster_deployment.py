@@ -12,7 +12,7 @@ from checker.cli.streams import Command, reports
 @click.command("unit", cls=Command)
 @click.argument("name", metavar="NODE")
 def unit(folder: Path, name: str) -> None:
-    """Print a unit with which systemd runs a node of this machine."""
+    """Print a systemd unit for a local node."""
     from impl.cluster import deployment, files, local, settings
 
     cluster = settings.read(folder)
@@ -23,21 +23,21 @@ def unit(folder: Path, name: str) -> None:
 
 @click.command("containerfile", cls=Command)
 def containerfile() -> None:
-    """Print a recipe for a container image that runs any node."""
+    """Print a Containerfile for an image that runs any node."""
     from impl.cluster.deployment import CONTAINERFILE
 
     click.echo(CONTAINERFILE, nl=False, file=reports())
 
 
 @click.command("health", cls=Command)
-@click.option(
-    "--live", is_flag=True, help="Only whether they run: what a program asks that starts them again."
-)
+@click.option("--live", is_flag=True, help="Check only liveness, as a process supervisor should.")
 @click.pass_context
 def health(ctx: click.Context, /, folder: Path, names: tuple[str, ...], live: bool) -> None:
-    """Say whether nodes can answer clients: those that are named, or those that run on this machine.
+    """Check that nodes are ready to serve clients.
 
-    Exit code 0: all can; 1: one cannot, or none runs here.
+    Checks the named nodes, or else all nodes running on this machine.
+
+    Exit code 0: all are healthy. 1: a node is unhealthy, or none is running here.
     """
     from impl.cluster import local, settings
     from impl.cluster.client import Client
@@ -48,9 +48,9 @@ def health(ctx: click.Context, /, folder: Path, names: tuple[str, ...], live: bo
     if not names:
         nodes = [name for name in nodes if local.running(folder, name) is not None]
     with Client(folder) as client:
-        found = {name: client.health(name, LIVE if live else READY) for name in nodes}
-    for name, said in found.items():
-        click.echo(f"{name}: {said}", file=reports())
-    if not found:
+        results = {name: client.health(name, LIVE if live else READY) for name in nodes}
+    for name, result in results.items():
+        click.echo(f"{name}: {result}", file=reports())
+    if not results:
         click.echo("no node of this cluster runs on this machine", err=True)
-    ctx.exit(0 if found and {*found.values()} == {"ok"} else 1)
+    ctx.exit(0 if results and {*results.values()} == {"ok"} else 1)

@@ -1,4 +1,6 @@
-"""`quorate cluster export`, and `quorate cluster init --from`: the whole state of a store as a file, and a new cluster with it."""
+"""`quorate cluster export` and `quorate cluster init --from`: back up a store to a file, and restore it into
+a new cluster.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +15,7 @@ from checker.cli.streams import Command, reports
 
 STANDARD_OUTPUT = ("-", "/dev/stdout")
 WORDS = {"entries": "key", "counters": "counter", "locks": "lock", "sessions": "session"}
-"""What the items of a table are called."""
+"""The singular noun for the items of each table."""
 
 
 @click.command("export", cls=Command)
@@ -25,12 +27,13 @@ WORDS = {"entries": "key", "counters": "counter", "locks": "lock", "sessions": "
     type=click.Path(path_type=Path),
     multiple=True,
     metavar="DIR/NODE",
-    help="Read this stopped node, where most nodes are lost; may be given for each that is left.",
+    help="Read a stopped node's folder, for example after losing the majority. Repeat for each surviving node.",
 )
 def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> None:
-    """Write the whole state of a running store to FILE, as it is at one moment: keys, counters, locks, sessions.
+    """Write a consistent snapshot of a store to FILE.
 
-    `quorate cluster init --from FILE` makes a new cluster with it.  With - as FILE, it goes to standard output.
+    The snapshot holds all keys, counters, locks and sessions. `quorate cluster init --from FILE` restores it
+    into a new cluster. With - as FILE, it goes to standard output.
     """
     from impl.services.store.export_file import check_new, export_to
 
@@ -40,18 +43,18 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
         return
     check_new(Path(file), force=force)
     with export_to(Path(file)) as out:
-        told = write(out, folder, folders)
-    click.echo(f"wrote {file}: {told}", file=reports())
+        summary = write(out, folder, folders)
+    click.echo(f"wrote {file}: {summary}", file=reports())
 
 
 def write(out: IO[bytes], folder: Path, folders: Sequence[Path]) -> str:
-    """Write the state of a running store, or of stopped nodes.  Returns a summary of the contents."""
+    """Write the state of a running store, or of stopped nodes. Returns a summary of the contents."""
     head = _write_stopped(out, folders) if folders else _write_running(out, folder)
     return f"{contents(head['counts'])}, up to revision {head['state'].get('revision', 0)}"
 
 
 def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
-    """Write what a running store has, or end with 3."""
+    """Export a running store. Exits with code 3 if the cluster does not answer."""
     from impl.cluster import settings
     from impl.cluster.client import Client, Unanswered
     from impl.services.store.export_client import fetch
@@ -62,7 +65,7 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
             return fetch(client, out, show)
     except Unanswered as error:
         click.echo(
-            f"{error}\nNothing was exported.  If most nodes are lost for ever, stop those that are left, and read their folders: "
+            f"{error}\nNothing was exported. If a majority is permanently lost, stop the remaining nodes and read their folders: "
             f"add `--from-folder {folder}`.",
             err=True,
         )
@@ -70,44 +73,44 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
 
 
 def _write_stopped(out: IO[bytes], folders: Sequence[Path]) -> Mapping[str, Any]:
-    """Write what stopped nodes have, and say what may be missing."""
+    """Export the data of stopped nodes, and warn about writes that may be missing."""
     from impl.services.store.export_file import Told, copy
     from impl.services.store.export_lines import head_of, lines
     from impl.services.store.stopped_nodes import folders_of_nodes, read_best
 
-    found = read_best([node for each in folders for node in folders_of_nodes(each)])
-    head = head_of(found.state, {"cluster": found.best.cluster, "node": found.best.name})
+    recovered = read_best([node for each in folders for node in folders_of_nodes(each)])
+    head = head_of(recovered.state, {"cluster": recovered.best.cluster, "node": recovered.best.name})
     with progress("export") as show:
-        copy(Told(lines(found.state, head), show), out)
-    for line in found.doubts():
+        copy(Told(lines(recovered.state, head), show), out)
+    for line in recovered.doubts():
         click.echo(line, err=True)
     return head
 
 
 def check_service(service: str) -> None:
-    """See that a service can be exported; CallError if not."""
+    """Raise `CallError` unless the service supports export."""
     from checker.lang.errors import CallError
 
     if service != "store":
         raise CallError(
             "cluster/other-service",
             f"this cluster runs `{service}`, which cannot be exported",
-            why="Only a `store` has its whole state at one moment.",
+            why="Only a `store` can take a consistent snapshot.",
             instead="Stop all nodes (`quorate cluster stop`), and copy the whole folder of the cluster: the copy can be started "
             "in its place, also on other machines.",
         )
 
 
 def contents(counts: Mapping[str, int]) -> str:
-    """A summary of a store's contents: the number of items in each table."""
+    """Summarise a store's contents as the number of items in each table."""
     from checker.lang.errors import counted
 
-    found = [counted(counts[table], word) for table, word in WORDS.items() if counts.get(table)]
-    return ", ".join(found) or "no keys"
+    parts = [counted(counts[table], word) for table, word in WORDS.items() if counts.get(table)]
+    return ", ".join(parts) or "no keys"
 
 
 def make_from(source: str, folder: Path, nodes: Sequence[str], service: str, hosts: Mapping[str, str]) -> str:
-    """Make a cluster whose nodes begin with an export.  Returns a summary of the export's contents."""
+    """Create a cluster from an export file. Returns a summary of the imported data."""
     from impl.cluster.creation import check_empty, make
     from impl.services.store.export_file import read
     from impl.services.store.export_lines import counts_of
@@ -123,7 +126,7 @@ def make_from(source: str, folder: Path, nodes: Sequence[str], service: str, hos
 
 
 def check_importing(service: str) -> None:
-    """See that a service can begin with an export; CallError if not."""
+    """Raise `CallError` unless the service supports import."""
     from checker.lang.errors import CallError
     from checker.library.finding import on_command_line
 
@@ -138,7 +141,7 @@ def check_importing(service: str) -> None:
 
 
 def progress(word: str) -> AbstractContextManager[Callable[[float], None]]:
-    """Shows which part of something long is done."""
+    """Show the percentage done of a long operation."""
     from checker.cli.watch import showing
 
     return showing(lambda part: f"{word}: {part:.0%}")

@@ -1,6 +1,6 @@
-"""`quorate cluster add`, `remove` and `replace`: nodes of a store come and go while it runs.
+"""`quorate cluster add`, `remove` and `replace`: change the membership of a running store.
 
-Exit codes: 0 it is done, 1 it cannot be done now, and the message says why, 2 the call is wrong, 3 no leader has answered.
+Exit codes: 0 done, 1 rejected for now (the message says why), 2 usage error, 3 no leader answered.
 """
 
 from __future__ import annotations
@@ -16,17 +16,20 @@ from checker.cli.streams import Command, reports
 name = click.argument("name", metavar="NODE")
 
 BEGUN = "quorate.line-begun"
-"""Whether the latest line of the report has no end yet, in `Context.meta`."""
-LOST = "If most are lost for ever, `quorate cluster export --from-folder` saves what the others have."
+"""Key in `Context.meta` that is true while the last output line lacks its newline."""
+LOST = (
+    "If a majority is permanently lost, `quorate cluster export --from-folder` recovers the remaining data."
+)
 
 
 @click.command("add", cls=Command)
 @name
-@click.option("--host", help="The machine on which it will run, if that is not this one.")
+@click.option("--host", help="The new node's host, if it is not this machine.")
 def add(folder: Path, name: str, host: str | None) -> None:
-    """Add a new node to a running store.
+    """Add a node to a running store.
 
-    It gets a vote once it has all data.  Until then the cluster does not depend on it.
+    The node joins as a learner and becomes a voter once it has caught up. Until then the cluster does not
+    depend on it.
     """
     from impl.cluster import membership
     from impl.cluster.settings import check_host, check_name
@@ -44,7 +47,10 @@ def add(folder: Path, name: str, host: str | None) -> None:
 @click.command("remove", cls=Command)
 @name
 def remove(folder: Path, name: str) -> None:
-    """Remove a node from a running store, for good.  A leader hands over first."""
+    """Permanently remove a node from a running store.
+
+    A leader transfers its leadership first.
+    """
     from impl.cluster import membership
 
     with changing(folder):
@@ -54,7 +60,7 @@ def remove(folder: Path, name: str) -> None:
 @click.command("replace", cls=Command)
 @name
 def replace(folder: Path, name: str) -> None:
-    """Put a new node in the place of an old one, for example of one that has lost its disk."""
+    """Replace a node, for example after it has lost its disk."""
     from impl.cluster import membership
 
     with changing(folder):
@@ -62,7 +68,7 @@ def replace(folder: Path, name: str) -> None:
 
 
 def say(text: str) -> None:
-    """Print a part of a line."""
+    """Print progress text without appending a newline."""
     click.get_current_context().meta[BEGUN] = not text.endswith("\n")
     click.echo(text, file=reports(), nl=False)
 
@@ -75,7 +81,7 @@ def _say_why(text: str) -> None:
 
 @contextmanager
 def changing(folder: Path) -> Iterator[None]:
-    """See that the cluster is a store, and say why nothing has changed, or what to do after Ctrl-C."""
+    """Check that the cluster is a store, and turn a rejection, timeout or Ctrl-C into a message and an exit code."""
     from checker.cli.store_answers import serves
     from impl.cluster import settings
     from impl.cluster.client import Unanswered
@@ -89,9 +95,9 @@ def changing(folder: Path) -> Iterator[None]:
         _say_why(f"not done: {error}")
         ctx.exit(1)
     except Unanswered as error:
-        when = "." if error.all_run else f" once most nodes run.  {LOST}"
-        _say_why(f"{error}\nThe same command goes on from here{when}")
+        when = "." if error.all_run else f" once most nodes run. {LOST}"
+        _say_why(f"{error}\nRun the same command to resume{when}")
         ctx.exit(3)
     except KeyboardInterrupt:
-        _say_why("interrupted: the cluster is whole.  The same command goes on from here.")
+        _say_why("interrupted: the cluster is consistent. Run the same command to resume.")
         ctx.exit(3)

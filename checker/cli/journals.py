@@ -1,4 +1,4 @@
-"""Journals of running nodes, held against the protocol that they run: a part of `quorate validate`."""
+"""Checks the journals of running nodes against their protocol, for `quorate validate`."""
 
 from __future__ import annotations
 
@@ -15,16 +15,16 @@ from checker.lang.journal import Noted, Started, Stepped
 
 _HEADING = re.compile(rb'\s*\{[^\n]*?"format"\s*:\s*"quorate-journal"')
 _HEAD = 1 << 12
-"""Bytes in which the heading of a journal begins."""
+"""Number of leading bytes that are searched for a journal's heading."""
 
 
 def is_journal(file: str) -> bool:
-    """Whether a file is the journal of a node, and no other kind of log, also if it was compressed or saved again."""
+    """True if a file is a node's journal, even if it is compressed or re-encoded."""
     from checker.files.text import read_text
 
     try:
         if not Path(file).is_file():
-            return False  # what is read from a pipe here would be missing from the log
+            return False  # reading from a pipe would consume the log
         with Path(file).open("rb") as opened:
             start = opened.read(_HEAD)
         if start.startswith((b"\x1f\x8b", b"BZh", b"\xfd7zXZ", b"PK")):
@@ -37,7 +37,7 @@ def is_journal(file: str) -> bool:
 
 @frozen
 class _Journals:
-    """What the journals of a cluster hold, by nodes, with the files and the names of these."""
+    """The parsed journals of a cluster, with each node's file and name."""
 
     parts: Any
     digest: Any
@@ -46,39 +46,39 @@ class _Journals:
 
 
 def write_shiviz(journals: Sequence[Path], spec: type[Any] | None, file: str) -> int:
-    """Write the steps of journals as a log for ShiViz; how many there are."""
+    """Write the steps in journals as a ShiViz log. Returns the number of steps."""
     from checker.cli.report_files import write_file
     from checker.traces.shiviz import shiviz
 
     read = _read(journals, spec)
     write_file(file, shiviz(read.logs, {me: name for me, (_, name) in read.sources.items()}))
-    return sum(isinstance(noted, Stepped) for log in read.logs.values() for noted in log)
+    return sum(isinstance(entry, Stepped) for log in read.logs.values() for entry in log)
 
 
 def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]:
-    """Whether journals are a behaviour of a protocol, in words, and the exit code.
+    """Check that journals are a behaviour of a protocol. Returns the report and the exit code.
 
-    `spec` is the protocol; None for the one that the cluster runs.
+    `spec` is the protocol, or None for the one that the cluster runs.
     """
     from checker.traces.nodes import Unexplained, validate
 
     read = _read(journals, spec)
     logs, sources = read.logs, read.sources
-    found = validate(read.parts.node.protocol, logs, read.digest)
+    result = validate(read.parts.node.protocol, logs, read.digest)
     gaps = "".join(
-        f"\n{escape(_gap(sources[me][1], noted.missing))}"
+        f"\n{escape(_gap(sources[me][1], entry.missing))}"
         for me, log in logs.items()
-        for noted in log
-        if isinstance(noted, Started) and noted.missing
+        for entry in log
+        if isinstance(entry, Started) and entry.missing
     )
-    if isinstance(found, Unexplained):
-        return _told(found, *sources[found.node]) + gaps, 1
-    unseen = f"; of {found.unseen:,} messages no journal tells that they were sent" if found.unseen else ""
-    return f"what the nodes did is a behaviour of their protocol: {found.steps:,} steps{unseen}{gaps}", 0
+    if isinstance(result, Unexplained):
+        return _told(result, *sources[result.node]) + gaps, 1
+    unseen = f"; of {result.unseen:,} messages no journal records the sending" if result.unseen else ""
+    return f"what the nodes did is a behaviour of their protocol: {result.steps:,} steps{unseen}{gaps}", 0
 
 
 def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
-    """Read the journals of nodes of one cluster, which run a protocol that fits the spec."""
+    """Read the journals of one cluster, checking that its protocol matches `spec`."""
     from impl.cluster.settings import Timing
     from impl.services.assembly import Place
     from impl.services.registry import assemble
@@ -104,12 +104,12 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
         place = Place(
             heading.node, heading.nodes, dict.fromkeys(heading.nodes, ""), Timing(), "", heading.version
         )
-        usual = assemble(heading.service, place)
-        if spec is not None and not issubclass(spec, protocol_of(usual)):
+        default = assemble(heading.service, place)
+        if spec is not None and not issubclass(spec, protocol_of(default)):
             raise CallError(
                 "journal/other-spec",
                 f"these nodes ran a `{heading.service}`, and not this spec",
-                instead=f"Take {' or '.join(fitting(usual))}.",
+                instead=f"Take {' or '.join(fitting(default))}.",
             )
         parts = assemble(heading.service, place, spec)
         script = parts.script()
@@ -130,39 +130,42 @@ def _check_file(path: Path) -> None:
 
 
 def _gap(node: str, missing: range) -> str:
-    """What a journal lacks, in words."""
+    """Describe a range of lines that is missing from a journal."""
     lines = f"line {missing[0]}" if missing[0] == missing[-1] else f"lines {missing[0]} to {missing[-1]}"
     return f"the journal of {node} lacks {lines}: what the node did there is not known"
 
 
 def protocol_of(assembly: Any) -> type[Any]:
-    """The node protocol of the library from which all that the service runs derive."""
+    """Return the library protocol that is the base class of every protocol the service can run."""
     return assembly.runs or next(
         cls for cls in type(assembly.node.protocol).__mro__ if cls.__module__.startswith("specs.")
     )
 
 
 def fitting(assembly: Any) -> list[str]:
-    """The specs of whole systems whose nodes run it."""
+    """Return the ids of the correct library specs that derive from the service's protocol."""
     from checker.library.finding import library
 
-    usual = protocol_of(assembly)
-    return [entry.id for entry in library()[0] if issubclass(entry.cls, usual) and not entry.broken]
+    base = protocol_of(assembly)
+    return [entry.id for entry in library()[0] if issubclass(entry.cls, base) and not entry.broken]
 
 
 LONGEST = 300
-"""Letters of a value that are shown: a log may have thousands of entries."""
+"""Maximum number of characters shown of a value. A log may have thousands of entries."""
 
 
-def _told(found: Any, path: Path, node: str) -> str:
-    """The step that is not explained, by the line of its file; the first line is the heading."""
-    lines = [f"{path}:{found.place + 2}: {_short(found.why)}"]
-    if isinstance(found.logged, str):  # a digest
+def _told(mismatch: Any, path: Path, node: str) -> str:
+    """Format a step that the protocol does not allow, with its line number in the journal."""
+    lines = [f"{path}:{mismatch.place + 2}: {_short(mismatch.why)}"]
+    if isinstance(mismatch.logged, str):  # a digest
         lines.append(
-            f"  by the protocol it changes {_short(found.expected or 'nothing')}, which has another digest"
+            f"  by the protocol it changes {_short(mismatch.expected or 'nothing')}, which has another digest"
         )
-    elif found.logged is not None:
-        lines += [f"  the protocol: {_short(found.expected)}", f"  the journal:  {_short(found.logged)}"]
+    elif mismatch.logged is not None:
+        lines += [
+            f"  the protocol: {_short(mismatch.expected)}",
+            f"  the journal:  {_short(mismatch.logged)}",
+        ]
     return "\n".join(map(escape, [*lines, f"Everything before this line of {node} is explained."]))
 
 

@@ -1,6 +1,7 @@
-"""`quorate cluster simulate`: many runs of a cluster under faults, in simulated time.
+"""`quorate cluster simulate`: deterministic simulation of a cluster under faults.
 
-Each run is judged twice: the journals of the nodes by their protocol, and the answers to the clients by their consistency model.
+Each run is checked twice: the nodes' journals against the protocol, and the client history against the
+consistency model.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from checker.cli import options
-from checker.cli.client_histories import violation_seen
+from checker.cli.client_histories import exit_with_verdict, violation_seen
 from checker.cli.streams import Command, reports
 
 if TYPE_CHECKING:
@@ -25,7 +26,7 @@ SHOWN = 14
 """The number of events that the report of a failed run shows."""
 
 
-@click.command("sim", cls=Command, short_help="Run a cluster many times under faults, in simulated time.")
+@click.command("sim", cls=Command, short_help="Test a cluster under faults, in simulated time.")
 @click.argument("subject", default="store")
 @click.option("--runs", type=options.POSITIVE, default=1000, show_default=True, help="The number of runs.")
 @click.option(
@@ -65,93 +66,102 @@ SHOWN = 14
 def command(
     ctx: click.Context, /, subject: str, runs: int, seed: int, jobs: int | None, seconds: float, **faults: Any
 ) -> None:
-    """Run SUBJECT in simulated time.  SUBJECT is a service (`store`, `causal-store`, `failover`, `two-phase-bank`,
-    `three-phase-bank`), or any spec of nodes that `quorate list` shows.
+    """Test a cluster under faults, in simulated time.
 
-    For a service, the command checks the steps of the nodes and the answers that clients get.  For a spec, it checks that the nodes
-    follow the spec.  The nodes of a broken variant must follow the correct spec.  `quorate check` checks the properties of a spec.
+    SUBJECT is a service (`store`, `causal-store`, `failover`, `two-phase-bank`, `three-phase-bank`), or any
+    node spec in `quorate list`.
 
-    The seed determines a run completely.  Some runs leave out one kind of fault, because one fault may hide the effect of
-    another.  The command reduces the first failed run to a small one, and shows it.
+    For a service, the command checks the nodes' steps and the client history. For a spec, it checks that the
+    nodes follow the spec, or for a broken variant the correct spec. Use `quorate check` to check a spec's
+    properties.
 
-    Exit code 0: no run failed.  1: a run failed.  3: clients got too few answers for a verdict.
+    The seed determines a run completely. Some runs omit a type of fault, because one fault can mask another.
+    The first failing run is shrunk and shown.
+
+    The last line is the verdict. Exit code 0 (PASS): no run failed. 1 (FAIL): a run failed. 3 (INCONCLUSIVE):
+    no run completed all its operations.
     """
     from functools import partial
 
     from attrs import evolve
 
+    from checker.lang.errors import counted
     from checker.surveys.processes import side_by_side
     from impl.simulation.faults import Faults
-    from impl.simulation.subjects import SUBJECTS
+    from impl.simulation.services import Served
 
     chosen = evolve(Faults(), **{name: value for name, value in faults.items() if value is not None})
-    judge(subject)  # raises an error for an unknown subject before any process starts
-    began, steps, done, served = time.monotonic(), 0, 0, 0
-    parts = [range(first, min(first + PART, seed + runs)) for first in range(seed, seed + runs, PART)]
-    together = min(jobs or os.cpu_count() or 1, len(parts))
-    for part, (taken, finished, failed) in zip(
-        parts, side_by_side(partial(some_runs, subject, chosen, seconds), parts, together), strict=False
+    target, _ = judge(subject)  # raises an error for an unknown subject before any process starts
+    began, steps, operations, served = time.monotonic(), 0, 0, 0
+    batches = [range(first, min(first + PART, seed + runs)) for first in range(seed, seed + runs, PART)]
+    workers = min(jobs or os.cpu_count() or 1, len(batches))
+    done = 0
+    for batch, (taken, completed, finished, failed) in zip(
+        batches, side_by_side(partial(some_runs, subject, chosen, seconds), batches, workers), strict=False
     ):
         if failed is not None:
             click.echo(_failure(subject, chosen, failed, seconds), file=reports())
-            ctx.exit(1)
-        steps, done, served = steps + taken, done + len(part), served + finished
+            tried = counted(failed - seed + 1, "schedule")
+            exit_with_verdict(ctx, 1, f"{tried}, violation with seed {failed}")
+        steps, operations = steps + taken, operations + completed
+        done, served = done + len(batch), served + finished
     spent = time.monotonic() - began
-    verdict = "no violation" if subject in SUBJECTS else "all nodes kept to the protocol"
-    click.echo(
-        f"{subject}: {done:,} schedules from seed {seed}, {steps:,} steps: {verdict}; {spent:.1f} s",
-        file=reports(),
-    )
-    if subject not in SUBJECTS:
+    schedules = counted(done, "schedule")
+    click.echo(f"{subject}: {schedules} from seed {seed}, {steps:,} steps; {spent:.1f} s", file=reports())
+    if not isinstance(target, Served):
         click.echo(
             f"this does not check the properties of the protocol: `quorate check {subject}` does",
             file=reports(),
         )
-    if subject in SUBJECTS and not served:
-        click.echo("no run answered all requests of its clients, so this result says little", file=reports())
-        ctx.exit(3)
+        exit_with_verdict(ctx, 0, f"{schedules}, {counted(steps, 'step')}, all nodes followed the protocol")
+    evidence = f"{schedules}, {counted(operations, 'operation')}"
+    if not served:
+        exit_with_verdict(ctx, 3, f"{evidence}, but no run answered all requests of its clients")
+    exit_with_verdict(ctx, 0, f"{evidence}, {target.model}")
 
 
 PART = 50
-"""The number of runs after which a process returns its counts."""
+"""Number of runs in each batch that is given to a worker process."""
 
 
 def some_runs(
     subject: str, faults: Faults, seconds: float, seeds: range, stopped: Callable[[], bool]
-) -> tuple[int, int, int | None]:
-    """Run some schedules: the number of steps, the number of runs that answered all requests, and the first seed that failed."""
+) -> tuple[int, int, int, int | None]:
+    """Run a batch of seeds. Returns the numbers of steps, completed operations and finished runs, and the first failing seed."""
+    from impl.services.store.histories import WATCH
     from impl.simulation.schedules import play, schedule
 
     of, wrong = judge(subject)
-    steps = finished = 0
+    steps = operations = finished = 0
     for seed in seeds:
         if stopped():
             break
         run = play(of, schedule(of, seed, faults, seconds))
         steps += sum(map(len, run.notes.logs.values()))
+        operations += sum(event["type"] == "ok" and event["f"] != WATCH for event in run.history)
         finished += run.finished
         if wrong(run) is not None:
-            return steps, finished, seed
-    return steps, finished, None
+            return steps, operations, finished, seed
+    return steps, operations, finished, None
 
 
 def judge(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
-    """The subject of a name, and a function that gives the violation of a run, or None."""
+    """Return the subject with this name, and a function that returns the violation in a run, or None."""
     from checker.traces.nodes import Unexplained, validate
 
-    subject, right, model = _subject(name)
+    subject, protocol, model = _subject(name)
 
     def wrong(run: Run) -> str | None:
         if run.failed is not None:
             return run.failed
-        found = validate(right, run.notes.logs)
-        return found.why if isinstance(found, Unexplained) else violation_seen(run.history, model)
+        result = validate(protocol, run.notes.logs)
+        return result.why if isinstance(result, Unexplained) else violation_seen(run.history, model)
 
     return subject, wrong
 
 
 def _subject(name: str) -> tuple[Subject, Any, str]:
-    """The subject of a name, the protocol of its nodes, and the consistency model of its clients."""
+    """Return the subject with this name, the protocol to check its nodes against, and its consistency model."""
     from impl.simulation.subjects import SUBJECTS, WITHOUT_USERS, served
 
     if name in SUBJECTS:
@@ -167,7 +177,7 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
         raise CallError(
             "sim/no-users",
             f"the service `{name}` has no clients to simulate",
-            why="Its nodes answer no requests, so there is no history to judge.",
+            why="Its nodes answer no requests, so there is no history to check.",
             instead=f"Take the protocol of its nodes: quorate cluster simulate {WITHOUT_USERS[name]}",
         )
     try:
@@ -175,7 +185,9 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
     except CallError as error:
         if error.problem.code != "call/unknown-spec":
             raise
-        protocols = [one.id for one in library()[0] if issubclass(one.cls, NodeProtocol) and not one.broken]
+        protocols = [
+            entry.id for entry in library()[0] if issubclass(entry.cls, NodeProtocol) and not entry.broken
+        ]
         raise CallError(
             "call/unknown-spec",
             f"there is no service and no spec `{name}`",
@@ -197,12 +209,14 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
 
 
 def _options(faults: Faults) -> str:
-    """The options that make these faults."""
+    """Return the command-line options that reproduce these fault limits."""
     from attrs import fields
 
-    usual = type(faults)()
+    defaults = type(faults)()
     names = [
-        one.name for one in fields(type(faults)) if getattr(faults, one.name) != getattr(usual, one.name)
+        field.name
+        for field in fields(type(faults))
+        if getattr(faults, field.name) != getattr(defaults, field.name)
     ]
     return "".join(
         f" --{name.replace('_', '-')}" + ("" if name == "fifo" else f" {getattr(faults, name):g}")
@@ -211,18 +225,18 @@ def _options(faults: Faults) -> str:
 
 
 def _failure(subject: str, faults: Faults, seed: int, seconds: float) -> str:
-    """The report of a failed run, which is first reduced to a small one."""
+    """Shrink a failing run and format its report."""
     from checker.lang.errors import counted
     from impl.simulation.schedules import TRIES, play, schedule, smallest
 
-    of, wrong = judge(subject)
-    first = schedule(of, seed, faults, seconds)
-    small, least = smallest(first, lambda other: wrong(play(of, other)) is not None)
-    extent = "as far as possible" if least else f"in {TRIES} attempts"
+    target, find_failure = judge(subject)
+    first = schedule(target, seed, faults, seconds)
+    small, is_minimal = smallest(first, lambda other: find_failure(play(target, other)) is not None)
+    extent = "as far as possible" if is_minimal else f"in {TRIES} attempts"
     events = [f"  {event}" for event in (*small.strikes, *small.work)]
     return "\n".join(
         [
-            f"{subject}: seed {seed} failed: {wrong(play(of, small))}",
+            f"{subject}: seed {seed} failed: {find_failure(play(target, small))}",
             f"the run, reduced {extent}: {counted(len(small.strikes), 'fault')}, {counted(len(small.work), 'request')}",
             *events[:SHOWN],
             *([f"  and {len(events) - SHOWN} more"] if len(events) > SHOWN else []),

@@ -12,18 +12,24 @@ from typing import Any
 import click
 
 from checker.cli import options
-from checker.cli.client_histories import judged
+from checker.cli.client_histories import exit_with_verdict, judged
 from checker.cli.streams import Command, reports
 
 LISTED = 30
-"""So many strikes are named one by one."""
+"""Maximum number of faults that are listed individually."""
 JUDGES_S = 60.0
-"""The history may be judged for as long as the run has lasted, and so many seconds more."""
-NOTHING = "nothing was answered: there is nothing to judge"
+"""Seconds allowed for checking the history, in addition to the duration of the run."""
+NOTHING = "no operation completed"
 
 
-@click.command("torture", cls=Command, short_help="Run a cluster of real processes under faults.")
-@click.option("--seconds", type=options.POSITIVE_REAL, default=60.0, show_default=True, help="The duration.")
+@click.command("torture", cls=Command, short_help="Test a cluster of real processes under faults.")
+@click.option(
+    "--seconds",
+    type=options.POSITIVE_REAL,
+    default=60.0,
+    show_default=True,
+    help="How long to inject faults.",
+)
 @click.option("--nodes", type=click.IntRange(3, 9), default=3, show_default=True, help="The number of nodes.")
 @click.option(
     "--clients", type=click.IntRange(1, 100), default=4, show_default=True, help="The number of clients."
@@ -43,16 +49,21 @@ NOTHING = "nothing was answered: there is nothing to judge"
     show_default=True,
     help="A new folder for all files of the run.",
 )
-@click.option("--wipe", is_flag=True, help="Nodes also lose their disks, and have to be refused.")
+@click.option("--wipe", is_flag=True, help="Also wipe disks, and check that the wiped nodes are refused.")
 @click.pass_context
 def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
-    """Run a cluster of real processes, with clients, under faults.  Then check the history of the clients and the
-    journals of the nodes.
+    """Test a cluster of real processes under injected faults.
 
-    The faults kill, pause, disconnect and slow down nodes, and fill their disks. With --wipe every other fault is a lost
-    disk: the node starts again on an empty one, has to be refused, and gets its disk back.  The folder keeps the history, for
-    `quorate history check`, and the journal of each node.  Ctrl-C ends the run early; the command then checks the results so
-    far.  Exit code 0: no violation was found, and the cluster has recovered.
+    Clients run while nodes are killed, paused, partitioned, slowed down and given full disks. The command
+    then checks the client history and the nodes' journals. With --wipe, half of the faults are lost disks:
+    the node restarts on an empty disk, must be refused, and gets its disk back.
+
+    The folder keeps the journals, and the history for `quorate history check`. Ctrl-C ends the run early and
+    checks the results so far.
+
+    The last line is the verdict. Exit code 0 (PASS): no violation, and the cluster recovered. 1 (FAIL): a
+    violation, or no operation completed. 3 (INCONCLUSIVE): the cluster did not recover, or a check could not
+    be completed.
     """
     import json
 
@@ -72,29 +83,38 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         )
     (folder / "strikes.txt").write_text("".join(f"{strike}\n" for strike in run.strikes), encoding="utf-8")
     done = answers(run.history)
-    click.echo(
-        f"{counted(len(run.strikes), 'strike')}: {listed(run.strikes)}\nanswered: {counted(done, 'operation')}",
-        file=reports(),
-    )
-    wrong, seen = judged(run.history, "linearizable", JUDGES_S + given["seconds"]) if done else (NOTHING, 1)
-    click.echo(wrong or f"what clients saw is linearizable; the history is in {folder}", file=reports())
+    click.echo(f"{counted(len(run.strikes), 'fault')}: {listed(run.strikes)}", file=reports())
+    problems: dict[int, str] = {}  # the first reason for each exit code
+
+    problem, code = judged(run.history, "linearizable", JUDGES_S + given["seconds"]) if done else (NOTHING, 1)
+    click.echo(problem or f"what clients saw is linearizable; the history is in {folder}", file=reports())
+    if code:
+        violation = "the client history has a violation" if done else NOTHING
+        problems[code] = violation if code == 1 else "the check of the client history did not finish"
     text, code = explain([*run.journals], None)
     click.echo(text, file=reports())
+    if code:
+        problems.setdefault(code, "a node did not follow the protocol")
     if given["wipe"]:
-        lost = len(run.noticed) + len(run.unnoticed)
-        click.echo(f"{len(run.noticed)} of {counted(lost, 'node')} without memory refused", file=reports())
-        code = code or (3 if not lost else 0)
+        wiped = len(run.noticed) + len(run.unnoticed)
+        click.echo(f"{len(run.noticed)} of {counted(wiped, 'wiped node')} refused", file=reports())
+        if run.unnoticed:
+            problems.setdefault(1, "a wiped node was not refused")
+        if not wiped:
+            problems.setdefault(3, "no disk was wiped")
     if given["members"] and not any(strike.startswith(("replaces", "adds")) for strike in run.strikes):
         click.echo("no member was changed: the run was too short", file=reports())
     if run.failure is not None:
         last = f" from `{run.strikes[-1]}`" if run.strikes else ""
         click.echo(f"the cluster did not recover{last}: {run.failure}", file=reports())
-        code = code or 3
-    ctx.exit(1 if seen == 1 or run.unnoticed else code or seen)
+        problems.setdefault(3, "the cluster did not recover")
+    code = min(problems, default=0)  # a failure outranks an inconclusive check
+    evidence = f"{counted(len(run.strikes), 'fault')}, {counted(done, 'operation')}"
+    exit_with_verdict(ctx, code, f"{evidence}, {problems.get(code, 'linearizable')}")
 
 
 def listed(strikes: Sequence[str]) -> str:
-    """A few strikes one by one, and many by their kinds."""
+    """List a few faults individually, or many as counts by type."""
     if len(strikes) <= LISTED:
         return ", ".join(strikes)
     kinds = Counter(strike.rpartition(" ")[0] for strike in strikes)
@@ -102,6 +122,6 @@ def listed(strikes: Sequence[str]) -> str:
 
 
 def unused(folder: Path) -> Path:
-    """The folder, or if it exists, the first free name with a number after it."""
+    """Return `folder` if it does not exist, or else the first free name with a numeric suffix."""
     numbered = (folder.with_name(f"{folder.name}-{number}") for number in count(2))
     return next(each for each in (folder, *islice(numbered, 1000)) if not each.exists())
