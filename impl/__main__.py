@@ -1,6 +1,6 @@
-"""`python -m impl FOLDER NAME [PARENT]`: one node of a cluster, in this process.
+"""`python -m impl FOLDER NAME [PARENT]`: run one node of a cluster in this process.
 
-PARENT is the number of a process: the node is killed when that process ends.
+PARENT is a process id. The node is killed when that process exits.
 """
 
 import sys
@@ -8,7 +8,7 @@ from pathlib import Path
 
 from impl.gc_tuning import lasting_values
 
-with lasting_values():  # the collector would take a quarter of the time
+with lasting_values():  # garbage collection would take a quarter of the import time
     from impl.cluster.process import main
 
 sys.exit(main(Path(sys.argv[1]), sys.argv[2], *map(int, sys.argv[3:])))

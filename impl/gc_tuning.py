@@ -1,10 +1,11 @@
-"""Keeps Python's garbage collector away from the many values that will last.
+"""Keeps garbage collection pauses short by freezing long-lived objects.
 
-The collector runs whenever there are many new values, and looks through all others too.  That takes 0.3 seconds for each 100,000 keys
-of a store, in which the whole process does nothing else.  With a large store the other nodes would elect a new leader.
+A full collection scans every object and stops the process for 0.3 seconds per 100,000 keys in the store. With
+a large store, that is long enough for the other nodes to elect a new leader.
 
-So such values are frozen: the collector skips them.  Python still frees a frozen value, unless it is a part of a cycle.  The values of a
-store have no cycles, but connections have.  Those of clients are counted; those between nodes are few.
+The collector skips frozen objects. Reference counting still frees them unless they are part of a cycle.
+Stored values have no cycles, but connections do, so closed client connections are counted. Peer connections
+are too few to matter.
 """
 
 from __future__ import annotations
@@ -15,18 +16,21 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
 THRESHOLDS = 20_000, 1, 3
-"""When the collector looks through each generation.  With the usual 700 new objects it would look through the steps of each batch,
-and with the usual factors of 10 the older generations would grow large."""
+"""Collection thresholds for the three generations. With the default of 700 allocations the collector would
+scan the steps of every batch, and with the default factors of 10 the older generations would grow large.
+"""
 OLDEST = 2
 PAUSE_S = 0.03
-"""Seconds of processor time beyond which the survivors of a collection are frozen."""
+"""A collection that takes more CPU seconds than this causes its survivors to be frozen."""
 MOST_STRANDED = 10_000
-"""Ended connections of clients that may stay in memory, with some 10 kB each.  Beyond this number, a long pause is the lesser harm."""
+"""Maximum number of closed client connections (about 10 kB each) that stay frozen in memory. Beyond it, one
+long pause is better than the leak.
+"""
 
 
 @contextmanager
 def lasting_values() -> Iterator[None]:
-    """Whatever exists at the end of this context is never looked through.  So it should be used seldom."""
+    """Disable garbage collection for a block, then freeze every live object. Use sparingly."""
     gc.disable()
     try:
         yield
@@ -36,22 +40,24 @@ def lasting_values() -> Iterator[None]:
 
 
 class ShortPauses:
-    """A callback of the collector that freezes what a slow collection has left, and thaws all if too much garbage is among it."""
+    """A `gc` callback that freezes the survivors of a slow collection, and unfreezes everything once too much
+    garbage is frozen.
+    """
 
     def __init__(self) -> None:
-        self.collections = 0  # so far; to freeze counts as one
+        self.collections = 0  # a freeze counts as a collection
         self._began = 0.0
-        self._frozen_by = 0  # the number of the last one that froze
-        self._old = 0  # ended connections in the older generations
-        self._stranded = 0  # ended connections that are frozen
+        self._frozen_by = 0  # the collection count at the last freeze
+        self._old = 0  # closed connections in the older generations
+        self._stranded = 0  # closed connections that are frozen
 
     def install(self) -> None:
-        """Apply to this process from now on."""
+        """Install the thresholds and the callback in this process."""
         gc.set_threshold(*THRESHOLDS)
         gc.callbacks.append(self)
 
     def __call__(self, phase: str, collection: Mapping[str, int]) -> None:
-        """A collection starts or stops."""
+        """Time each collection, and freeze after a slow one."""
         if phase == "start":
             self._began = time.thread_time()
             return
@@ -62,13 +68,13 @@ class ShortPauses:
             self.freeze()
 
     def freeze(self) -> None:
-        """Freeze all that exists, open and ended connections included."""
+        """Freeze all objects, including open and closed connections."""
         gc.freeze()
         self.collections += 1
         self._frozen_by, self._stranded, self._old = self.collections, self._stranded + self._old, 0
 
     def connection_ends(self, collections: int) -> None:
-        """A connection ends that began after so many collections."""
+        """Count a closed connection. `collections` is the collection count when it was opened."""
         if collections < self._frozen_by:
             self._stranded += 1
         elif collections < self.collections:
@@ -80,4 +86,4 @@ class ShortPauses:
 
 
 SHORT_PAUSES = ShortPauses()
-"""That of this process."""
+"""The instance for this process."""

@@ -1,14 +1,14 @@
-"""The environment of a node on a real machine: sockets, a disk, clocks.
+"""The environment of a node on a real machine: sockets, a disk and clocks.
 
-One asyncio loop does all the work, except that an executor thread writes to the disk. Events that arrive during a
-write become the next batch.  So a busy node writes more at once, and not more often.
+One asyncio loop does all the work except disk writes, which run on an executor thread. Events that arrive
+during a write form the next batch (group commit), so under load writes get larger, not more frequent.
 
-New entries of a leader leave while they are written, and earlier ones are answered (`early` and `during_write` of
-`impl.node.Service`).
+A leader replicates new entries, and answers requests for earlier ones, while its own write is in flight
+(`early` and `during_write` in `impl.node.Service`).
 
-A large write can take longer than the other nodes wait for a heartbeat, and a node sends nothing new before the write
-is complete.  So the node repeats its last heartbeats meanwhile.  Networks repeat messages too, and protocols with
-heartbeats allow that.
+A node sends nothing else that is new until the write is durable, and a large write can outlast the peers'
+election timeout. The node therefore resends its last heartbeats during the write. This is safe because
+protocols with heartbeats tolerate duplicated messages.
 """
 
 from __future__ import annotations
@@ -30,16 +30,20 @@ from impl.storage.journal import Journal, Silence
 from impl.timers import Delays, Timers
 
 MAX_WAITING = 10_000
-"""Events that may wait for the node.  At this number it stops reading from its peers, and refuses requests."""
+"""Maximum number of queued events. At the limit the node stops reading from its peers and rejects requests."""
 MAX_BYTES = 16 << 20
-"""The same limit in bytes of messages: a leader repeats messages until they are confirmed, and a slow disk confirms late."""
+"""Maximum size of the queued messages in bytes. A leader retransmits until it gets an acknowledgement, which
+a slow disk delays.
+"""
 
 LONGEST_WRITE_S = 10
-"""Seconds for which a node sends heartbeats during a write.  After that its disk is probably broken, and another node should take over."""
+"""Seconds for which a node keeps sending heartbeats during one write. After that the disk has probably
+failed, and another node should take over.
+"""
 
 
 class Busy(Exception):
-    """Too many requests wait already."""
+    """The node cannot accept a request, because its inbox is full or it has halted."""
 
 
 class Host:
@@ -58,10 +62,10 @@ class Host:
         patient: Collection[Any] = (),
         heartbeat: Any = None,
     ) -> None:
-        """`send` gives a message to the network: the receiver's name, the instance, the message.
+        """`send` takes the receiver's name, the instance and the message, and passes the message to the network.
 
-        `patient` are the timers that wait for messages of other nodes.  `heartbeat` is the timer upon which the node
-        sends its heartbeats.
+        `patient` lists the timers that wait for a peer's message, such as the election timer. `heartbeat` is
+        the timer that triggers heartbeats.
         """
         self._patient = patient
         self._send = send
@@ -75,25 +79,25 @@ class Host:
         self._members = {name: member for member, name in names.items()}
         self._inbox: list[Input] = []
         self._bytes = 0
-        self._some = asyncio.Event()
-        self._room = asyncio.Event()
-        self._room.set()
-        self._takes_part = asyncio.Event()
-        self._takes_part.set()
+        self._has_input = asyncio.Event()
+        self._has_room = asyncio.Event()
+        self._has_room.set()
+        self._may_send = asyncio.Event()
+        self._may_send.set()
         self.halted = False
         self._writer = ThreadPoolExecutor(1, thread_name_prefix="disk")  # one thread keeps writes in order
         self._loop = loop = asyncio.get_running_loop()
-        self._timers = Timers(delays, SystemRandom(), loop.time, loop.call_later, self._happens)
+        self._timers = Timers(delays, SystemRandom(), loop.time, loop.call_later, self._enqueue)
         self._heartbeat = heartbeat
-        _, self._pause = delays.get(heartbeat, (0, 0))
+        _, self._heartbeat_interval = delays.get(heartbeat, (0, 0))
         self._heartbeats: dict[Instance, Sequence[Send[Any, Any]]] = {}
-        self._early: list[Step] = []  # steps whose messages have left before they were written
+        self._early: list[Step] = []  # steps whose messages were sent before the write finished
 
     async def run(self) -> None:
-        """Run the node with the states on the disk.
+        """Recover the state from disk and run the node.
 
         Raises:
-            DiskError: if the disk fails.  No message that depends on the last write was sent.
+            DiskError: if the disk fails. No message that depends on the last write was sent.
         """
         with lasting_values():
             records = self._disk.load()
@@ -106,73 +110,73 @@ class Host:
             self._writer.shutdown()
             self._disk.close()
 
-    # -- whether the node takes part --
+    # -- pausing and halting --
 
     def hold(self) -> None:
-        """Send and answer nothing until `go_on`."""
-        self._takes_part.clear()
+        """Hold back all messages and replies until `resume` is called."""
+        self._may_send.clear()
 
     def go_on(self) -> None:
-        """Send and answer, unless the node was halted."""
+        """Resume sending messages and replies, unless the node has halted."""
         if not self.halted:
-            self._takes_part.set()
+            self._may_send.set()
 
     def halt(self) -> None:
-        """Send and answer nothing any more, and refuse all requests: another node has to take the place of this one."""
+        """Stop sending for good and reject all requests. The node must be replaced."""
         self.halted = True
-        self._takes_part.clear()
+        self._may_send.clear()
 
     async def keep(self, records: Changes) -> None:
-        """Write records that belong to no step, and wait until they are on the disk."""
+        """Write records that belong to no step, and wait until they are durable."""
         # Shielded: the caller has already updated its memory, so the write must survive cancellation.
         await asyncio.shield(self._loop.run_in_executor(self._writer, self._disk.write, records))
 
     # -- inputs --
 
     def has_room(self) -> bool:
-        """Whether there is room for another message."""
-        return self._room.is_set()
+        """True if the inbox can take another message."""
+        return self._has_room.is_set()
 
     async def room(self) -> None:
-        """Wait until there is room for another message."""
-        while not self._room.is_set():  # another task that waited may have filled the room again
-            await self._room.wait()
+        """Wait until the inbox can take another message."""
+        while not self._has_room.is_set():  # another waiting task may have refilled the inbox
+            await self._has_room.wait()
 
     def hear(self, sender: str, instance: str, message: Any, length: int) -> None:
-        """A message of so many bytes has arrived."""
-        if sender not in self._members:  # it has joined the cluster since
+        """Queue a message from a peer. `length` is its size in bytes."""
+        if sender not in self._members:  # the sender has joined the cluster in the meantime
             self._members = {name: member for member, name in self._names.items()}
         self._bytes += length
-        self._happens(Input(instance, Receive(self._members[sender], message)))
+        self._enqueue(Input(instance, Receive(self._members[sender], message)))
 
     def wait(self) -> None:
-        """A long message is arriving, so its sender is alive: put off the timers that wait for a message."""
+        """Restart the election timers: a large message is arriving, so its sender is alive."""
         self._timers.put_off(self._patient)
 
     def ask(self, input_: Input) -> None:
-        """A client sends a request.
+        """Queue a client request.
 
         Raises:
-            Busy: if too many inputs wait already.
+            Busy: if the inbox is full or the node has halted.
         """
-        if self.halted or not self._room.is_set():
+        if self.halted or not self._has_room.is_set():
             raise Busy
-        self._happens(input_)
+        self._enqueue(input_)
 
-    def _happens(self, input_: Input) -> None:
+    def _enqueue(self, input_: Input) -> None:
         if self.halted:
             return
         self._inbox.append(input_)
-        self._some.set()
+        self._has_input.set()
         if len(self._inbox) >= MAX_WAITING or self._bytes >= MAX_BYTES:
-            self._room.clear()
+            self._has_room.clear()
 
     # -- the environment of `impl.node.run` --
 
     async def write(self, batch: Batch, records: Changes) -> None:
-        """Write all changes, and wait until they are on the disk, and until this node may take part."""
+        """Make a batch durable, then wait until this node is allowed to send."""
         await self._write(batch, records)
-        await self._takes_part.wait()
+        await self._may_send.wait()
 
     async def _write(self, batch: Batch, records: Changes) -> None:
         self.figures.turns += 1
@@ -181,33 +185,33 @@ class Host:
         if not records and not self._archive.may_change(batch):
             return
         self._send_early(batch.early)
-        began = self.figures.write_began = time.perf_counter()
-        writing = self._loop.run_in_executor(self._writer, self._store, batch, records)
-        self._repeat_later(writing, began + LONGEST_WRITE_S)
-        if self._takes_part.is_set():
+        started = self.figures.write_began = time.perf_counter()
+        pending_write = self._loop.run_in_executor(self._writer, self._store, batch, records)
+        self._repeat_later(pending_write, started + LONGEST_WRITE_S)
+        if self._may_send.is_set():
             self.service.during_write(batch)
-        has_written = await writing
+        has_written = await pending_write
         self.figures.write_began = None
         if has_written:
-            self._loop.call_soon(self.figures.writes.took, time.perf_counter() - began)  # messages go first
+            self._loop.call_soon(self.figures.writes.took, time.perf_counter() - started)  # messages go first
 
     def _send_early(self, steps: Sequence[Step]) -> None:
-        """Send the messages that need not wait for the write, if this node takes part."""
-        if self._takes_part.is_set():
+        """Send the messages that need not wait for the write, unless the node is held or halted."""
+        if self._may_send.is_set():
             self._early = [*steps]
             for step in steps:
                 self._send_all(step.instance, sent_in(step))
 
     def _store(self, batch: Batch, records: Changes) -> bool:
-        """Write the changes; returns whether there were any."""
+        """Write a batch on the disk thread. Returns True if anything changed."""
         changes = {**self._archive.changes(batch), **records}
         self._disk.write(changes)
         return bool(changes)
 
     def _repeat_later(self, writing: asyncio.Future[bool], until: float) -> None:
-        """Send the last heartbeats again at the usual interval, until the write is complete."""
+        """Resend the last heartbeats at the heartbeat interval until the write completes."""
         if self._heartbeats:
-            self._loop.call_later(self._pause, self._repeat, writing, until)
+            self._loop.call_later(self._heartbeat_interval, self._repeat, writing, until)
 
     def _repeat(self, writing: asyncio.Future[bool], until: float) -> None:
         if not writing.done() and time.perf_counter() < until:
@@ -221,14 +225,14 @@ class Host:
 
     async def inputs(self) -> Sequence[Input]:
         """Wait for inputs, and return all of them."""
-        await self._some.wait()
-        self._some.clear()
-        self._room.set()
-        taken, self._inbox, self._bytes = self._inbox, [], 0
-        return taken
+        await self._has_input.wait()
+        self._has_input.clear()
+        self._has_room.set()
+        batch, self._inbox, self._bytes = self._inbox, [], 0
+        return batch
 
     def perform(self, step: Step) -> None:
-        """Send messages and set timers, as the effects say."""
+        """Apply the effects of a step: send its messages and set its timers."""
         instance = step.instance
         sent = sent_in(step)
         if self._early and self._early[0] is step:
@@ -245,5 +249,5 @@ class Host:
 
 
 def sent_in(step: Step) -> Sequence[Send[Any, Any]]:
-    """The messages of a step."""
+    """Return the `Send` effects of a step."""
     return [effect for effect in step.effects if isinstance(effect, Send)]

@@ -1,13 +1,15 @@
-"""A node: events go in, the protocol's `step` says what follows, effects go out.
+"""The main loop of a node: it feeds events to the protocol's `step` and performs the resulting effects.
 
-The rule it keeps is the contract of `checker.lang.protocol`: the durable fields that a step has changed are on stable storage
-before anything of that step is sent or answered.  Steps that are due together are written together, as one batch.  For the
-protocol, a crash before that write comes before these steps: the messages that caused them are lost.
+Invariant (the contract of `checker.lang.protocol`): the durable fields that a step changes are on stable
+storage before any of its messages or replies is sent. Steps that are ready together are written as one batch.
+To the protocol, a crash before that write looks like a crash before those steps, with the messages that
+caused them lost.
 
-A service may name steps whose messages can leave during the write (`Service.early`).  It has to know that the protocol allows that.
+A service may let the messages of some steps be sent during the write (`Service.early`), if it knows that the
+protocol allows it.
 
-The same loop runs on sockets and disks (`impl.host`) and in simulated time (`impl.simulation`).  It knows neither of them, and no
-protocol.
+The same loop runs on sockets and disks (`impl.host`) and in simulated time (`impl.simulation`). It depends on
+neither, nor on any protocol.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ from attrs import Factory, define, frozen
 from checker.lang import CancelTimer, NodeProtocol, Receive, Reply, Request, Send, SetTimer, Start, Timeout
 
 Instance = str
-"""Which run of the protocol: a transaction, say.  A protocol that runs once has the instance ``""``."""
+"""Identifies one execution of the protocol, such as a transaction. A protocol that runs once uses ``""``."""
 
 Event = Start | Receive[Any, Any] | Timeout[Any] | Request[Any]
 Effect = Send[Any, Any] | SetTimer[Any] | CancelTimer[Any] | Reply[Any]
@@ -36,8 +38,9 @@ Changes = Mapping[str, bytes | None]
 class Input:
     """An event for one instance.
 
-    `caller` is the client that waits for the answer to a request.  `timer_version` belongs to a timeout: how often the timer had
-    been set or cancelled when it fired.  If that has happened again since, the timeout has no effect.
+    `caller` is the client waiting for the reply to a request. For a timeout, `timer_version` is the number of
+    times the timer had been set or cancelled when it fired. The timeout is ignored if the timer has been set
+    or cancelled since.
     """
 
     instance: Instance
@@ -62,8 +65,8 @@ class Step:
 class Batch:
     """Steps that are written together, and the requests that the protocol refused.
 
-    `forgotten` are the instances whose records are deleted in the same write.
-    The messages of the steps in `early` may leave during that write.
+    `forgotten` lists the instances whose records are deleted in the same write. The messages of the steps in
+    `early` may be sent during the write.
     """
 
     steps: list[Step] = Factory(list)
@@ -73,14 +76,14 @@ class Batch:
 
 
 class Node:
-    """The states of a node's instances, and the timers that are set.  Nothing but the protocol's `step` changes them."""
+    """The states of a node's instances and its active timers. Only the protocol's `step` changes them."""
 
     def __init__(self, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any], me: Any) -> None:
         self.protocol = protocol
         self.me = me
         self.states: dict[Instance, Any] = {}
         self.over: Container[Instance] = ()
-        """Instances that the service has forgotten.  What still arrives for them is lost."""
+        """Instances that the service has discarded. Late messages for them are dropped."""
         self._started: set[Instance] = set()  # since this node has started
         self._timers: set[tuple[Instance, Any]] = set()
         self._timer_versions: Counter[tuple[Instance, Any]] = Counter()
@@ -91,10 +94,10 @@ class Node:
         timers_before: Callable[[Input], Iterable[Any]] = lambda input_: (),
         batch: Batch | None = None,
     ) -> Batch:
-        """Take one step for each input, in their order, in a new batch or at the end of a given one.
+        """Take one step for each input, in order, and add the steps to `batch` or to a new batch.
 
-        `timers_before` names the timers that fire before an input.  An instance that is new, or has had no input since a
-        restart, starts first.
+        `timers_before` returns the timers to fire before an input. An instance that is new, or has had no
+        input since a restart, gets a `Start` event first.
         """
         batch = batch or Batch()
         for input_ in inputs:
@@ -113,7 +116,7 @@ class Node:
         return batch
 
     def forget(self, instances: Collection[Instance]) -> None:
-        """Free the memory of instances that are over."""
+        """Free the memory of finished instances."""
         for instance in instances:
             self.states.pop(instance, None)
             self._started.discard(instance)
@@ -148,39 +151,44 @@ class Node:
 
 
 class Service:
-    """The application above a protocol: a database, a bank.  It sees the steps of a node, and controls only when timers fire.
+    """The application on top of a protocol, such as a database. It observes a node's steps and controls only
+    when timers fire.
 
-    This one serves nobody, on a protocol that runs once.
+    The base class has no clients and runs a single instance of the protocol.
     """
 
     released: Collection[str] = ()
-    """Connected nodes that run a released version, which does not know all messages."""
+    """Connected peers that run an older release, which does not support every message."""
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
-        """The node starts, with the states and records from its disk.  Returns the first inputs."""
+        """Called at startup with the states and records read from disk. Returns the first inputs."""
         return [Input("", Start())]
 
     def timers_before(self, input_: Input) -> Iterable[Any]:
-        """The node is about to handle an input.  Returns the timers that fire first, if they are set."""
+        """Return the timers to fire, if they are set, before the node handles an input."""
         return ()
 
     def before_write(self, batch: Batch) -> Iterable[Input]:
-        """The node has taken steps, and has written nothing yet.  Returns inputs that join the same batch."""
+        """Called after the node has taken steps and before it writes them. Returns inputs to add to the same batch."""
         return ()
 
     def waits_for_more(self, batch: Batch) -> bool:
-        """Returns whether the next inputs join the batch before it is written.  Some timer has to end the wait."""
+        """Return True to add the next inputs to this batch before writing it. A timer must guarantee that the
+        wait ends.
+        """
         return False
 
     def records(self, batch: Batch) -> Changes:
-        """Returns the service's own records, which are written together with the states.
+        """Return the service's own records, which are written atomically with the states.
 
-        The service may name instances that it needs no more in `batch.forgotten`.
+        The service may list the instances that it no longer needs in `batch.forgotten`.
         """
         return {}
 
     def early(self, batch: Batch) -> Sequence[Step]:
-        """Returns the steps whose messages may leave before the batch is written: others may get them though a crash loses the batch."""
+        """Return the steps whose messages may be sent before the batch is durable. Peers may receive them
+        even if a crash loses the batch.
+        """
         return ()
 
     def unhurried(self, step: Step) -> Container[Any]:
@@ -188,28 +196,28 @@ class Service:
         return ()
 
     def during_write(self, batch: Batch) -> None:
-        """The batch is being written.  The service may do what needs nothing of the batch on stable storage."""
+        """Called while the batch is being written, for work that does not require the batch to be durable."""
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
-        """The batch is on stable storage, so clients may have their answers.  Returns the inputs that are due at once."""
+        """Called once the batch is durable, when clients may be answered. Returns inputs to handle immediately."""
         return ()
 
 
 class Environment(Protocol):
-    """The world around a node, real or simulated."""
+    """The disk, network and clock of a node, real or simulated."""
 
     async def write(self, batch: Batch, records: Changes) -> None:
-        """Put the durable fields that have changed, and some records, on stable storage: all of them, or none."""
+        """Atomically write the changed durable fields and the given records to stable storage."""
 
     def perform(self, step: Step) -> None:
-        """Send messages and set timers, as the effects of a step say, in their order.  Messages may be late, or lost."""
+        """Apply the effects of a step in order: send messages and set timers. Messages may be delayed or lost."""
 
     async def inputs(self) -> Sequence[Input]:
         """Wait until there are inputs, and return all of them."""
 
 
 async def run(node: Node, service: Service, records: Records, environment: Environment) -> None:
-    """Run a node until it is cancelled, or cannot write any more."""
+    """Run a node until it is cancelled or a write fails."""
     due = [*service.start(node, records)]
     while True:
         batch = node.handle(due, service.timers_before)

@@ -1,4 +1,4 @@
-"""What operating systems do in different ways: each function has the way of Linux, and that of macOS."""
+"""Operating system calls that differ between Linux and macOS."""
 
 from __future__ import annotations
 
@@ -15,41 +15,43 @@ from threading import Thread
 DEATH_SIGNAL = 1
 """Linux's PR_SET_PDEATHSIG."""
 LOOKS_S = 0.1
-"""Seconds between two looks for the parent of a process, where the system does not tell of its end."""
+"""Seconds between polls for the parent process, on systems without a parent-death signal."""
 DROP_TIME = 0x80
-"""macOS's TCP_RXT_CONNDROPTIME, in seconds, which Python does not name."""
+"""The macOS socket option TCP_RXT_CONNDROPTIME (in seconds), for which Python has no constant."""
 MOST_FILES = (1 << 20, 1 << 16, 10_240)
-"""Numbers of open files to try where the limit is `unlimited`, and the system does not take that word.  macOS takes the last."""
+"""Open-file limits to try when the hard limit is `unlimited` but the system rejects that value. macOS accepts
+the last.
+"""
 
 
 def limit_silence(connection: socket.socket, milliseconds: int) -> None:
-    """Let the system end a connection on which the other side has confirmed nothing for so long."""
+    """Make the kernel drop a connection whose data stays unacknowledged for this long."""
     if hasattr(socket, "TCP_USER_TIMEOUT"):
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, milliseconds)
         return
-    with suppress(OSError):  # without it, such a connection ends later
+    with suppress(OSError):  # without the option, a dead connection just times out later
         connection.setsockopt(socket.IPPROTO_TCP, DROP_TIME, max(1, milliseconds // 1000))
 
 
 def limit_queue(connection: socket.socket, length: int) -> None:
-    """Let the system take no more than so many bytes that it cannot send yet."""
+    """Limit the unsent data that the kernel buffers for a connection to `length` bytes."""
     if hasattr(socket, "TCP_NOTSENT_LOWAT"):
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NOTSENT_LOWAT, length)
 
 
 def allow_files() -> None:
-    """Let this process open as many files as the system allows: each connection is one."""
-    now, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-    for number in (most, *MOST_FILES):
-        if number == now:
+    """Raise the open-file limit as far as the system allows, since each connection needs a descriptor."""
+    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
+    for limit in (hard, *MOST_FILES):
+        if limit == soft:
             return
         with suppress(OSError, ValueError):
-            resource.setrlimit(resource.RLIMIT_NOFILE, (number, most))
+            resource.setrlimit(resource.RLIMIT_NOFILE, (limit, hard))
             return
 
 
 def end_with(parent: int) -> None:
-    """Let this process be killed when its parent ends, for any reason."""
+    """Arrange for this process to be killed when its parent exits, for any reason."""
     try:
         ctypes.CDLL(None).prctl(DEATH_SIGNAL, signal.SIGKILL)
     except AttributeError:
@@ -65,10 +67,10 @@ def _wait_for_the_end_of(parent: int) -> None:
 
 
 def synchronise(descriptor: int) -> None:
-    """Wait until the disk has a file.  On macOS `fsync` only waits until the disk has received it."""
+    """Flush a file to stable storage. On macOS, plain `fsync` does not flush the drive's cache."""
     full = getattr(fcntl, "F_FULLFSYNC", None)
     if full is not None:
-        with suppress(OSError):  # some file systems, such as those of a network, do not know it
+        with suppress(OSError):  # unsupported on some file systems, such as network mounts
             fcntl.fcntl(descriptor, full)
             return
     os.fsync(descriptor)

@@ -1,7 +1,8 @@
-"""The timers of one node, by a real or a simulated clock.
+"""The timers of one node, driven by a real or a simulated clock.
 
-A protocol sets a timer without a duration, since it has to be correct whenever timers fire.  The operator chooses the
-durations.  Each duration is drawn at random from a range, so that nodes do not act at the same moment.
+A protocol sets a timer without a duration, because it must be correct whenever the timer fires. The operator
+configures a range for each timer, and each timeout is drawn at random from that range so that nodes do not
+act in lockstep.
 """
 
 from __future__ import annotations
@@ -15,22 +16,22 @@ from checker.lang import CancelTimer, SetTimer, Timeout
 from impl.node import Effect, Input, Instance
 
 Delays = Mapping[Any, tuple[float, float]]
-"""The range of seconds from which each timer is drawn.  A timer without a range never fires by itself."""
+"""The timeout range of each timer, in seconds. A timer without a range never fires by itself."""
 
 
 class Timers:
-    """Sets, moves and cancels timers.  `after` runs an action after some seconds, and `now` returns the time."""
+    """Sets, postpones and cancels timers. `after` schedules a callback, and `now` returns the current time."""
 
     def __init__(
         self,
         delays: Delays,
-        chance: Random,
+        rng: Random,
         now: Callable[[], float],
         after: Callable[[float, Callable[[], None]], Any],
         fire: Callable[[Input], None],
     ) -> None:
         self._delays = delays
-        self._chance = chance
+        self._rng = rng
         self._now = now
         self._after = after
         self._fire = fire
@@ -39,51 +40,51 @@ class Timers:
         self._versions: Counter[tuple[Instance, Any]] = Counter()
 
     def follow(self, instance: Instance, effects: Iterable[Effect]) -> None:
-        """Set and cancel timers, as effects say."""
+        """Apply the `SetTimer` and `CancelTimer` effects of a step."""
         for effect in effects:
             if isinstance(effect, SetTimer | CancelTimer):
-                which = (instance, effect.timer)
-                self._versions[which] += 1
-                self._deadlines.pop(which, None)
+                key = (instance, effect.timer)
+                self._versions[key] += 1
+                self._deadlines.pop(key, None)
                 if isinstance(effect, SetTimer) and effect.timer in self._delays:
-                    self._set(which)
+                    self._set(key)
 
     def put_off(self, timers: Collection[Any]) -> None:
-        """Restart those of these timers that are set, because the message that they wait for is on its way."""
-        for which in self._deadlines:
-            if which[1] in timers:
-                self._deadlines[which] = self._now() + self._chance.uniform(*self._delays[which[1]])
+        """Restart the given timers if they are running, because the message they wait for is arriving."""
+        for key in self._deadlines:
+            if key[1] in timers:
+                self._deadlines[key] = self._now() + self._rng.uniform(*self._delays[key[1]])
 
     def forget(self, instances: Collection[Instance]) -> None:
-        """Cancel all timers of instances that are over, and free their memory."""
+        """Cancel and discard all timers of finished instances."""
         if instances:
-            for which in [which for which in self._versions if which[0] in instances]:
-                del self._versions[which]
-                self._deadlines.pop(which, None)
+            for key in [key for key in self._versions if key[0] in instances]:
+                del self._versions[key]
+                self._deadlines.pop(key, None)
 
     def stop(self) -> None:
         """Cancel all timers."""
         self._deadlines.clear()
 
-    def _set(self, which: tuple[Instance, Any]) -> None:
-        seconds = self._chance.uniform(*self._delays[which[1]])
-        self._deadlines[which] = self._now() + seconds
-        if which not in self._waiting:  # a timer that was moved is checked at its old time
-            self._wait(which, seconds)
+    def _set(self, key: tuple[Instance, Any]) -> None:
+        seconds = self._rng.uniform(*self._delays[key[1]])
+        self._deadlines[key] = self._now() + seconds
+        if key not in self._waiting:  # a postponed timer is rechecked at its old deadline
+            self._wait(key, seconds)
 
-    def _wait(self, which: tuple[Instance, Any], seconds: float) -> None:
-        self._waiting.add(which)
-        self._after(seconds, lambda: self._look(which))
+    def _wait(self, key: tuple[Instance, Any], seconds: float) -> None:
+        self._waiting.add(key)
+        self._after(seconds, lambda: self._look(key))
 
-    def _look(self, which: tuple[Instance, Any]) -> None:
-        """Fire, unless the timer was moved or cancelled."""
-        self._waiting.discard(which)
-        deadline = self._deadlines.get(which)
+    def _look(self, key: tuple[Instance, Any]) -> None:
+        """Fire a timer, unless it was postponed or cancelled."""
+        self._waiting.discard(key)
+        deadline = self._deadlines.get(key)
         if deadline is None:
             return
-        left = deadline - self._now()
-        if left > 0:
-            self._wait(which, left)
+        remaining = deadline - self._now()
+        if remaining > 0:
+            self._wait(key, remaining)
         else:
-            del self._deadlines[which]
-            self._fire(Input(which[0], Timeout(which[1]), timer_version=self._versions[which]))
+            del self._deadlines[key]
+            self._fire(Input(key[0], Timeout(key[1]), timer_version=self._versions[key]))

@@ -1,1 +1,1 @@
-"""Clusters of real processes: settings, certificates, ports, and the HTTP server."""
+"""Clusters of real processes: settings, certificates, ports, membership and process management."""

@@ -1,8 +1,8 @@
-"""Replaces the authority of a cluster whose key others may know, while the cluster runs.
+"""Rotates a cluster's certificate authority (CA) without downtime, for example after its key has leaked.
 
-`authority.pem` can hold the certificates of two authorities, and nodes and clients trust both.  So there are three
-steps, and after each all machines get the new files: a new authority beside the old one, new certificates for the
-nodes, and an end of the old authority.
+`authority.pem` can hold two CA certificates, and nodes and clients trust both. Rotation has three steps, and
+the new files are copied to all machines after each: add a new CA, reissue the node certificates, and drop the
+old CA.
 """
 
 from __future__ import annotations
@@ -21,33 +21,33 @@ from impl.storage.atomic_files import write_whole
 
 
 def begin(folder: Path) -> None:
-    """Make a new authority, which the cluster trusts beside the old one.  Its key replaces the old key.
+    """Create a new CA, trusted alongside the old one. Its key replaces the old key.
 
     Raises:
         CallError: if two are trusted already.
     """
     file = folder / AUTHORITY
     content(file)
-    known = x509.load_pem_x509_certificates(file.read_bytes())
-    if len(known) > 1:
+    trusted = x509.load_pem_x509_certificates(file.read_bytes())
+    if len(trusted) > 1:
         raise CallError(
             "cluster/two-authorities",
-            f"`{file}` has {len(known)} authorities already",
-            why="The last change of the authority has not come to its end.",
+            f"`{file}` has {len(trusted)} authorities already",
+            why="The previous rotation of the authority is unfinished.",
             instead="Run `quorate cluster certify`, and then `quorate cluster certify --drop-old-authority`.",
         )
-    day = datetime.now(UTC)
-    name = f"Quorate cluster {folder.resolve().name}, {day:%Y-%m-%d %H:%M:%S}"
-    made = certificates.new_authority(name, certificates.identity(file))
-    certificates.save_key(made.key, file)
-    write_whole(file, _joined([made.certificate, *known]), 0o644)
+    now = datetime.now(UTC)
+    name = f"Quorate cluster {folder.resolve().name}, {now:%Y-%m-%d %H:%M:%S}"
+    authority = certificates.new_authority(name, certificates.identity(file))
+    certificates.save_key(authority.key, file)
+    write_whole(file, _joined([authority.certificate, *trusted]), 0o644)
 
 
 def end(folder: Path, nodes: Iterable[str]) -> None:
-    """Trust the new authority alone.
+    """Drop the old CA.
 
     Raises:
-        CallError: if a node still has a certificate of the old one, or there is only one authority.
+        CallError: if a node still has a certificate from the old CA, or there is only one CA.
     """
     file = folder / AUTHORITY
     content(file)
@@ -58,22 +58,22 @@ def end(folder: Path, nodes: Iterable[str]) -> None:
             f"`{file}` has no old authority",
             instead="`quorate cluster certify --new-authority` makes a new one first.",
         )
-    shown = {name: folder / name / "node.pem" for name in nodes}
-    behind = [
+    paths = {name: folder / name / "node.pem" for name in nodes}
+    outdated = [
         name
-        for name, its in shown.items()
-        if its.exists()
-        and not certificates.is_signed_by(x509.load_pem_x509_certificate(its.read_bytes()), new)
+        for name, path in paths.items()
+        if path.exists()
+        and not certificates.is_signed_by(x509.load_pem_x509_certificate(path.read_bytes()), new)
     ]
-    if behind:
+    if outdated:
         raise CallError(
             "cluster/old-certificates",
-            f"the old authority has signed the certificate of {', '.join(behind)}",
+            f"the old authority has signed the certificate of {', '.join(outdated)}",
             why="The other nodes would refuse it.",
-            instead=f"Run `quorate cluster certify {' '.join(behind)}` first.",
+            instead=f"Run `quorate cluster certify {' '.join(outdated)}` first.",
         )
     write_whole(file, _joined([new]), 0o644)
 
 
-def _joined(found: Iterable[x509.Certificate]) -> bytes:
-    return b"".join(certificate.public_bytes(Encoding.PEM) for certificate in found)
+def _joined(chain: Iterable[x509.Certificate]) -> bytes:
+    return b"".join(certificate.public_bytes(Encoding.PEM) for certificate in chain)

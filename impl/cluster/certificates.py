@@ -1,7 +1,7 @@
-"""The certificate authority of a cluster, and a certificate for each node.
+"""A cluster's certificate authority (CA) and its node certificates.
 
-A node is identified by the common name in a certificate of this authority.  The authority's key can make more
-certificates, so keep it secret.  Running nodes do not need it.  `impl.cluster.authorities` replaces an authority.
+A node is identified by the common name in a certificate from this CA. The CA key can issue more certificates,
+so keep it secret; running nodes do not need it. `impl.cluster.authorities` rotates the CA.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ SIGNS = x509.KeyUsage(
     decipher_only=False,
 )
 CLUSTER = "urn:quorate:cluster:"
-"""Begins the name of the cluster in the certificate of an authority that has replaced another one."""
+"""Prefix of the URI that carries the cluster identity in the certificate of a rotated CA."""
 
 
 @frozen
@@ -58,35 +58,35 @@ class Authority:
 
 
 def new_authority(name: str, identity: str = "") -> Authority:
-    """An authority for a new cluster, or for the cluster with this identity."""
+    """Create a CA for a new cluster, or for the existing cluster with the given identity."""
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
-    made = (
+    builder = (
         _unsigned(subject, subject, key, key)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(SIGNS, critical=True)
     )
     if identity:
         names = x509.SubjectAlternativeName([x509.UniformResourceIdentifier(CLUSTER + identity)])
-        made = made.add_extension(names, critical=False)
-    return Authority(made.sign(key, hashes.SHA256()), key)
+        builder = builder.add_extension(names, critical=False)
+    return Authority(builder.sign(key, hashes.SHA256()), key)
 
 
 def certify(
     authority: Authority, node: str, hosts: Iterable[str]
 ) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
-    """A certificate for a node.  The common name identifies the node, and the host names are for clients."""
+    """Issue a node's certificate and key. The common name identifies the node; the host names are for clients."""
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, node)])
     names = x509.SubjectAlternativeName([x509.DNSName(node), *map(_general_name, hosts)])
     uses = x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH])
-    made = (
+    builder = (
         _unsigned(subject, authority.certificate.subject, key, authority.key)
         .add_extension(names, critical=False)
         .add_extension(uses, critical=False)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
     )
-    return made.sign(authority.key, hashes.SHA256()), key
+    return builder.sign(authority.key, hashes.SHA256()), key
 
 
 def _unsigned(
@@ -116,7 +116,7 @@ def _general_name(host: str) -> x509.GeneralName:
 
 
 def save(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey, stem: Path) -> None:
-    """Write `<stem>.pem`, and `<stem>.key`, which only its owner may read.  A concurrent reader finds whole files."""
+    """Atomically write `<stem>.pem` and `<stem>.key`. Only the owner can read the key."""
     save_key(key, stem)
     write_whole(stem.with_suffix(".pem"), certificate.public_bytes(Encoding.PEM), 0o644)
 
@@ -128,9 +128,9 @@ def save_key(key: ec.EllipticCurvePrivateKey, stem: Path) -> None:
 
 
 def identity(authority: Path) -> str:
-    """The identity of a cluster: the digest of its first authority's public key, which later authorities repeat.
+    """Return a cluster's identity: the hash of its first CA's public key, which later CAs carry over.
 
-    An empty text if the file does not exist: a cluster without TLS does not need it.
+    Returns an empty string if the file is missing, as it may be in a cluster without TLS.
     """
     if not authority.exists():
         return ""
@@ -145,7 +145,7 @@ def identity(authority: Path) -> str:
 
 
 def authority_of(folder: Path) -> Authority:
-    """The authority that signs new certificates: that of `authority.key`.
+    """Load the CA that signs new certificates: the one that matches `authority.key`.
 
     Raises:
         OSError, ValueError: if a file is missing or wrong, or the two do not belong together.
@@ -159,7 +159,7 @@ def authority_of(folder: Path) -> Authority:
 
 
 def renew(folder: Path, name: str) -> datetime:
-    """Make a new certificate and key for a node, with the host names of the old certificate.  Returns the date on which it expires.
+    """Issue a new certificate and key for a node, with the same host names. Returns the expiry date.
 
     Raises:
         CallError: if the key of the cluster's authority is missing, or a file is not valid.
@@ -167,43 +167,43 @@ def renew(folder: Path, name: str) -> datetime:
     stem = folder / name / "node"
     try:
         old = x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes())
-        named = old.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        alt_names = old.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
         hosts = [
-            *named.get_values_for_type(x509.DNSName),
-            *map(str, named.get_values_for_type(x509.IPAddress)),
+            *alt_names.get_values_for_type(x509.DNSName),
+            *map(str, alt_names.get_values_for_type(x509.IPAddress)),
         ]
-        made, key = certify(authority_of(folder), name, [host for host in hosts if host != name])
-        save(made, key, stem)
+        certificate, key = certify(authority_of(folder), name, [host for host in hosts if host != name])
+        save(certificate, key, stem)
     except (OSError, ValueError, x509.ExtensionNotFound) as error:
         raise CallError(
             "cluster/cannot-certify",
-            f"there is no new certificate for `{name}`: {error}",
+            f"cannot renew the certificate of `{name}`: {error}",
             why="It is signed with `authority.key`, and names the hosts that the old one names.",
             instead=f"Put that key into `{folder}` for as long as this command needs it, or copy the node's folder to where the key is.",
         ) from error
-    return made.not_valid_after_utc
+    return certificate.not_valid_after_utc
 
 
 def objection(authority: Path, stem: Path) -> str:
-    """Why other nodes would refuse the certificate of a node; an empty text if they would not.
+    """Return the reason why peers would reject a node's certificate, or an empty string if it is valid.
 
     Raises:
         OSError, ValueError: if a file is missing or wrong.
     """
     certificate = x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes())
-    shown = ShownCertificate.read(certificate)
-    if shown.name != stem.parent.name:
-        return f"it is the certificate of {shown.name}"
-    if doubt := shown.doubt("the", shown.name):
-        return doubt
-    for known in x509.load_pem_x509_certificates(authority.read_bytes()):
-        if is_signed_by(certificate, known):
+    info = ShownCertificate.read(certificate)
+    if info.name != stem.parent.name:
+        return f"it is the certificate of {info.name}"
+    if problem := info.doubt("the", info.name):
+        return problem
+    for issuer in x509.load_pem_x509_certificates(authority.read_bytes()):
+        if is_signed_by(certificate, issuer):
             return ""
-    return f"it was signed by `{shown.issuer}`, which is not in authority.pem"
+    return f"it was signed by `{info.issuer}`, which is not in authority.pem"
 
 
 def is_signed_by(certificate: x509.Certificate, authority: x509.Certificate) -> bool:
-    """Whether an authority has signed a certificate."""
+    """True if `authority` issued the certificate."""
     try:
         certificate.verify_directly_issued_by(authority)
     except (ValueError, TypeError, InvalidSignature):
@@ -212,13 +212,13 @@ def is_signed_by(certificate: x509.Certificate, authority: x509.Certificate) -> 
 
 
 def trusted(authority: Path) -> frozenset[bytes]:
-    """The certificates of the authorities that a cluster trusts."""
-    found = x509.load_pem_x509_certificates(authority.read_bytes())
-    return frozenset(certificate.public_bytes(Encoding.DER) for certificate in found)
+    """Return the DER-encoded certificates of the CAs that a cluster trusts."""
+    authorities = x509.load_pem_x509_certificates(authority.read_bytes())
+    return frozenset(certificate.public_bytes(Encoding.DER) for certificate in authorities)
 
 
 def for_clients(stem: Path) -> ssl.SSLContext:
-    """TLS for the server of a node: clients show no certificate."""
+    """Build the TLS context for a node's client port. Clients present no certificate."""
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(stem.with_suffix(".pem"), stem.with_suffix(".key"))
     return context
@@ -227,7 +227,7 @@ def for_clients(stem: Path) -> ssl.SSLContext:
 def certify_new(
     folder: Path, name: str, hosts: Iterable[str]
 ) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
-    """A certificate for a node that joins the cluster in a folder.
+    """Issue a certificate for a node that is joining the cluster in `folder`.
 
     Raises:
         CallError: if the key of the cluster's authority is missing, or a file is not valid.
@@ -237,7 +237,7 @@ def certify_new(
     except (OSError, ValueError) as error:
         raise CallError(
             "cluster/cannot-certify",
-            f"there is no certificate for `{name}`: {error}",
+            f"cannot issue a certificate for `{name}`: {error}",
             why="It is signed with `authority.key`.",
             instead=f"Put that key into `{folder}` for as long as this command needs it.",
         ) from error
@@ -245,7 +245,7 @@ def certify_new(
 
 
 def security(authority: Path, stem: Path) -> Security:
-    """TLS for a node: both sides show a certificate of the cluster's authority."""
+    """Build a node's mutual TLS contexts for peer connections."""
     contexts = []
     for purpose in (ssl.Purpose.CLIENT_AUTH, ssl.Purpose.SERVER_AUTH, ssl.Purpose.SERVER_AUTH):
         context = ssl.create_default_context(purpose, cafile=str(authority))
@@ -253,7 +253,10 @@ def security(authority: Path, stem: Path) -> Security:
         context.verify_mode = ssl.CERT_REQUIRED
         context.load_cert_chain(stem.with_suffix(".pem"), stem.with_suffix(".key"))
         contexts.append(context)
-    server, client, curious = contexts
-    curious.check_hostname, curious.verify_mode = False, ssl.CERT_NONE  # this context only reads certificates
-    mine = ShownCertificate.read(x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes()))
-    return Security(server, client, curious, mine)
+    server, client, unverified = contexts
+    unverified.check_hostname, unverified.verify_mode = (
+        False,
+        ssl.CERT_NONE,
+    )  # this context only reads certificates
+    own = ShownCertificate.read(x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes()))
+    return Security(server, client, unverified, own)

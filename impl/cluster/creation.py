@@ -19,7 +19,7 @@ from impl.storage.file_errors import reason
 __all__ = ["LOCAL", "free_ports", "make"]
 
 PEERS, CLIENTS = 7100, 7200
-"""The ports of the first node on a named machine."""
+"""The peer and client ports of the first node on a remote host."""
 
 
 def make(
@@ -29,7 +29,8 @@ def make(
     hosts: Mapping[str, str] | None = None,
     begin: Callable[[Settings], None] = lambda cluster: None,
 ) -> None:
-    """Create a cluster.  A node without a host runs on this machine, on free ports.  `begin` may write the first data of the nodes.
+    """Create a cluster. Nodes without a host run on this machine, on free ports. `begin` may write the nodes'
+    initial data.
 
     Raises:
         CallError: if the folder is not empty, or cannot be written.
@@ -41,14 +42,14 @@ def make(
         try:
             begin(_fill(folder, nodes, service, hosts or {}))
         except BaseException:
-            shutil.rmtree(folder, ignore_errors=True)  # half a cluster would prevent the next attempt
+            shutil.rmtree(folder, ignore_errors=True)  # a partial cluster would block the next attempt
             raise
     except OSError as error:
-        place = Path(error.filename or folder)
+        path = Path(error.filename or folder)
         raise CallError(
             "cluster/no-folder",
-            f"the cluster cannot be made in `{folder}`: {reason(error, place)}",
-            why=f"`{place}` cannot be written.",
+            f"the cluster cannot be made in `{folder}`: {reason(error, path)}",
+            why=f"`{path}` cannot be written.",
             instead="Name another folder with --cluster.",
         ) from error
 
@@ -75,35 +76,35 @@ def check_empty(folder: Path) -> None:
         )
 
 
-def _fill(folder: Path, nodes: Sequence[str], service: str, places: Mapping[str, str]) -> Settings:
+def _fill(folder: Path, nodes: Sequence[str], service: str, hosts: Mapping[str, str]) -> Settings:
     """Write all files of a new cluster."""
     (folder / ".gitignore").write_text("*\n", encoding="utf-8")  # the folder holds keys
     authority = certificates.new_authority(f"Quorate cluster {folder.resolve().name}")
     certificates.save(authority.certificate, authority.key, (folder / AUTHORITY).with_suffix(""))
     for name in nodes:
         (folder / name).mkdir(mode=0o700)
-        reached_by = [LOCAL, "localhost", *([places[name]] if name in places else [])]
-        certificates.save(*certificates.certify(authority, name, reached_by), folder / name / "node")
+        host_names = [LOCAL, "localhost", *([hosts[name]] if name in hosts else [])]
+        certificates.save(*certificates.certify(authority, name, host_names), folder / name / "node")
     token = folder / TOKEN
     token.touch(mode=0o600)
     token.write_text(secrets.token_urlsafe(24) + "\n", encoding="utf-8")
-    with reserved(2 * sum(name not in places for name in nodes), folder) as ports:
-        cluster = Settings(service, addresses_of(nodes, places, iter(ports)))
+    with reserved(2 * sum(name not in hosts for name in nodes), folder) as ports:
+        cluster = Settings(service, addresses_of(nodes, hosts, iter(ports)))
         write(folder, cluster)
     return cluster
 
 
 def addresses_of(
-    nodes: Sequence[str], places: Mapping[str, str], ports: Iterator[int]
+    nodes: Sequence[str], hosts: Mapping[str, str], ports: Iterator[int]
 ) -> dict[str, NodeSettings]:
-    """The addresses of each node."""
-    there: Counter[str] = Counter()
+    """Assign peer and client addresses to each node."""
+    nodes_per_host: Counter[str] = Counter()
     addresses = {}
     for name in nodes:
-        if name in places:
-            host, others = places[name], there[places[name]]
-            there[host] += 1
-            addresses[name] = NodeSettings(Address(host, PEERS + others), Address(host, CLIENTS + others))
+        if name in hosts:
+            host, offset = hosts[name], nodes_per_host[hosts[name]]
+            nodes_per_host[host] += 1
+            addresses[name] = NodeSettings(Address(host, PEERS + offset), Address(host, CLIENTS + offset))
         else:
             addresses[name] = NodeSettings(Address(LOCAL, next(ports)), Address(LOCAL, next(ports)))
     return addresses

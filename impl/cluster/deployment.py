@@ -1,4 +1,4 @@
-"""Files with which others run a node: a unit for systemd, and a recipe for a container image."""
+"""Deployment files: a systemd unit and a Containerfile."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ WantedBy=multi-user.target
 """
 
 CONTAINERFILE = """\
-# An image for any node.  The node's name is the argument, and its cluster is the volume:
+# An image for any node. The node's name is the argument, and its cluster is the volume:
 #   docker build --tag quorate --file Containerfile CHECKOUT
 #   docker run --network host --volume /srv/cluster:/cluster --user "$(stat --format %u:%g /srv/cluster)" quorate n1
 FROM python:3.13-slim
@@ -48,11 +48,11 @@ STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s CMD ["quorate", "cluster", "health", "--live"]
 ENTRYPOINT ["quorate", "cluster", "start", "--foreground"]
 """
-"""The same for all clusters: what differs is in the volume."""
+"""The same image serves every cluster, because all cluster-specific files are in the volume."""
 
 
 def unit(folder: Path, name: str) -> str:
-    """A unit with which systemd runs a node as the owner of its folder."""
+    """Return a systemd unit that runs a node as the owner of its folder."""
     return UNIT.format(
         file=f"/etc/systemd/system/quorate-{name}.service",
         folder=folder.resolve(),
@@ -63,7 +63,7 @@ def unit(folder: Path, name: str) -> str:
 
 
 def _word(text: str) -> str:
-    """A word of a command line of systemd."""
+    """Quote an argument for a systemd command line."""
     text = text.replace("%", "%%").replace("$", "$$")
     if text and not any(letter in text for letter in " \t\"'\\;"):
         return text

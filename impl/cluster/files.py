@@ -1,4 +1,4 @@
-"""The files that nodes and clients need beside `cluster.toml`, and what to do if one is missing."""
+"""The files that nodes and clients need besides `cluster.toml`, and the errors for missing ones."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ SHARED = "Copy it from another machine of this cluster, or put it back."
 OWN = f"Put it back. There is no other copy. If it is lost, {NEW_NODE}."
 NEW_KEY = "Put it back, or run `quorate cluster certify` where `authority.key` is, which makes a new one."
 ABOUT = {
-    AUTHORITY: ("By it nodes and clients know each other.", SHARED),
-    TOKEN: ("Clients show it to nodes.", SHARED),
-    "node.pem": ("It is the certificate that the node shows to others.", OWN),
-    "node.key": ("It belongs to the certificate that the node shows to others.", NEW_KEY),
+    AUTHORITY: ("Nodes and clients need it to verify certificates.", SHARED),
+    TOKEN: ("Clients authenticate with it.", SHARED),
+    "node.pem": ("It is the node's TLS certificate.", OWN),
+    "node.key": ("It is the private key of the node's TLS certificate.", NEW_KEY),
 }
 """The purpose of each file, and what to do if it is missing."""
 
@@ -33,7 +33,7 @@ REFUSED = "refused"
 
 
 def content(file: Path) -> str:
-    """The contents of one of these files.
+    """Read one of the files listed in `PURPOSES`.
 
     Raises:
         CallError: if it is missing, or cannot be read.
@@ -51,17 +51,29 @@ def content(file: Path) -> str:
         ) from error
 
 
+def read_token(folder: Path) -> str:
+    """Read the client token.
+
+    Raises:
+        CallError: if the token is missing or empty. An empty token would let any client in.
+    """
+    file = folder / TOKEN
+    if token := content(file).strip():
+        return token
+    raise CallError("cluster/no-file", f"`{file}` is empty", why=ABOUT[TOKEN][0], instead=SHARED)
+
+
 def stamp(file: Path) -> tuple[int, ...]:
-    """Other numbers for each version of a file; none if it is missing."""
+    """Return a value that changes whenever the file does, or an empty tuple if the file is missing."""
     try:
-        found = file.stat()
+        info = file.stat()
     except OSError:
         return ()
-    return found.st_mtime_ns, found.st_ino, found.st_size
+    return info.st_mtime_ns, info.st_ino, info.st_size
 
 
 def trusting(folder: Path) -> ssl.SSLContext:
-    """TLS for clients, which accept the certificates of the cluster's authority.
+    """Build a client TLS context that trusts the cluster's CA.
 
     Raises:
         CallError: if the authority's certificate is missing or not valid.
@@ -77,22 +89,22 @@ def trusting(folder: Path) -> ssl.SSLContext:
 
 
 def keep_private(folder: Path, name: str) -> list[str]:
-    """Allow only the owner to read the data, keys, journals and logs of a node, and the secrets of its cluster.
+    """Restrict a node's data, keys, journals and logs, and the cluster's secrets, to their owner.
 
-    Returns the files that others can still read, because they belong to another user or cannot be changed.
+    Returns the files that others can still read because their mode could not be changed.
     """
     secrets = [folder / TOKEN, (folder / AUTHORITY).with_suffix(".key")]
-    still = []
+    exposed = []
     for file in [folder / name, *(folder / name).iterdir(), *secrets]:
         if (file.is_symlink() and file != folder / name) or not file.exists():
-            continue  # a file in another place may be meant for others as well
+            continue  # the target of a link may be shared on purpose
         mode = stat.S_IMODE(file.stat().st_mode)
         if mode & 0o077:
             try:
                 file.chmod(mode & 0o700)
             except OSError:
-                still.append(str(file))
-    return still
+                exposed.append(str(file))
+    return exposed
 
 
 def check(folder: Path, cluster: Settings, name: str) -> None:
@@ -114,18 +126,18 @@ def check(folder: Path, cluster: Settings, name: str) -> None:
             why="It has the node's certificate, which names the node.",
             instead=f"If it is lost, {NEW_NODE.replace('NODE', name)}. On several machines each has the folder of its own node: name that node.",
         )
-    content(folder / TOKEN)
+    read_token(folder)
     if not cluster.tls:
         return
-    shown, key = folder / name / "node.pem", folder / name / "node.key"
-    content(shown)
+    certificate, key = folder / name / "node.pem", folder / name / "node.key"
+    content(certificate)
     content(key)
     try:
-        trusting(folder).load_cert_chain(shown, key)
+        trusting(folder).load_cert_chain(certificate, key)
     except ssl.SSLError as error:
         raise CallError(
             "cluster/no-file",
-            f"`{shown}` and `{key.name}` are no certificate and its key",
-            why=ABOUT[shown.name][0],
+            f"`{certificate}` and `{key.name}` are not a matching certificate and key",
+            why=ABOUT[certificate.name][0],
             instead=OWN.replace("NODE", name),
         ) from error

@@ -1,22 +1,23 @@
-"""Whether the node behind a name still has its memory.
+"""Detects nodes that have lost their data (amnesia).
 
-A node that has lost its disk has forgotten what it promised.  Under its old name it could help to form a majority that
-forgets too.  So a node draws a random text at its first start, `born`, and keeps it with its data.  A node that has lost the
-data comes with another `born`, and is refused until `quorate cluster replace` puts a new node in its place.
+A node that has lost its disk has forgotten its votes and acknowledgements. Under its old name it could help
+to form a majority that forgets committed writes. Each node therefore draws a random incarnation id, `born`,
+at its first start and stores it with its data. After losing the data it comes back with a new id, and is
+refused until `quorate cluster replace` replaces it.
 
 The rules:
 
-- Before a node hears the first message of another one, it writes to its own disk which `born` that one has.
-- Nodes tell each other what they have written, so they also know nodes that they have not met.  A node that hears that it had
-  another `born` has lost its memory, and takes no further step.
-- If two memories under one name have taken part, each of them lacks the promises of the other.  Both are refused.
+- A node makes a peer's id durable before accepting any message from that peer.
+- Nodes gossip the ids that they have stored, so they also know nodes that they have not met. A node that
+  learns it once had a different id has lost its data, and takes no further step.
+- If two incarnations of one name have both participated, each lacks the other's writes. Both are refused.
 
-A majority that has decided something with a node includes others that know its `born`.  What is left is a node that no other
-reachable node has met yet: `Identities.unguarded` names it.
+Any majority that decided something with a node includes other nodes that know its id. The remaining risk is a
+node that no reachable node has met yet, which `Identities.unguarded` reports.
 
-No two nodes ever have the same name here.  A node that takes the place of `n2` has a number after it, as in `n2.4`.
+Names are never reused here: a replacement for `n2` gets a numeric suffix, as in `n2.4`.
 
-This module knows no protocol, no socket and no disk.  `impl.cluster.introductions` connects it to them.
+This module is independent of protocols, sockets and disks. `impl.cluster.introductions` connects it to them.
 """
 
 from __future__ import annotations
@@ -31,13 +32,13 @@ from impl.labels import name_in
 from impl.node import Changes, Records
 
 PREFIX = "identity/"
-"""The records of this module: `identity/<name>`.  Released versions leave them alone."""
+"""Key prefix of this module's records, `identity/<name>`. Older releases ignore them."""
 REPLACE = "quorate cluster replace"
 CODEC = Codec({})
 
 
 class Forgotten(Malformed):
-    """A node must not take part, since it lacks what it has promised.  `name` is the node."""
+    """The node `name` has lost its data and must not participate."""
 
     def __init__(self, name: str, why: str) -> None:
         super().__init__(f"{name} {why}")
@@ -47,56 +48,56 @@ class Forgotten(Malformed):
 
 @frozen
 class Identity:
-    """The node behind a name, as far as it is known."""
+    """What is known about the incarnations of one node."""
 
-    born: tuple[str, ...]  # the memories that have taken part: one, unless the node has lost one
-    knows: tuple[str, ...] = ()  # every `born` that it has on its disk, as it says itself
+    born: tuple[str, ...]  # incarnation ids; more than one means that the node has lost its data
+    knows: tuple[str, ...] = ()  # the incarnation ids that the node reports having stored
 
     def joined(self, other: Identity) -> Identity:
-        """What two nodes know together."""
+        """Merge two nodes' knowledge of the same node."""
         return Identity(union(self.born, other.born), union(self.knows, other.knows))
 
 
 def union(some: tuple[str, ...], others: tuple[str, ...]) -> tuple[str, ...]:
-    """The texts of both, each once."""
+    """Return the sorted union of two tuples."""
     return tuple(sorted({*some, *others}))
 
 
 @frozen
 class Introduction:
-    """What a node says of itself and of the others before its first message."""
+    """What a node says about itself and its peers before its first message."""
 
     name: str
     cluster: str = ""  # the identity of the cluster's authority; empty if there is none
     known: dict[str, Identity] = Factory(dict)
-    lost: bool = False  # whether the node knows that it has lost its memory
+    lost: bool = False  # True if the node knows that it has lost its data
 
     def packed(self) -> bytes:
-        """The introduction as bytes."""
+        """Encode the introduction."""
         return CODEC.pack(self, Introduction)
 
     @classmethod
     def read(cls, packed: bytes) -> Introduction:
-        """The introduction in some bytes.  Later versions may add fields.
+        """Decode an introduction, ignoring fields added by later versions.
 
         Raises:
-            Malformed: if these are no introduction.
+            Malformed: if the bytes are not an introduction.
         """
-        found = unpacked(packed)
-        if not isinstance(found, dict):
+        data = unpacked(packed)
+        if not isinstance(data, dict):
             raise Malformed("an introduction expected")
         names = [field.name for field in fields(cls)]
-        told: Introduction = CODEC.value({name: found[name] for name in names if name in found}, cls)
-        if any(not identity.born for identity in told.known.values()):
-            raise Malformed("an introduction names a node without a memory")
-        return told
+        introduction: Introduction = CODEC.value({name: data[name] for name in names if name in data}, cls)
+        if any(not identity.born for identity in introduction.known.values()):
+            raise Malformed("an introduction names a node without an incarnation id")
+        return introduction
 
 
 class Identities:
-    """What one node knows of the memories of all nodes, itself included."""
+    """One node's knowledge of the incarnations of all nodes, including itself."""
 
     def __init__(self, me: str, cluster: str, records: Records) -> None:
-        """`records` are those of its disk."""
+        """`records` are the identity records from the node's disk."""
         self.me = me
         self.cluster = cluster
         self.known: dict[str, Identity] = {
@@ -104,60 +105,67 @@ class Identities:
             for key, packed in records.items()
             if key.startswith(PREFIX)
         }
-        self.refused: dict[str, str] = {}  # since this node has started: names, and why
+        self.refused: dict[str, str] = {}  # nodes refused since startup, with the reasons
 
     # -- this node --
 
     def is_new(self) -> bool:
-        """Whether the node starts for the first time, or has lost its memory."""
+        """True if the node has no incarnation id: this is its first start, or its data is gone."""
         return self.me not in self.known
 
     def begin(self, born: str) -> Changes:
-        """The node gets its `born`.  Returns the records, which have to be on the disk before anything is sent."""
+        """Set this node's incarnation id. Returns records that must be durable before anything is sent."""
         return self.learn({self.me: Identity((born,))})
 
     def has_lost_memory(self) -> bool:
-        """Whether this node has heard that it had another memory."""
+        """True if this node has learnt that it had an earlier incarnation."""
         return len(self.known[self.me].born) > 1
 
     def introduction(self, nodes: Collection[str]) -> Introduction:
-        """What this node tells others.  If it has lost its memory, nothing that they could take over.
+        """Build this node's introduction. A node that has lost its data shares no identities.
 
-        It tells whom a node knows only of the present `nodes`.  Otherwise the size would be the square of the number of all former nodes.
+        `knows` is included only for the current `nodes`. Otherwise the size would be quadratic in the number
+        of nodes that the cluster has ever had.
         """
         if self.has_lost_memory():
             return Introduction(self.me, self.cluster, lost=True)
-        known = {name: one if name in nodes else Identity(one.born) for name, one in self.known.items()}
+        known = {
+            name: identity if name in nodes else Identity(identity.born)
+            for name, identity in self.known.items()
+        }
         return Introduction(self.me, self.cluster, known)
 
     # -- others --
 
     def born(self, name: str) -> str | None:
-        """The `born` that belongs to a name; None if the node was not met, or has lost its memory."""
+        """Return a node's incarnation id, or None if the node is unknown or has lost its data."""
         known = self.known.get(name)
         return known.born[0] if known and len(known.born) == 1 else None
 
-    def news(self, told: Introduction) -> dict[str, Identity]:
-        """What an introduction adds to what is known.  It has to be on the disk before a message of that node is heard.
+    def news(self, introduction: Introduction) -> dict[str, Identity]:
+        """Return the new information in an introduction. It must be durable before any message from that peer
+        is accepted.
 
         Raises:
-            Forgotten: if that node must not be heard, or if this one has to stop.
-            Malformed: if the introduction makes no sense.
+            Forgotten: if the peer must be refused, or this node must halt.
+            Malformed: if the introduction is inconsistent.
         """
-        if "" not in {told.cluster, self.cluster} and told.cluster != self.cluster:
-            raise Malformed(f"{told.name} belongs to another cluster")
-        name, me = told.name, told.known.get(self.me)
+        if "" not in {introduction.cluster, self.cluster} and introduction.cluster != self.cluster:
+            raise Malformed(f"{introduction.name} belongs to another cluster")
+        name, me = introduction.name, introduction.known.get(self.me)
         if me is not None and me.born != self.known[self.me].born:
             raise self._refusal(self.me)
-        if told.lost:
+        if introduction.lost:
             raise self._refusal(name)
-        if name not in told.known:
+        if name not in introduction.known:
             raise Malformed(f"{name} does not say who it is")
-        theirs, before = told.known[name], self.known.get(name)
-        if before is not None and before.born != theirs.born:
+        claimed, before = introduction.known[name], self.known.get(name)
+        if before is not None and before.born != claimed.born:
             raise self._refusal(name)
-        others = {other: identity for other, identity in told.known.items() if other != self.me}
-        others[name] = evolve(theirs, knows=tuple(sorted(b for one in told.known.values() for b in one.born)))
+        others = {other: identity for other, identity in introduction.known.items() if other != self.me}
+        others[name] = evolve(
+            claimed, knows=tuple(sorted(b for entry in introduction.known.values() for b in entry.born))
+        )
         joined = {
             other: self.known[other].joined(identity) if other in self.known else identity
             for other, identity in others.items()
@@ -166,33 +174,37 @@ class Identities:
         return {other: identity for other, identity in joined.items() if identity != self.known.get(other)}
 
     def _refusal(self, name: str) -> Forgotten:
-        self.refused[name] = f"has lost its memory: {REPLACE} {name_in(name)}"
+        self.refused[name] = f"has lost its data: {REPLACE} {name_in(name)}"
         return Forgotten(name, self.refused[name])
 
-    def lose(self, told: Introduction) -> Changes:
-        """This node has lost its memory, as an introduction shows.  Returns the records, so that it also knows after a restart."""
-        mine = self.known[self.me]
-        return self.learn({self.me: evolve(mine, born=union(mine.born, told.known[self.me].born))})
+    def lose(self, introduction: Introduction) -> Changes:
+        """Record that an introduction proves this node has lost its data. Returns records that preserve the
+        fact across restarts.
+        """
+        own = self.known[self.me]
+        return self.learn({self.me: evolve(own, born=union(own.born, introduction.known[self.me].born))})
 
     def learn(self, news: Mapping[str, Identity]) -> Changes:
-        """Take over what is news.  Returns the records for the disk."""
+        """Merge new identities. Returns the records to write."""
         self.known = {**self.known, **news}
         return self.records(news)
 
     @staticmethod
     def records(news: Mapping[str, Identity]) -> Changes:
-        """What is news as records."""
+        """Encode identities as disk records."""
         return {f"{PREFIX}{name}": CODEC.pack(identity, Identity) for name, identity in news.items()}
 
     def refusal(self, name: str) -> Forgotten | None:
-        """Why a node must not be heard any more, though it was accepted: another one has met an earlier memory of it."""
+        """Return the error for a node that is known to have had an earlier incarnation, or None. The node may
+        have been admitted before.
+        """
         known = self.known.get(name)
         return self._refusal(name) if known and len(known.born) > 1 else None
 
     # -- for operators --
 
     def unguarded(self, nodes: Collection[str]) -> dict[str, str]:
-        """The nodes of a cluster that could lose their disks unnoticed, or would not notice it of others, and why."""
+        """Return the nodes whose data loss would go undetected, or that would miss a peer's, each with the reason."""
         gaps = {}
         for name in nodes:
             known = self.known.get(name)
@@ -209,13 +221,15 @@ class Identities:
         return gaps
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """What `quorate cluster status` shows of the nodes of a cluster, if there is anything: by names, not by labels."""
+        """Return the refused and unguarded nodes for `quorate cluster status`, keyed by name rather than by label."""
         if self.has_lost_memory():
             return {"role": "refused", "refused": {name_in(self.me): self._refusal(self.me).why}}
-        found = {
+        problems = {
             "refused": {name: why for name, why in self.refused.items() if name in nodes},
             "unguarded": self.unguarded(nodes),
         }
         return {
-            kind: {name_in(label): why for label, why in some.items()} for kind, some in found.items() if some
+            kind: {name_in(label): why for label, why in nodes_by_label.items()}
+            for kind, nodes_by_label in problems.items()
+            if nodes_by_label
         }

@@ -1,4 +1,4 @@
-"""Introductions between the nodes of a running cluster: `impl.cluster.identity` with a disk and a log."""
+"""Connects `impl.cluster.identity` to a running node's disk and log."""
 
 from __future__ import annotations
 
@@ -18,46 +18,46 @@ from impl.storage.disk import SQLiteDisk
 from impl.storage.integrity import Owner
 
 BITS = 64
-"""The length of a `born`, which is drawn at random."""
+"""Size of a random incarnation id in bits."""
 Write = Callable[[Changes], Coroutine[Any, Any, None]]
-"""Puts records on the disk of a running node."""
+"""Durably writes records to a running node's disk."""
 
 
 class Introductions:
-    """The `Guard` of a node: it lets no node take part that has lost its memory, this one included."""
+    """The `Guard` that refuses any node that has lost its data, including this one."""
 
     def __init__(self, identities: Identities, write: Write, halt: Callable[[], None], log: Log) -> None:
-        """`halt` ends all steps of this node."""
+        """`halt` permanently stops this node from taking steps."""
         self._identities = identities
         self._write = write
         self._halt = halt
         self._log = log
-        self._one_by_one = asyncio.Lock()  # otherwise a node could be heard while its record is being written
+        self._lock = asyncio.Lock()  # admit no peer while its record is still being written
         if identities.has_lost_memory():
             self._stop(str(identities.refusal(identities.me)))
 
     def introduction(self, nodes: Collection[str]) -> bytes:
-        """What this node knows."""
+        """Return this node's encoded introduction."""
         return self._identities.introduction(nodes).packed()
 
     async def meet(self, name: str, introduction: bytes) -> bool:
-        """Write down who the other node is.  Returns whether that was news.
+        """Check a peer's introduction and persist anything new. Returns True if there was something.
 
         Raises:
-            Malformed: if it must not be heard.
+            Malformed: if the peer must be refused.
         """
-        told = Introduction.read(introduction)
-        if told.name != name:
-            if are_namesakes(name, told.name):
-                raise Namesake(name, told.name)
-            raise Malformed(f"{name} introduces itself as {told.name!r:.40}")
-        async with self._one_by_one:
+        received = Introduction.read(introduction)
+        if received.name != name:
+            if are_namesakes(name, received.name):
+                raise Namesake(name, received.name)
+            raise Malformed(f"{name} introduces itself as {received.name!r:.40}")
+        async with self._lock:
             try:
-                news = self._identities.news(told)
+                news = self._identities.news(received)
             except Forgotten as error:
                 if error.name == self._identities.me and not self._identities.has_lost_memory():
                     self._stop(str(error))
-                    await self._write(self._identities.lose(told))
+                    await self._write(self._identities.lose(received))
                 raise
             if news:
                 await self._write(self._identities.records(news))
@@ -65,14 +65,14 @@ class Introductions:
         return bool(news)
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """What operators have to know of the memories of some nodes."""
+        """Return which of the nodes are refused or unguarded, for the status."""
         return self._identities.status(nodes)
 
     def check(self, name: str) -> None:
-        """Refuse a node that was accepted, if another one has met an earlier memory of it.
+        """Check that an admitted peer has not since been found to have lost its data.
 
         Raises:
-            Forgotten: if so.
+            Forgotten: if it has.
         """
         if refusal := self._identities.refusal(name):
             raise refusal
@@ -83,12 +83,13 @@ class Introductions:
 
 
 def guard_of(host: Host, disk: SQLiteDisk, owner: Owner, log: Log) -> Introductions:
-    """The guard of a node that starts.  At its first start the node gets its `born`, and waits for `Host.go_on`.
+    """Create the guard for a starting node. At its first start the node gets an incarnation id and is held
+    until `Host.resume`.
 
-    The others then have time to say that they know it, and that it has lost its memory.
+    That gives its peers time to report that they knew an earlier incarnation.
 
     Raises:
-        DiskError: if its `born` cannot be written.
+        DiskError: if the id cannot be written.
     """
     identities = Identities(owner.node, owner.cluster, disk.find(PREFIX))
     if identities.is_new():

@@ -1,4 +1,4 @@
-"""The nodes of a cluster as processes of this machine: starts them, stops them, and finds out which of them run."""
+"""Starts, stops and finds the node processes on this machine."""
 
 from __future__ import annotations
 
@@ -26,16 +26,16 @@ from impl.storage.atomic_files import write_whole
 from impl.storage.file_errors import REASONS, hindrance, reason
 
 STARTS_S = 60.0
-"""Seconds within which a node has to listen."""
+"""Seconds within which a started node must be listening."""
 
 
 def command(folder: Path, name: str) -> list[str]:
-    """The command that runs a node."""
+    """Return the command line that runs a node."""
     return module_command("impl", str(folder.resolve()), name)
 
 
 def running(folder: Path, name: str) -> int | None:
-    """The process of a node, from the number in its folder, if that process exists and runs this node of this cluster."""
+    """Return the node's process id, or None if its pid file does not point to a live process of this node."""
     try:
         pid = int((folder / name / PID).read_text(encoding="utf-8"))
         return pid if _runs(psutil.Process(pid).cmdline(), folder, name) else None
@@ -43,20 +43,20 @@ def running(folder: Path, name: str) -> int | None:
         return None
 
 
-def _runs(line: Sequence[str], folder: Path, name: str) -> bool:
-    """Whether a command line belongs to this node.
+def _runs(argv: Sequence[str], folder: Path, name: str) -> bool:
+    """True if a command line belongs to this node.
 
-    The system may have given the number of an ended process to another one, and a copy of a folder has the numbers of the original.
+    A pid alone is not enough: pids are reused, and a copied folder has the original's pid files.
     """
-    match parse_module_command(line):
-        case ["impl", place, str(node), *_]:
-            moved = not Path(place).exists()  # a cluster may be renamed while it runs
-            return node == name and (moved or Path(place).resolve() == folder.resolve())
+    match parse_module_command(argv):
+        case ["impl", path, str(node), *_]:
+            moved = not Path(path).exists()  # a cluster may be renamed while it runs
+            return node == name and (moved or Path(path).resolve() == folder.resolve())
     return False
 
 
 def chosen(cluster: Settings, names: Sequence[str]) -> list[str]:
-    """The named nodes; all nodes if none is named.
+    """Validate and return the named nodes, or all nodes if `names` is empty.
 
     Raises:
         CallError: if a name is unknown.
@@ -75,24 +75,25 @@ def chosen(cluster: Settings, names: Sequence[str]) -> list[str]:
 
 
 def start(folder: Path, cluster: Settings, names: Sequence[str], *, tied: bool = False) -> None:
-    """Start the nodes that do not run, and wait until they listen.  A node that lacks a file keeps no other one from starting.
+    """Start the nodes that are not running, and wait until they listen. A missing file for one node does not
+    block the others.
 
-    With `tied`, the nodes are killed when the calling thread ends, also by `kill -9`.
+    With `tied`, the nodes are killed when the calling thread exits, even by `kill -9`.
 
     Raises:
-        CallError: if a node lacks a file, or ends at once.  The message then has the last line of its log.
+        CallError: if a node lacks a file or exits at once. The message includes the last line of its log.
     """
     lacking = _lacking(folder, cluster, names)
-    whole = [name for name in names if name not in lacking]
+    startable = [name for name in names if name not in lacking]
     with _alone(folder):
-        for name in whole:
+        for name in startable:
             if running(folder, name) is None:
                 try:
                     _spawn(folder, name, tied=tied)
                 except OSError as error:
                     raise _cannot_write(folder / name, error) from error
     deadline = time.monotonic() + STARTS_S
-    failed = [name for name in whole if not _comes_up(folder, name, deadline)]
+    failed = [name for name in startable if not _comes_up(folder, name, deadline)]
     others = [name for name in cluster.nodes if listens(folder, name)]
     if failed:
         raise does_not_start(folder, failed[0], failed[1:], others)
@@ -104,28 +105,28 @@ def start(folder: Path, cluster: Settings, names: Sequence[str], *, tied: bool =
 
 
 def _lacking(folder: Path, cluster: Settings, names: Sequence[str]) -> dict[str, CallError]:
-    """The nodes that lack a file, with the error for each."""
-    found = {}
+    """Return the error for each node that lacks a required file."""
+    errors = {}
     for name in names:
         try:
             files.check(folder, cluster, name)
         except CallError as error:
-            found[name] = error
-    return found
+            errors[name] = error
+    return errors
 
 
 def _cannot_write(folder: Path, error: OSError) -> CallError:
-    place = Path(error.filename or folder)
+    path = Path(error.filename or folder)
     return CallError(
         "cluster/cannot-write",
-        f"the node `{folder.name}` does not start: {reason(error, place)}",
-        why=f"`{place}` cannot be written, and a node needs a log and a disk.",
+        f"the node `{folder.name}` does not start: {reason(error, path)}",
+        why=f"`{path}` cannot be written, and a node needs a log and a disk.",
         instead="Nodes that have started before it go on: `quorate cluster status` shows them.",
     )
 
 
 def _comes_up(folder: Path, name: str, deadline: float) -> bool:
-    """Wait until a node listens.  If it does not, kill it, and return False."""
+    """Wait until a node listens. If it does not, kill it, and return False."""
     while not listens(folder, name):
         if running(folder, name) is None or time.monotonic() > deadline:
             kill(folder, name)
@@ -143,7 +144,7 @@ def _alone(folder: Path) -> Iterator[None]:
 
 
 def listens(folder: Path, name: str) -> bool:
-    """Whether a node runs and serves clients."""
+    """True if a node is running and serving clients."""
     try:
         return int((folder / name / LISTENS).read_text(encoding="utf-8")) == running(folder, name)
     except (OSError, ValueError):
@@ -151,7 +152,7 @@ def listens(folder: Path, name: str) -> bool:
 
 
 def refusals(folder: Path, names: Sequence[str]) -> dict[str, str]:
-    """Those of these nodes that run here and take no part, each with the reason."""
+    """Return the reason for each of these local nodes that its peers have refused."""
     return {
         name: (folder / name / REFUSED).read_text(encoding="utf-8")
         for name in names
@@ -160,7 +161,7 @@ def refusals(folder: Path, names: Sequence[str]) -> dict[str, str]:
 
 
 def _spawn(folder: Path, name: str, *, tied: bool) -> None:
-    """Start a process, and store its number, in case the process fails before it does that itself."""
+    """Start a node's process and write its pid file, in case the process fails before writing it."""
     parent = [str(os.getpid())] if tied else []
     write_whole(folder / name / PID, "0\n")  # if that fails, no process has started
     (folder / name / LOG).touch(mode=0o600)
@@ -176,14 +177,14 @@ def _spawn(folder: Path, name: str, *, tied: bool) -> None:
 
 
 def become(folder: Path, name: str) -> NoReturn:
-    """Replace this process by a node, so that its parent still knows its number."""
+    """Exec a node in this process, so that the pid known to the parent stays valid."""
     sys.stdout.flush()
     sys.stderr.flush()
     os.execv(sys.executable, command(folder, name))  # noqa: S606 - our own module
 
 
 def does_not_start(folder: Path, name: str, more: Sequence[str], others: Sequence[str]) -> CallError:
-    """The error for nodes that did not start, with the names of the nodes that run."""
+    """Build the error for nodes that failed to start. It also lists the nodes that are running."""
     return CallError(
         "cluster/does-not-start",
         f"the node `{name}` does not start",
@@ -202,19 +203,19 @@ def _who_runs(names: Sequence[str]) -> str:
 
 
 def _last_words(folder: Path, name: str) -> str:
-    """The last line of a node's log, as a sentence if possible."""
+    """Return the last line of a node's log, formatted for display if it is a JSON event."""
     file = folder / name / LOG
     lines = file.read_text(encoding="utf-8", errors="replace").splitlines() if file.exists() else []
-    number = hindrance(file)
-    last = lines[-1] if lines else REASONS.get(number or 0, "nothing")
+    code = hindrance(file)
+    last = lines[-1] if lines else REASONS.get(code or 0, "nothing")
     with suppress(ValueError, KeyError, TypeError):
-        told = json.loads(last)
-        last = f"{told['event']}: {told['why']}"
+        entry = json.loads(last)
+        last = f"{entry['event']}: {entry['why']}"
     return last
 
 
 def stop(folder: Path, names: Sequence[str], *, patience_s: float = 10) -> None:
-    """Ask nodes to stop, and wait; kill the nodes that do not."""
+    """Send SIGTERM to nodes and wait. Kill any that are still running after the timeout."""
     processes = [psutil.Process(pid) for name in names if (pid := running(folder, name)) is not None]
     for process in processes:
         process.terminate()
@@ -230,7 +231,7 @@ def stop(folder: Path, names: Sequence[str], *, patience_s: float = 10) -> None:
 
 
 def kill(folder: Path, name: str) -> None:
-    """Kill a node without a warning, like a crash."""
+    """Kill a node with SIGKILL, to simulate a crash."""
     if (pid := running(folder, name)) is not None:
         os.kill(pid, signal.SIGKILL)
         psutil.wait_procs([psutil.Process(pid)] if psutil.pid_exists(pid) else [])

@@ -1,6 +1,7 @@
-"""The log of a node that runs in the background: `log.jsonl` in its folder, to which its standard error leads.
+"""Log rotation for a background node, whose standard error is redirected to `log.jsonl` in its folder.
 
-The node itself begins a new file when this one is long, or when somebody has moved it away, as `logrotate` does.
+The node opens a new file when the current one reaches its size limit, or when a tool such as `logrotate` has
+moved it.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ OUT = 1
 
 
 class LogFile:
-    """The log of this process, with at most `most` bytes before the next file; 0 stands for no limit."""
+    """The log file of this process. It is rotated at `most` bytes, or never if that is 0."""
 
     def __init__(self, folder: Path, most: int, keeps: int) -> None:
         self._file = folder / FILE
@@ -26,21 +27,21 @@ class LogFile:
         self._is_ours = self._is_there()  # in the foreground a node logs to a terminal, or to its parent
 
     def _is_there(self) -> bool:
-        """Whether standard error leads to the file."""
+        """True if standard error still points to the log file."""
         try:
             return os.path.samestat(os.fstat(ERR), self._file.stat())
         except OSError:
             return False
 
     def look(self) -> None:
-        """Begin a new file if it is time.  If that fails, the old one goes on until the next look."""
+        """Rotate or reopen the file if necessary. On failure, keep the old file until the next call."""
         if not self._is_ours:
             return
-        there = self._is_there()
-        if there and not 0 < self._most <= os.fstat(ERR).st_size:
+        is_current = self._is_there()
+        if is_current and not 0 < self._most <= os.fstat(ERR).st_size:
             return
         with suppress(OSError):
-            if there:
+            if is_current:
                 put_away(self._file, self._keeps)
             new = os.open(self._file, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
             for descriptor in (OUT, ERR):

@@ -1,4 +1,4 @@
-"""The place of a node in the cluster of a folder, as its files say."""
+"""Builds a node's view of its cluster from the files in the cluster's folder."""
 
 from __future__ import annotations
 
@@ -11,20 +11,22 @@ from impl.services.assembly import Place
 
 
 def place_of(folder: Path, cluster: Settings, label: str) -> Place:
-    """The place of a node."""
+    """Return a node's view of its cluster: the members, their URLs, the timing and the token."""
     scheme = "https" if cluster.tls else "http"
     return Place(
         name=label,
         nodes=tuple(lineage.first_nodes(cluster)),
         urls={other: f"{scheme}://{node.clients}" for other, node in cluster.nodes.items()},
         timing=cluster.timing,
-        token=files.content(folder / files.TOKEN).strip(),
+        token=files.read_token(folder),
         cluster=identity_of(folder),
     )
 
 
 def identity_of(folder: Path) -> str:
-    """The identity of a cluster; an empty text if the certificate cannot be read, which `files.trusting` reports."""
+    """Return the cluster's identity, or an empty string if the CA certificate is unreadable
+    (`files.client_tls_context` reports that).
+    """
     with suppress(OSError, ValueError):
         return certificates.identity(folder / files.AUTHORITY)
     return ""

@@ -1,8 +1,7 @@
-"""Ports for nodes of this machine: free when a cluster is made, and still free when it starts again.
+"""Allocates ports for local nodes that are free now and will still be free when the cluster restarts.
 
-The system uses ports above a certain number for outgoing connections, so such a port may be in use when a node wants
-it back.  Nodes therefore get lower ports.  A stopped cluster keeps its ports: a file lists those of all clusters that
-this user has made.
+The kernel may hand out any ephemeral port while a node is stopped, so nodes get ports below the ephemeral
+range. A stopped cluster keeps its ports, because a registry file lists the ports of all this user's clusters.
 """
 
 from __future__ import annotations
@@ -27,22 +26,22 @@ from impl.network.addresses import Address
 LOCAL = "127.0.0.1"
 LENT = Path("/proc/sys/net/ipv4/ip_local_port_range")
 LENT_FROM = 32768
-"""The first port for outgoing connections, if the system does not tell it."""
+"""Start of the ephemeral port range, if the system does not report it."""
 MOST = 30_000
-"""The first port of Kubernetes' services."""
+"""Start of the Kubernetes NodePort range, which nodes stay below."""
 SPAN = 10_000
 LEAST = 1024
-"""Lower ports need a privilege."""
+"""The lowest unprivileged port."""
 
 
 def room() -> range:
-    """The ports that nodes may get."""
+    """Return the range of ports that nodes may use."""
     try:
-        lent_from = int(LENT.read_text(encoding="utf-8").split()[0])
+        ephemeral_start = int(LENT.read_text(encoding="utf-8").split()[0])
     except (OSError, ValueError, IndexError):
-        lent_from = LENT_FROM
-    end = min(MOST, lent_from)
-    if end < LEAST + 100:  # the system uses all of them for outgoing connections
+        ephemeral_start = LENT_FROM
+    end = min(MOST, ephemeral_start)
+    if end < LEAST + 100:  # the ephemeral range covers nearly all ports
         end = MOST
     return range(max(LEAST, end - SPAN), end)
 
@@ -59,26 +58,26 @@ def reserved(count: int, folder: Path | None = None) -> Iterator[list[int]]:
     holder = str(os.getpid() if folder is None else folder.resolve())
     with _register() as file:
         lines = (line.rstrip("\n").partition(" ") for line in file or ())
-        held = {port: who for port, _, who in lines if _holds(who, port)}
-        found = _free(count, held)
+        held = {port: owner for port, _, owner in lines if _holds(owner, port)}
+        ports = _free(count, held)
         if file:
-            held |= dict.fromkeys(map(str, found), holder)
+            held |= dict.fromkeys(map(str, ports), holder)
             file.seek(0)
             file.truncate()
-            file.writelines(f"{port} {who}\n" for port, who in held.items())
+            file.writelines(f"{port} {owner}\n" for port, owner in held.items())
             file.flush()
-        yield found
+        yield ports
 
 
 def free_ports(count: int) -> list[int]:
-    """Free ports of this machine, reserved while this process runs."""
-    with reserved(count) as found:
-        return found
+    """Return free local ports, reserved for the lifetime of this process."""
+    with reserved(count) as ports:
+        return ports
 
 
 @contextmanager
 def _register() -> Iterator[IO[str] | None]:
-    """The file with the reserved ports of this user; None if it cannot be used."""
+    """Open and lock this user's port registry. Yields None if it is unusable."""
     folder = Path(tempfile.gettempdir()) / f"quorate-ports-{os.getuid()}"
     file = None
     with suppress(OSError):
@@ -95,7 +94,7 @@ def _register() -> Iterator[IO[str] | None]:
 
 
 def _holds(holder: str, port: str) -> bool:
-    """Whether a reservation is still valid: the process runs, or the cluster names the port."""
+    """True if a reservation is still valid: its process is alive, or its cluster still lists the port."""
     if holder.isdecimal():
         return psutil.pid_exists(int(holder))
     try:
@@ -105,30 +104,30 @@ def _holds(holder: str, port: str) -> bool:
 
 
 def _free(count: int, held: Collection[str]) -> list[int]:
-    found: list[int] = []
+    ports: list[int] = []
     candidates = [port for port in room() if str(port) not in held]
     SystemRandom().shuffle(candidates)
     for port in candidates:
-        if len(found) == count:
+        if len(ports) == count:
             break
         if is_free(port):
-            found.append(port)
-    if len(found) < count:
+            ports.append(port)
+    if len(ports) < count:
         raise CallError(
             "cluster/no-ports",
             f"there are no {count} free ports between {room().start} and {room().stop - 1}",
             why="Each node of this machine listens on two.",
             instead="Delete clusters that are not needed any more; or name the ports in cluster.toml.",
         )
-    return found
+    return ports
 
 
 def is_free(port: int) -> bool:
-    """Whether a port of this machine is free."""
+    """True if a local port can be bound."""
     with socket.socket() as probe:
         probe.setsockopt(
             socket.SOL_SOCKET, socket.SO_REUSEADDR, 1
-        )  # as nodes do, so that a connection that has just ended does not count
+        )  # as nodes do, so that connections in TIME_WAIT do not count
         try:
             probe.bind((LOCAL, port))
         except OSError:
@@ -137,17 +136,22 @@ def is_free(port: int) -> bool:
 
 
 def user_of(port: int) -> str:
-    """The process that listens on a port, if the system shows it: ` (process 123, python)`."""
+    """Describe the process that listens on a port, as in ` (process 123, python)`, or return an empty string."""
     with suppress(psutil.Error, OSError):
-        for one in psutil.net_connections("tcp"):
-            if one.status == psutil.CONN_LISTEN and one.laddr and one.laddr.port == port and one.pid:
-                return f" (process {one.pid}, {psutil.Process(one.pid).name()})"
+        for connection in psutil.net_connections("tcp"):
+            if (
+                connection.status == psutil.CONN_LISTEN
+                and connection.laddr
+                and connection.laddr.port == port
+                and connection.pid
+            ):
+                return f" (process {connection.pid}, {psutil.Process(connection.pid).name()})"
     return ""
 
 
 @contextmanager
 def listening(name: str, setting: str, address: Address) -> Iterator[None]:
-    """Listen inside this context.  If that fails, the error names the address and its setting.
+    """Turn an `OSError` from binding into an error that names the address and its setting.
 
     Raises:
         CallError: if the port is in use, or the address belongs to another machine.
@@ -159,10 +163,10 @@ def listening(name: str, setting: str, address: Address) -> Iterator[None]:
         why, instead = {
             errno.EADDRINUSE: (
                 f"port {port} is in use by another program{user_of(port)}",
-                "End that program",
+                "Stop that program",
             ),
             errno.EADDRNOTAVAIL: (f"{address.host} is not an address of this machine", "Name one that is"),
-            errno.EACCES: (f"port {port} needs a privilege that this user has not", "Take one above 1023"),
+            errno.EACCES: (f"port {port} is privileged", "Use a port above 1023"),
         }.get(error.errno or 0, (error.strerror or str(error), "Name an address of this machine"))
         raise CallError(
             "cluster/cannot-listen",

@@ -1,7 +1,7 @@
 """One node as a process: `python -m impl FOLDER NAME [PARENT]`.
 
 The exit code is 0 after a signal to stop (SIGTERM, SIGINT), 1 if the disk fails, and 2 if anything else prevents the
-node from running, such as a port that is in use.  The log then says why.
+node from running, such as a port that is in use. The log then says why.
 """
 
 from __future__ import annotations
@@ -50,16 +50,18 @@ from impl.storage.journal import Journal, Silence
 from impl.system import allow_files, end_with
 
 OTHERS_S = 2.0
-"""Seconds for which a node that starts waits for the other nodes, which may start as well."""
+"""Seconds that a starting node waits for its peers, which may be starting too."""
 SWITCHES_S = 0.0002
-"""Seconds after which a thread lets another one run: the disk must not wait for clients to be answered, nor clients for a snapshot."""
+"""The interpreter's thread switch interval. It is short so that request handling does not delay disk writes,
+nor snapshots delay requests.
+"""
 MEGABYTE = 1_000_000
 DISK_FAILS = "the disk cannot be used: this node stops"
 
 
 @frozen
 class Running:
-    """What a running node consists of."""
+    """The components of a running node."""
 
     parts: Assembly  # its protocol and its service
     host: Host  # takes the steps
@@ -77,7 +79,7 @@ async def live(folder: Path, cluster: Settings, name: str, log: Log) -> None:
 
 
 def check(folder: Path, cluster: Settings, name: str, log: Log) -> None:
-    """Check that the files of a node are there, belong to it, and are closed to others.
+    """Check that a node's files exist, belong to it, and are private.
 
     Raises:
         CallError, DiskError: if the node must not run with them.
@@ -90,7 +92,7 @@ def check(folder: Path, cluster: Settings, name: str, log: Log) -> None:
 
 
 async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Running:
-    """Put a node together, and let it listen."""
+    """Assemble a node and start listening."""
     own, authority, stem = cluster.nodes[name], folder / files.AUTHORITY, folder / name / "node"
     label = lineage.own_label(folder, name)
     secure = certificates.security(authority, stem) if cluster.tls else Security(None, None)
@@ -98,7 +100,7 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
 
     owner = Owner(label, certificates.identity(authority))
     disk = SQLiteDisk(folder / name, owner)
-    # Only now, since another process might have run this node.
+    # Write the pid only after locking the disk: another process might be running this node.
     write_whole(folder / name / PID, f"{os.getpid()}\n")
     lineage.begin(folder / name, cluster)
 
@@ -144,7 +146,7 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
 async def opened_links(
     cluster: Settings, label: str, parts: Assembly, host: Host, secure: Security, guard: Guard, log: Log
 ) -> Links:
-    """The links of a node.  They follow the members of its cluster, and show in its figures."""
+    """Open a node's peer links, and connect them to its membership and metrics."""
     name = name_in(label)
     own, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
@@ -154,7 +156,7 @@ async def opened_links(
         await links.open(own)
     if parts.roster:
         links.roster = parts.roster
-        parts.roster.tell(lambda there: links.follow(addresses(there, peers, routes)))
+        parts.roster.tell(lambda members: links.follow(addresses(members, peers, routes)))
     figures = host.figures
     figures.traffic, figures.memories, figures.progress = links.traffic, links.memories, links.progress
     figures.connected, figures.missing = links.connected, links.missing
@@ -162,62 +164,66 @@ async def opened_links(
 
 
 def journal_of(folder: Path, cluster: Settings, label: str, parts: Assembly, log: Log) -> Journal | Silence:
-    """The journal of a node, if the cluster keeps journals."""
+    """Open the node's journal, or a null journal if journalling is off."""
     if not cluster.journal:
         return Silence(folder)
-    most = cluster.logs.journal * MEGABYTE
+    max_bytes = cluster.logs.journal * MEGABYTE
     nodes = lineage.first_nodes(cluster)
-    return Journal(folder, parts.script(), cluster.service, label, nodes, most, cluster.logs.files, log)
+    return Journal(folder, parts.script(), cluster.service, label, nodes, max_bytes, cluster.logs.files, log)
 
 
 def show(server: Server, stem: Path) -> None:
-    """Let a server show the certificate that the folder of its node has now."""
+    """Load the node's current certificate into its HTTP server."""
     server.show(certificates.for_clients(stem))
 
 
 async def run(node: Running, folder: Path, log: Log) -> None:
     """Run a node until it is told to stop, is removed from its cluster, or fails."""
-    runs = asyncio.create_task(node.host.run())
-    checks = asyncio.create_task(node.upkeep.run())
-    listens = asyncio.create_task(tell(node.links, folder, node.host))
+    host_task = asyncio.create_task(node.host.run())
+    maintenance_task = asyncio.create_task(node.upkeep.run())
+    ready_task = asyncio.create_task(tell(node.links, folder, node.host))
     stop = asyncio.create_task(told_to_stop())
-    leaves = asyncio.create_task(node.links.removed.wait())
-    ends: set[asyncio.Task[Any]] = {runs, checks, stop, leaves}
-    done, _ = await asyncio.wait(ends, return_when=asyncio.FIRST_COMPLETED)
+    removed_task = asyncio.create_task(node.links.removed.wait())
+    tasks: set[asyncio.Task[Any]] = {host_task, maintenance_task, stop, removed_task}
+    done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     notify("STOPPING=1")
-    if leaves in done:
+    if removed_task in done:
         write_whole(folder / lineage.REMOVED, "")
         log("removed from the cluster", why=str(lineage.removed(folder.name)))
-    if done <= {stop, leaves}:
+    if done <= {stop, removed_task}:
         leave = node.parts.leave
         await asyncio.gather(node.server.leave(), *([leave(node.host)] if leave else []))
-        done |= {task for task in (runs, checks) if task.done()}
-    for task in (checks, runs, listens, leaves):
+        done |= {task for task in (host_task, maintenance_task) if task.done()}
+    for task in (maintenance_task, host_task, ready_task, removed_task):
         task.cancel()
     await node.links.close()
-    await asyncio.gather(runs, node.server.close(), return_exceptions=True)
-    for task in done - {stop, leaves}:
+    await asyncio.gather(host_task, node.server.close(), return_exceptions=True)
+    for task in done - {stop, removed_task}:
         task.result()
 
 
 def addresses(
-    there: Mapping[str, str | None], known: Mapping[str, Address], routes: Mapping[str, Address]
+    members: Mapping[str, str | None], known: Mapping[str, Address], routes: Mapping[str, Address]
 ) -> dict[str, Address]:
-    """The addresses of nodes for this one: those of the first nodes are `known`, if they are in `cluster.toml`."""
-    found = {label: known[label] for label, address in there.items() if address is None and label in known}
-    for label, address in there.items():
+    """Resolve the members' peer addresses. `routes` override those of later members; `known` has those of the
+    initial nodes.
+    """
+    resolved = {
+        label: known[label] for label, address in members.items() if address is None and label in known
+    }
+    for label, address in members.items():
         if address is not None:
-            found[label] = routes.get(name_in(label)) or settings.address_of(address)
-    return found
+            resolved[label] = routes.get(name_in(label)) or settings.address_of(address)
+    return resolved
 
 
 async def tell(links: Links, folder: Path, host: Host) -> None:
-    """Store the number of this process, and tell systemd, when the node serves clients, after a short wait for the other nodes.
+    """Wait briefly for the peers, then write the `listens` file and notify systemd that the node is ready.
 
-    These may refuse it, which is stored as well.
+    If the peers have refused the node, write the reason to the `refused` file.
     """
-    waits_until = time.monotonic() + OTHERS_S
-    while links.missing() and not host.halted and time.monotonic() < waits_until:
+    deadline = time.monotonic() + OTHERS_S
+    while links.missing() and not host.halted and time.monotonic() < deadline:
         await asyncio.sleep(0.01)
     host.go_on()
     if host.halted:
@@ -229,15 +235,15 @@ async def tell(links: Links, folder: Path, host: Host) -> None:
 
 
 async def told_to_stop() -> None:
-    """Wait for a signal to stop."""
-    told = asyncio.Event()
+    """Wait for SIGTERM or SIGINT."""
+    stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, told.set)
-    await told.wait()
+        asyncio.get_running_loop().add_signal_handler(number, stop.set)
+    await stop.wait()
 
 
 def main(folder: Path, name: str, parent: int | None = None) -> int:
-    """Run a node, for as long as `parent` runs if that is given; returns the exit code."""
+    """Run a node and return its exit code. With `parent`, the node dies when that process exits."""
     if parent is not None:
         end_with(parent)
     os.umask(0o077)  # only the owner may read the files of a node
@@ -253,8 +259,8 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
         return 1
     except OSError as error:
         if error.errno in REASONS:
-            place = Path(error.filename or folder / name)
-            log(DISK_FAILS, level="error", why=f"cannot use {place}: {reason(error, place)}")
+            path = Path(error.filename or folder / name)
+            log(DISK_FAILS, level="error", why=f"cannot use {path}: {reason(error, path)}")
             return 1
         log("cannot run", level="error", why=str(error))
         return 2

@@ -1,7 +1,7 @@
-"""A running node takes over new certificates from its folder, and a new list of authorities.
+"""Reloads a running node's certificate and trusted CAs when their files change.
 
-The rule it keeps: the node goes on with what it has until the new files fit together and belong to it.  They may be
-copied one after the other.
+Invariant: the node keeps its current certificate until the new files are consistent and belong to it, so they
+can be copied one at a time.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ Stamps = tuple[tuple[int, ...], ...]
 
 
 class Renewal:
-    """The certificate of a node, and the authorities that it trusts.
+    """Watches a node's certificate and the CAs that it trusts.
 
-    `serve` makes the server for clients show the new certificate.  `connect_again` closes all connections to other nodes
-    and opens new ones.
+    `serve` loads the new certificate into the HTTP server. `connect_again` closes and reopens all peer
+    connections.
     """
 
     def __init__(
@@ -41,25 +41,25 @@ class Renewal:
         self._serve = serve
         self._connect_again = connect_again
         self._log = log
-        self._news = News()
+        self._log_filter = News()
         self._seen = self._before = self._stamps()
         self._trusts = certificates.trusted(authority)
 
     @property
     def ends(self) -> datetime | None:
-        """When the certificate that the node shows expires."""
+        """The expiry date of the certificate in use."""
         return self._secure.mine.ends if self._secure.mine else None
 
     def _stamps(self) -> Stamps:
-        """By these a change of the files is noticed."""
+        """Return the version stamps of the watched files."""
         files = (self._authority, self._stem.with_suffix(".pem"), self._stem.with_suffix(".key"))
         return tuple(map(stamp, files))
 
     async def look(self) -> None:
-        """Take over the files if they have changed, and not since the last look."""
+        """Reload the files if they have changed and have been stable since the previous poll."""
         now = self._stamps()
-        rests, self._before = now == self._before, now
-        if now == self._seen or not rests:
+        is_stable, self._before = now == self._before, now
+        if now == self._seen or not is_stable:
             return
         try:
             if why := certificates.objection(self._authority, self._stem):
@@ -67,14 +67,14 @@ class Renewal:
             secure = certificates.security(self._authority, self._stem)
             trusts = certificates.trusted(self._authority)
             self._serve()
-        except Exception as error:  # whatever is in these files, the node runs on
-            if self._news.is_news("", str(error)):
+        except Exception as error:  # bad files must never stop the node
+            if self._log_filter.is_news("", str(error)):
                 self._log("new certificates cannot be used", level="warning", why=str(error))
             return
         withdrawn, self._seen, self._trusts = self._trusts - trusts, now, trusts
-        self._news.changes("")
+        self._log_filter.changes("")
         self._secure.become(secure)
         assert secure.mine is not None
         self._log("takes over certificates", until=f"{secure.mine.ends:%Y-%m-%d}", authorities=len(trusts))
-        if withdrawn:  # connections may rest on certificates of an authority that counts no more
+        if withdrawn:  # open connections may depend on a CA that is no longer trusted
             await self._connect_again()

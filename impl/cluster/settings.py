@@ -1,4 +1,4 @@
-"""What a cluster consists of: the file `cluster.toml`, which all its nodes share.
+"""Reads and writes `cluster.toml`, the configuration that all nodes of a cluster share.
 
     service = "store"
 
@@ -6,7 +6,7 @@
     peers = "10.0.0.1:7100"      # where the other nodes reach it
     clients = "10.0.0.1:7200"    # where clients do
 
-Beside it lie the certificates and the clients' token, and a folder for each node that runs here.
+The same folder holds the certificates, the client token and a subfolder for each local node.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ SHOWN = "docs/running.md shows what it may hold."
 
 @frozen
 class NodeSettings:
-    """Where a node listens."""
+    """A node's peer and client addresses."""
 
     peers: Address
     clients: Address
@@ -41,7 +41,9 @@ class NodeSettings:
 
 @frozen
 class Timing:
-    """The ranges in seconds from which timers are drawn.  Longer times delay the detection of a failure."""
+    """The ranges, in seconds, of the heartbeat interval and the election timeout (`patience`). Longer times
+    delay failure detection.
+    """
 
     heartbeat: tuple[float, float] = (0.1, 0.1)
     patience: tuple[float, float] = (0.5, 1.0)
@@ -49,29 +51,29 @@ class Timing:
 
 @frozen
 class Logs:
-    """The sizes of files that nodes write for people, in megabytes.  0 stands for no limit."""
+    """Size limits for logs and journals, in megabytes. 0 means no limit."""
 
-    log: int = 16  # at which `log.jsonl` is put away, and a new one begins
-    journal: int = 4000  # at which the journal of a run ends
-    files: int = 4  # how many of the files that were put away are kept
+    log: int = 16  # size at which `log.jsonl` is rotated
+    journal: int = 4000  # size at which the journal stops
+    files: int = 4  # number of rotated files to keep
 
 
 @frozen
 class Settings:
-    """A cluster."""
+    """The contents of `cluster.toml`."""
 
     service: str
     nodes: dict[str, NodeSettings]
     timing: Timing = Factory(Timing)
-    routes: dict[str, dict[str, Address]] = Factory(dict)  # other addresses at which a node reaches another
+    routes: dict[str, dict[str, Address]] = Factory(dict)  # per-node overrides of peer addresses
     tls: bool = True
-    journal: bool = False  # whether nodes write down each step, for `quorate validate`
+    journal: bool = False  # record every step, for `quorate validate`
     logs: Logs = Factory(Logs)
-    began_with: list[str] = Factory(list)  # the first nodes, if others have joined or left since
+    began_with: list[str] = Factory(list)  # the initial nodes, if the membership has changed
 
 
 def read(folder: Path) -> Settings:
-    """The settings of the cluster in a folder.
+    """Read the settings of the cluster in a folder.
 
     Raises:
         CallError: if the file is missing or wrong.
@@ -134,13 +136,15 @@ def check_nodes(nodes: dict[str, NodeSettings]) -> None:
         raise ValueError("There are no nodes: each has a table [nodes.NAME].")
     for name in nodes:
         check_name(name)
-    places = Counter(str(place) for node in nodes.values() for place in (node.peers, node.clients))
-    if twice := [place for place, times in places.items() if times > 1]:
-        raise ValueError(f"{', '.join(twice)} given more than once: each node has two addresses of its own.")
+    addresses = Counter(str(address) for node in nodes.values() for address in (node.peers, node.clients))
+    if duplicates := [address for address, count in addresses.items() if count > 1]:
+        raise ValueError(
+            f"{', '.join(duplicates)} given more than once: each node has two addresses of its own."
+        )
 
 
 def check_name(name: str) -> None:
-    """Check the name of a node.  It is also the name of a folder, beside a file `token`.
+    """Check a node name. It is also used as a folder name, next to the file `token`.
 
     Raises:
         ValueError: if not.
@@ -152,17 +156,17 @@ def check_name(name: str) -> None:
 
 
 def check_host(host: str) -> None:
-    """Check that a text is the name or the address of a machine, without a port.
+    """Check that a string is a host name or IP address without a port.
 
     Raises:
         ValueError: if not.
     """
     if not re.fullmatch(r"[A-Za-z0-9._-]{1,253}", host) and not is_ipv6(host):
-        raise ValueError(f"{host!r} is no host: take a name or an address, without a port.")
+        raise ValueError(f"{host!r} is not a valid host: use a name or an address, without a port.")
 
 
 def is_ipv6(host: str) -> bool:
-    """Whether a host is an IPv6 address."""
+    """True if `host` is an IPv6 address."""
     try:
         return ip_address(host).version == 6
     except ValueError:
@@ -176,17 +180,17 @@ def _reasons(error: Exception) -> list[str]:
 
 
 def _reason(error: BaseException, kind: type[Any] | None) -> str:
-    """The error in one value: the message of a hook below, or that of cattrs."""
-    if isinstance(error, AttributeError):  # cattrs has found a text in place of a table
+    """Format the error for one value, using the message from a hook below or from cattrs."""
+    if isinstance(error, AttributeError):  # cattrs found a string where a table belongs
         return "a table is needed"
     return str(error) if type(error) is ValueError else cattrs.v.format_exception(error, kind)
 
 
 def address_of(text: Any, _: Any = None) -> Address:
-    """The address in a text.
+    """Parse `host:port`.
 
     Raises:
-        ValueError: if it is none.
+        ValueError: if the string is not a valid address.
     """
     host, colon, port = str(text).strip().rpartition(":")
     if (
@@ -196,7 +200,7 @@ def address_of(text: Any, _: Any = None) -> Address:
         or not port.isdecimal()
         or not 0 < int(port) < 1 << 16
     ):
-        raise ValueError(f'{text!r} is no address: write host:port, as in "10.0.0.1:7100"')
+        raise ValueError(f'{text!r} is not a valid address: write host:port, as in "10.0.0.1:7100"')
     return Address(host.strip("[]"), int(port))
 
 
@@ -210,17 +214,19 @@ def _timing(given: Any, _: Any) -> Timing:
     timing: Timing = _PLAIN.structure(given, Timing)
     for low, high in (timing.heartbeat, timing.patience):
         if not 0 < low <= high:
-            raise ValueError(f"[{low}, {high}] is no range of seconds: write the shorter one first")
+            raise ValueError(f"[{low}, {high}] is not a valid range of seconds: write the shorter one first")
     if timing.patience[0] < 2 * timing.heartbeat[1]:
         raise ValueError(
-            f"a patience of {timing.patience[0]} s is less than two heartbeats, and those who wait would always lose it"
+            f"a patience of {timing.patience[0]} s is less than two heartbeats, so followers would keep timing out"
         )
     return timing
 
 
 def _count(value: Any, _: Any) -> int:
     if type(value) is not int or value < 0:
-        raise ValueError(f"{value!r} is no number of megabytes or files: write a whole number, from 0 on")
+        raise ValueError(
+            f"{value!r} is not a valid number of megabytes or files: write a non-negative integer"
+        )
     return value
 
 
@@ -230,15 +236,15 @@ def write(folder: Path, cluster: Settings) -> None:
 
 
 def text_of(cluster: Settings) -> str:
-    """The settings of a cluster in TOML."""
+    """Serialise settings as TOML."""
     return tomli_w.dumps(_CONVERTER.unstructure(cluster))
 
 
 def in_text(text: str) -> Settings:
-    """The settings in a text.
+    """Parse settings from TOML.
 
     Raises:
-        ValueError, cattrs.BaseValidationError: if there are none.
+        ValueError, cattrs.BaseValidationError: if they are invalid.
     """
     return _CONVERTER.structure(tomllib.loads(text), Settings)
 

@@ -1,4 +1,4 @@
-"""Changes the nodes in `cluster.toml`, and leaves the rest as the operator has written it, with comments."""
+"""Edits the node list in `cluster.toml`, preserving the operator's comments and formatting."""
 
 from __future__ import annotations
 
@@ -22,13 +22,13 @@ def update(folder: Path, cluster: Settings) -> None:
     old = file.read_text(encoding="utf-8")
     text = changed(old, cluster)
     if text != old:
-        rights = file.stat().st_mode & 0o777
-        write_whole(file, text, rights)
-        file.chmod(rights)  # which the mask of this process may have cut down
+        mode = file.stat().st_mode & 0o777
+        write_whole(file, text, mode)
+        file.chmod(mode)  # the umask may have removed some bits
 
 
 def changed(text: str, cluster: Settings) -> str:
-    """The text with the nodes of a cluster, and with those that it began with."""
+    """Return the TOML text with its nodes and `began_with` updated to match `cluster`."""
     before = in_text(text).nodes
     head, *tables = TABLE.split(text)
     head = BEGAN.sub("", head).rstrip("\n")
@@ -47,13 +47,13 @@ def changed(text: str, cluster: Settings) -> str:
 
 
 def _stays(table: str, before: Mapping[str, object], cluster: Settings) -> bool:
-    """Whether a table is that of no node, or of one that has not changed."""
+    """True if a table can be kept as it is: it describes no node, or an unchanged one."""
     node = NODE.match(table)
     return node is None or cluster.nodes.get(node[1]) == before.get(node[1])
 
 
 def _says(text: str, cluster: Settings) -> bool:
-    """Whether a text has these settings.  There are ways to write TOML that this module does not know."""
+    """True if the text parses to these settings. This guards against TOML syntax that the editor does not handle."""
     try:
         return in_text(text) == cluster
     except (ValueError, cattrs.BaseValidationError):

@@ -11,11 +11,11 @@ from impl.cluster import local
 from impl.cluster.client import ABSENT_S, SILENT, Client
 
 TROUBLES = {"refused": "", "unguarded": "unguarded: "}
-"""What a node may say of other nodes in its status (`impl.cluster.identity`), and how the sentence begins."""
+"""The status keys that report data loss (`impl.cluster.identity`), and the prefix of each one's message."""
 
 
 def survey(folder: Path) -> list[dict[str, Any]]:
-    """A row for each node: its name, its process on this machine, and its status."""
+    """Return one row per node, with its name, local pid and status."""
     with Client(folder) as client:
         return [
             {"node": name, "pid": local.running(folder, name), **client.status(name)} for name in client.urls
@@ -23,37 +23,41 @@ def survey(folder: Path) -> list[dict[str, Any]]:
 
 
 def without_troubles(rows: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[str]]:
-    """The rows without what nodes say of lost memories, and that as sentences, each once."""
-    told = [
-        f"{before}{name} {why}"
-        for kind, before in TROUBLES.items()
+    """Split the data loss reports out of the status rows. Returns the remaining rows and the distinct messages."""
+    messages = [
+        f"{prefix}{name} {why}"
+        for kind, prefix in TROUBLES.items()
         for row in rows
         for name, why in row.get(kind, {}).items()
     ]
-    return [{name: row[name] for name in row if name not in TROUBLES} for row in rows], [*dict.fromkeys(told)]
+    return [{name: row[name] for name in row if name not in TROUBLES} for row in rows], [
+        *dict.fromkeys(messages)
+    ]
 
 
 def without_majority(rows: Sequence[Mapping[str, Any]]) -> list[str]:
-    """A sentence if the nodes that answer are no majority."""
+    """Return a one-line warning if no majority of the nodes is reachable, or else an empty list."""
     count = sum(row["role"] != SILENT for row in rows)
     if 2 * count > len(rows):
         return []
-    return [f"{count} of {len(rows)} nodes {'answers' if count == 1 else 'answer'}, which is no majority"]
+    return [f"{count} of {len(rows)} nodes {'answers' if count == 1 else 'answer'}, which is not a majority"]
 
 
 def leader(folder: Path) -> str | None:
-    """The leader of the latest term; None if there is no leader."""
+    """Return the leader with the highest term, or None if no node is leader."""
     return latest_leader(survey(folder))
 
 
 def latest_leader(rows: Sequence[Mapping[str, Any]]) -> str | None:
-    """The leader of the latest term in the status of all nodes; None if there is no leader."""
+    """Return the leader with the highest term in these status rows, or None."""
     leaders = [row for row in rows if row["role"] == "leader"]
     return str(max(leaders, key=lambda row: row["term"])["node"]) if leaders else None
 
 
 def leader_in_time(folder: Path, patience_s: float = 10) -> str | None:
-    """The leader, once there is one; None if there is none in time, or as soon as it is clear that no node runs."""
+    """Wait for a leader and return its name. Returns None on timeout, or as soon as it is clear that no node
+    is running.
+    """
     began = answered = time.monotonic()
     while time.monotonic() < began + patience_s and time.monotonic() < answered + ABSENT_S:
         rows = survey(folder)

@@ -1,6 +1,6 @@
-"""What a node tells the program that has started it, if that is systemd: when it serves, and that it is alive.
+"""Readiness and watchdog notifications for systemd.
 
-The protocol is that of sd_notify(3): a datagram to the socket that the environment names.
+This implements sd_notify(3): a datagram sent to the socket named in the environment.
 """
 
 from __future__ import annotations
@@ -13,10 +13,10 @@ VARIABLE = "NOTIFY_SOCKET"
 
 
 def notify(state: str) -> None:
-    """Send a state such as `READY=1`.  Without such a supervisor nothing happens."""
-    place = os.environ.get(VARIABLE)
-    if not place:
+    """Send a state such as `READY=1`. Without such a supervisor nothing happens."""
+    address = os.environ.get(VARIABLE)
+    if not address:
         return
-    with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as to:
-        to.setblocking(False)
-        to.sendto(state.encode(), "\0" + place[1:] if place.startswith("@") else place)
+    with suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as sock:
+        sock.setblocking(False)
+        sock.sendto(state.encode(), "\0" + address[1:] if address.startswith("@") else address)

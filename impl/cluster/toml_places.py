@@ -1,6 +1,6 @@
-"""The line and column of a setting in a TOML file, for messages: Python's parser does not give them.
+"""Finds the line and column of a setting in a TOML file for error messages, since `tomllib` does not report them.
 
-The rule it keeps: it returns no place rather than a wrong one.  It does not know which settings exist.
+It returns no location rather than a wrong one, and does not know which settings exist.
 """
 
 from __future__ import annotations
@@ -19,7 +19,9 @@ _KEY = re.compile(r"""\s*((?:[\w.\s-]|"[^"]*"|'[^']*')+?)\s*=""")
 
 
 def place_of(reason: str, text: str, file: str) -> Location | None:
-    """The place of the setting in an error message.  The message ends with a path, ` @ cluster.nodes['a'].peers`, or names a line."""
+    """Locate the setting that an error message refers to. The message names a line, or ends in a path such as
+    ` @ cluster.nodes['a'].peers`.
+    """
     if at := _AT.search(reason):
         return Location(file, int(at[1]), int(at[2]))
     if not (path := _PATH.search(reason)):
@@ -27,14 +29,14 @@ def place_of(reason: str, text: str, file: str) -> Location | None:
     wanted = [dotted or quoted for dotted, quoted in _STEP.findall(path[1]) if dotted or quoted]
     best: Location | None = None
     length = 0
-    for names, place in _settings(text, file):
+    for names, location in _settings(text, file):
         if len(names) > length and names == wanted[: len(names)]:
-            best, length = place, len(names)
+            best, length = location, len(names)
     return best
 
 
 def _settings(text: str, file: str) -> Iterator[tuple[list[str], Location]]:
-    """The names that lead to each table and to each value, with their places."""
+    """Yield the key path and location of every table and value."""
     table: list[str] = []
     for number, line in enumerate(text.split("\n"), start=1):
         start = len(line) - len(line.lstrip())
@@ -54,13 +56,13 @@ def _settings(text: str, file: str) -> Iterator[tuple[list[str], Location]]:
 
 
 def _names(line: str) -> list[str] | None:
-    """The names in a line of TOML, from the outermost table on; None if the line is not valid by itself."""
+    """Return the key path in one line of TOML, or None if the line is not valid on its own."""
     try:
-        found: Any = tomllib.loads(line)
+        table: Any = tomllib.loads(line)
     except ValueError:
         return None
     names = []
-    while isinstance(found, dict) and found:
-        name, found = next(iter(found.items()))
+    while isinstance(table, dict) and table:
+        name, table = next(iter(table.items()))
         names.append(name)
     return names

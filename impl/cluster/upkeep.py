@@ -1,4 +1,6 @@
-"""What a running node looks at every second, and at once upon SIGHUP: its files, its certificates, and its health."""
+"""Periodic checks of a running node's files, certificates and health. They run every second, and immediately
+on SIGHUP.
+"""
 
 from __future__ import annotations
 
@@ -17,29 +19,31 @@ from impl.monitoring.metrics import STARTS, Figures, Vitals
 from impl.storage.disk import SQLiteDisk
 
 LOOKS_S = 1.0
-"""Seconds between two looks."""
+"""Seconds between checks."""
 LASTS = 3
-"""Looks after which trouble has a line."""
+"""Number of consecutive checks that a problem must persist before it is logged."""
 SHARES = (50, 75, 90, 95)
-"""Percent of the limit at which the size has a line."""
+"""Percentages of the size limit at which a warning is logged."""
 FALLS = 5
-"""Percent by which the size has to fall below such a share before the share has a line again."""
+"""Hysteresis: percentage points by which the size must fall below a threshold before that warning can be
+logged again.
+"""
 DAYS = (30, 14, 7, 3, 1, 0)
-"""Days before the end of a certificate at which it has a line."""
+"""Days before certificate expiry at which a warning is logged."""
 
 
 class Notices:
-    """Compares the health of a node with what its log has said already."""
+    """Logs changes in a node's health, once each."""
 
     def __init__(self, log: Log) -> None:
         self._log = log
-        self._trouble = STARTS  # as the log has it
-        self._before, self._looks = STARTS, 0  # as it was at the last look, and at how many before
+        self._trouble = STARTS  # the last problem logged
+        self._before, self._streak = STARTS, 0  # the last problem seen, and for how many checks
         self._share = 0
         self._days: tuple[datetime | None, int | None] = None, None
 
     def look(self, vitals: Vitals, certificate_ends: datetime | None) -> None:
-        """Log what is new."""
+        """Log whatever has changed since the last check."""
         self._say_whether_ready(vitals.trouble)
         if vitals.limit:
             self._say_how_full(vitals)
@@ -47,10 +51,10 @@ class Notices:
             self._say_how_long(certificate_ends)
 
     def _say_whether_ready(self, trouble: str) -> None:
-        """Trouble counts from the third look on: an election takes less time."""
-        self._looks = self._looks + 1 if trouble == self._before else 1
+        """Log a change in readiness. A problem must last three checks, which is longer than an election takes."""
+        self._streak = self._streak + 1 if trouble == self._before else 1
         self._before = trouble
-        if trouble == self._trouble or (trouble and self._looks < LASTS):
+        if trouble == self._trouble or (trouble and self._streak < LASTS):
             return
         self._trouble = trouble
         if trouble:
@@ -78,7 +82,7 @@ class Notices:
 
 
 class Upkeep:
-    """The looks of one node."""
+    """Runs the periodic checks of one node."""
 
     def __init__(
         self,
@@ -98,23 +102,23 @@ class Upkeep:
         self._figures = figures
 
     async def run(self) -> None:
-        """Look for ever.
+        """Run the checks until cancelled.
 
         Raises:
-            DiskError: if the files of the node were deleted, so that it ends if its cluster is deleted.
+            DiskError: if the node's files were deleted, so that deleting a cluster also stops its nodes.
         """
-        told = asyncio.Event()
+        hangup = asyncio.Event()
         if not any(map(os.isatty, (0, OUT, ERR))):  # a node in a terminal ends with the terminal
-            asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, told.set)
+            asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, hangup.set)
         while True:
             await self.look()
             with suppress(TimeoutError):
                 async with asyncio.timeout(LOOKS_S):
-                    await told.wait()
-            told.clear()
+                    await hangup.wait()
+            hangup.clear()
 
     async def look(self) -> None:
-        """Look once."""
+        """Run all checks once."""
         self._disk.check()
         self._log_file.look()
         if self._renewal:

@@ -1,7 +1,7 @@
-"""The common parts of the HTTP interfaces of all services: the token, the status, metrics and error answers.
+"""What the HTTP APIs of all services share: authentication, status, metrics and error responses.
 
-`impl.http.requests` reads requests.  A route describes itself for OpenAPI in its docstring (`impl.http.openapi`), and the
-whole document is at /openapi.json.
+`impl.http.requests` parses requests. Each route describes itself in its docstring (`impl.http.openapi`), and
+the resulting OpenAPI document is served at /openapi.json.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ OPENAPI = "/openapi.json"
 PUBLIC = frozenset({OPENAPI, LIVE, READY, LEADS})
 """The paths that need no token."""
 WELCOME = "welcome"
-"""In the state of a request: a function to call when the client has shown the token."""
+"""Key in the ASGI state of a callback to invoke once the client has authenticated."""
 BYTES = "application/octet-stream"
 
 
@@ -44,13 +44,15 @@ def application(
     token: str,
     vitals: Callable[[], Vitals] | None = None,
 ) -> Any:
-    """The ASGI application of a node: the routes of its service, health, the status, metrics and the OpenAPI document."""
+    """Build a node's ASGI application: the service's routes plus health checks, status, metrics and the
+    OpenAPI document.
+    """
     health = Health(host, vitals)
 
     async def get_status(request: Request) -> Response:
         """
-        summary: What the node does
-        responses: {200: {description: 'its role and how far it is', fields: {role: string}}}
+        summary: Node status
+        responses: {200: {description: 'the role and progress of the node', fields: {role: string}}}
         """
         if health.known().trouble == STARTS:
             return JSONResponse({"role": "starts"})
@@ -58,15 +60,15 @@ def application(
 
     async def get_metrics(request: Request) -> Response:
         """
-        summary: Latencies, traffic and the numbers of the status, for Prometheus
-        responses: {200: {description: in its text format, content: {text/plain: {schema: {type: string}}}}}
+        summary: Latency, traffic and status metrics for Prometheus
+        responses: {200: {description: the Prometheus text format, content: {text/plain: {schema: {type: string}}}}}
         """
-        known = health.known()
-        shown = {} if known.trouble == STARTS else status()
-        return PlainTextResponse(exposition(shown, host.figures, known))
+        current = health.known()
+        service_status = {} if current.trouble == STARTS else status()
+        return PlainTextResponse(exposition(service_status, host.figures, current))
 
     async def get_schema(request: Request) -> Response:
-        """The OpenAPI document, which is made once."""
+        """Serve the cached OpenAPI document."""
         return JSONResponse(described())
 
     described = cache(lambda: document(title, doc, app.routes))
@@ -88,10 +90,10 @@ def application(
 
 
 class Exactly(Route):
-    """A route that matches the whole path.
+    """A route that must match the whole path.
 
-    In Starlette's own patterns a name cannot contain a line feed, and a line feed at the end of a path is ignored.  So two names
-    would be one.
+    Starlette's patterns do not match a line feed inside a name and ignore one at the end of a path, which
+    would make two different names equal.
     """
 
     def __init__(self, path: str, endpoint: Callable[..., Any], *, include_in_schema: bool = True) -> None:
@@ -100,10 +102,10 @@ class Exactly(Route):
 
 
 class Resource:
-    """The handlers of a path, one for each method.
+    """The handlers of one path, by HTTP method.
 
-    OpenAPI finds them by their names.  They are called without Starlette's wrapper for functions, which costs more time than
-    most handlers.
+    The OpenAPI generator finds them by attribute name. They bypass Starlette's function wrapper, which costs
+    more than most handlers do.
     """
 
     def __init__(self, **handlers: Handler) -> None:
@@ -113,36 +115,36 @@ class Resource:
             self._handlers["HEAD"] = handlers["get"]
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer a request, or list the methods that exist."""
+        """Dispatch a request, or respond with 405 and the allowed methods."""
         handler = self._handlers.get(scope["method"])
         if handler is None:
-            known = ", ".join(self._handlers)
+            allowed = ", ".join(self._handlers)
             raise HTTPException(
-                405, f"{scope['method']} means nothing here; there are {known}", {"Allow": known}
+                405, f"{scope['method']} is not allowed here; use {allowed}", {"Allow": allowed}
             )
-        answer = await handler(Request(scope, receive))
-        await answer(scope, receive, send)
+        response = await handler(Request(scope, receive))
+        await response(scope, receive, send)
 
 
 class Guard:
-    """Refuses requests without the clients' token, except for what anybody may know."""
+    """Middleware that requires the bearer token on every path except those in `PUBLIC`."""
 
     def __init__(self, app: ASGIApp, token: str) -> None:
         self._app = app
         self._expected = token.encode()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Pass a request on, or refuse it."""
+        """Pass an authenticated request on, or respond with 401."""
         if scope["type"] == "http" and scope["path"] not in PUBLIC:
-            given = next((value for name, value in scope["headers"] if name == b"authorization"), b"")
-            scheme, _, token = given.partition(b" ")
+            header = next((value for name, value in scope["headers"] if name == b"authorization"), b"")
+            scheme, _, token = header.partition(b" ")
             if not compare_digest(token.strip(), self._expected) or scheme.lower() != b"bearer":
-                answer = JSONResponse(
-                    {"error": "give the clients' token of the cluster as a bearer token"},
+                response = JSONResponse(
+                    {"error": "send the cluster's client token as a bearer token"},
                     401,
                     {"WWW-Authenticate": "Bearer"},
                 )
-                await answer(scope, receive, send)
+                await response(scope, receive, send)
                 return
             if WELCOME in scope.get("state", ()):
                 scope["state"][WELCOME]()
@@ -150,21 +152,23 @@ class Guard:
 
 
 def stored(value: bytes, headers: Mapping[str, str] | None = None) -> Response:
-    """The answer with a value that a client has stored."""
+    """Build a response that carries a stored value."""
     return Response(value, headers=headers, media_type=BYTES)
 
 
 async def mistaken(request: Request, error: Exception) -> Response:
-    """The answer to a wrong request, as JSON."""
+    """Render an `HTTPException` as a JSON error."""
     assert isinstance(error, HTTPException)
     detail = error.detail
     if detail == "Not Found":  # Starlette's message for an unknown path
-        detail = f"there is nothing at this path; {OPENAPI} has all that there are"
+        detail = f"there is nothing at this path; {OPENAPI} lists all paths"
     return JSONResponse({"error": detail}, error.status_code, error.headers)
 
 
 async def refused(request: Request, error: Exception) -> Response:
-    """Answer a refused request: the outcome is unknown (504), try again (503), or another node leads (307)."""
+    """Respond to a refused request: 504 if the outcome is unknown, 503 to ask for a retry, or 307 to redirect
+    to the leader.
+    """
     assert isinstance(error, Refused)
     if error.done is None:
         return JSONResponse({"error": "it is not known yet whether the operation was done"}, 504)

@@ -1,8 +1,8 @@
-"""One connection of a client, with limits that uvicorn does not have.
+"""A client connection, with limits that uvicorn lacks.
 
-uvicorn accepts any number of header lines, and waits for a request for ever.  So each connection has a parser of its
-own, which enforces the limits before uvicorn gets the bytes.  No method of uvicorn is overridden: asyncio calls a
-`Connection`, and the `Connection` calls uvicorn's protocol in the same way.
+uvicorn accepts any number of headers and waits forever for a request. Each connection therefore runs its own
+parser, which enforces the limits before uvicorn sees the bytes. Nothing in uvicorn is overridden:
+`Connection` is an asyncio protocol that forwards to uvicorn's.
 """
 
 from __future__ import annotations
@@ -17,33 +17,35 @@ from impl.http.draining import Draining, usual_lines
 from impl.http.names import MAX_IN_URL, TOO_LONG
 
 SILENCE_S = 10
-"""Seconds within which a client has to send a request."""
+"""Idle timeout: seconds within which a client must send a request."""
 MAX_HEAD = 1 << 16
-"""Bytes of a request besides its body."""
+"""Maximum size of a request in bytes, excluding its body."""
 MAX_LINES = 100
-"""Header lines of a request: short lines take much more memory than their bytes."""
+"""Maximum number of headers. A short header takes far more memory than its length suggests."""
 HEARS_WHY_S = 1
-"""Seconds in which a client that has sent too much can read the error."""
+"""Seconds that a rejected client gets to read the error before the connection is aborted."""
 
 
 class Gone(asyncio.Transport):
-    """The transport of a connection that has ended.  The real one has large buffers, which should not wait for the garbage collector."""
+    """Replaces the transport of a closed connection, so that its large buffers are freed without waiting for
+    the garbage collector.
+    """
 
     def is_closing(self) -> bool:
-        """Always."""
+        """Return True: the connection is already closed."""
         return True
 
     def close(self) -> None:
-        """Nothing is left to do."""
+        """Do nothing: the connection is already closed."""
 
     abort = pause_reading = resume_reading = close
 
 
 class JoinedWrites:
-    """A transport that sends together what is written in one turn of the event loop.
+    """A transport wrapper that coalesces the writes of one event loop iteration.
 
-    uvicorn writes the head and the body of an answer one after the other.  To encrypt and to send each by itself takes most of the time
-    of a short answer.
+    uvicorn writes a response's headers and body separately. Encrypting and sending them one by one would
+    dominate the cost of a small response.
     """
 
     def __init__(self, transport: asyncio.Transport) -> None:
@@ -51,18 +53,18 @@ class JoinedWrites:
         self._written: list[bytes] = []
 
     def write(self, data: bytes) -> None:
-        """Send some bytes, a moment later."""
+        """Buffer data until the next iteration of the event loop."""
         if not self._written:
             asyncio.get_running_loop().call_soon(self._send)
         self._written.append(data)
 
     def close(self) -> None:
-        """Send what is left, and close the connection."""
+        """Flush the buffer and close the connection."""
         self._send()
         self._transport.close()
 
     def end(self) -> None:
-        """The connection has ended."""
+        """Release the transport of a closed connection."""
         self._transport = Gone()
 
     def __getattr__(self, name: str) -> Any:
@@ -75,47 +77,49 @@ class JoinedWrites:
 
 
 class TooMuch(Exception):
-    """A request has more headers than a server reads."""
+    """A request has more than `MAX_LINES` headers."""
 
 
 class Connection(asyncio.Protocol):
-    """A connection that is closed if no request comes, or if its head is too long."""
+    """A client connection that enforces the idle timeout and the header limits."""
 
     transport: asyncio.Transport
     _out: JoinedWrites
 
     def __init__(self, http: asyncio.Protocol, all_: set[Connection], draining: Draining) -> None:
-        """`http` is uvicorn's protocol, which answers the requests.  The connection is in `all_` while it is open."""
+        """`http` is uvicorn's protocol, which serves the requests. The connection stays in the set `all_`
+        while it is open.
+        """
         self._http = http
         self._all = all_
         self._draining = draining
-        self._is_between = True  # the parsers have read all of the last request, and nothing of the next
+        self._is_between = True  # True between the end of one request and the start of the next
         self._parser = httptools.HttpRequestParser(self)
         self._parser.set_dangerous_leniencies(lenient_data_after_close=True)  # the same setting as in uvicorn
-        self._head = 0  # bytes of the present request, without its body
+        self._head = 0  # bytes of the current request, excluding its body
         self._lines = 0
         self._url = b""
         self._collections = SHORT_PAUSES.collections
         self._requests = 0
         self._answered = 0
-        self._before = (0, 0)  # both numbers at the last look
+        self._before = (0, 0)  # both counts at the last idle check
 
     # -- called by asyncio --
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """A client has connected."""
+        """Register the connection and start its idle timer."""
         self.transport = cast(
             asyncio.Transport, transport
-        )  # that of uvloop has the methods, and another base class
+        )  # uvloop's transport has the same methods but a different base class
         self._all.add(self)
-        self._looks = asyncio.get_running_loop().call_later(SILENCE_S, self._look)
+        self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._look)
         self._out = JoinedWrites(self.transport)
         self._http.connection_made(cast(asyncio.Transport, self._out))
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """The connection has ended."""
-        self._looks.cancel()
-        # With an error, uvicorn would leave its timer, which holds the connection.
+        """Unregister the connection and release its buffers."""
+        self._idle_timer.cancel()
+        # Given an error, uvicorn would not cancel its timer, which keeps the connection alive.
         self._http.connection_lost(None)
         self._all.discard(self)
         self.transport = Gone()
@@ -123,7 +127,7 @@ class Connection(asyncio.Protocol):
         SHORT_PAUSES.connection_ends(self._collections)
 
     def data_received(self, data: bytes) -> None:
-        """Pass the bytes on, unless the head is too long, or the lines that may follow a body."""
+        """Forward the bytes to uvicorn, unless the headers or trailers exceed the limits."""
         if self.transport.is_closing():
             return
         self._head += len(data)
@@ -143,30 +147,30 @@ class Connection(asyncio.Protocol):
             self._http.data_received(data)
 
     def eof_received(self) -> bool | None:
-        """The client sends no more."""
+        """Forward the end of input to uvicorn."""
         return self._http.eof_received()
 
     def pause_writing(self) -> None:
-        """The client does not read its answers."""
+        """Apply backpressure: the client is not reading its responses."""
         self._http.pause_writing()
 
     def resume_writing(self) -> None:
-        """The client reads again."""
+        """Lift the backpressure: the client is reading again."""
         self._http.resume_writing()
 
     # -- called by the parser --
 
     def on_message_begin(self) -> None:
-        """A request begins."""
+        """Reset the per-request counters."""
         self._url, self._lines = b"", 0
         self._is_between = False
 
     def on_url(self, url: bytes) -> None:
-        """A part of the URL is there."""
+        """Collect a fragment of the URL."""
         self._url += url
 
     def on_header(self, name: bytes, value: bytes) -> None:
-        """A header line is complete.
+        """Count a header.
 
         Raises:
             TooMuch: if there are too many lines.
@@ -176,12 +180,12 @@ class Connection(asyncio.Protocol):
             raise TooMuch
 
     def on_headers_complete(self) -> None:
-        """The head is complete.  uvicorn passes the request to the application, if it can parse the URL."""
+        """Count the request, if uvicorn can parse its URL and will therefore pass it to the application."""
         httptools.parse_url(self._url).path.decode("ascii")
         self._requests += 1
 
     def on_body(self, body: bytes) -> None:
-        """A part of a body has arrived.  The application limits its length."""
+        """Exclude body bytes from the header limit. The application limits the size of the body."""
         self._head -= len(body)
 
     def on_message_complete(self) -> None:
@@ -191,45 +195,49 @@ class Connection(asyncio.Protocol):
 
     # -- requests and answers --
 
+    def close(self) -> None:
+        """Flush any buffered response and close the connection."""
+        self._out.close()
+
     def answered(self) -> None:
-        """The application has answered a request."""
+        """Count a response that the application has finished."""
         self._answered += 1
 
     def answers(self) -> bool:
-        """Whether a request still waits for its answer."""
+        """True if a request is still waiting for its response."""
         return self._answered < self._requests
 
     def _look(self) -> None:
-        """Close the connection if nothing was asked or answered since the last look, and no request waits for its answer."""
+        """Close the connection if it has been idle since the last check and no request is in flight."""
         now = self._requests, self._answered
         if self._before == now and not self.answers():
             if not self._requests or not self._is_between or self.transport.is_closing():
                 self.transport.abort()
                 return
-            self._out.close()  # the next look comes if the client does not read what is left
+            self.close()  # the next check aborts if the client does not read the rest
         self._before = now
-        self._looks = asyncio.get_running_loop().call_later(SILENCE_S, self._look)
+        self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._look)
 
     def _refuse_head(self) -> None:
         if len(self._url) > MAX_IN_URL:
             self._refuse("414 URI Too Long", TOO_LONG)
             return
-        most = f"a request has at most {MAX_LINES} headers, and {MAX_HEAD} bytes besides its body"
-        self._refuse("431 Request Header Fields Too Large", most)
+        message = f"a request has at most {MAX_LINES} headers, and {MAX_HEAD} bytes besides its body"
+        self._refuse("431 Request Header Fields Too Large", message)
 
     def _refuse(self, status: str, why: str) -> None:
-        """Close the connection with an error.
+        """Send an error response and close the connection.
 
-        If another request waits for its answer, close it without one: the client would take the error for that answer.
+        If an earlier request is still in flight, abort instead, because the client would take the error for
+        that request's response.
         """
         self._draining.counts(int(status[:3]))
         if self.answers():
             self.transport.abort()
             return
         head = f"Content-Type: text/plain\r\nContent-Length: {len(why)}\r\nConnection: close"
-        self.transport.write(
-            f"HTTP/1.1 {status}\r\n".encode() + usual_lines() + f"{head}\r\n\r\n{why}".encode()
-        )
-        self.transport.close()
-        # Until then the server still has to decrypt what the client sends.
+        # Write through the buffer, which may still hold the response to the previous request.
+        self._out.write(f"HTTP/1.1 {status}\r\n".encode() + usual_lines() + f"{head}\r\n\r\n{why}".encode())
+        self.close()
+        # Until the abort, the server still has to decrypt whatever the client sends.
         asyncio.get_running_loop().call_later(HEARS_WHY_S, self.transport.abort)

@@ -1,6 +1,6 @@
-"""How a node stops serving: it finishes the requests that it has begun, and refuses others with an answer.
+"""Graceful shutdown: a node finishes the requests in flight and rejects new ones with a response.
 
-The rule it keeps: a client never has to guess whether a request was done because the node was told to stop.
+Invariant: a graceful shutdown never leaves a client unsure whether its request took effect.
 """
 
 from __future__ import annotations
@@ -14,35 +14,35 @@ from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 HEARS_S = 1.0
-"""Seconds in which the body of a refused request is still read: a client that sends does not read the answer."""
+"""Seconds spent draining the body of a rejected request. A client that is still sending does not read the response."""
 ANSWERED = "answered"
-"""In the state of a request: a function to call once it is answered."""
+"""Key in the ASGI state of a callback to invoke once the request has been answered."""
 ERRORS = 400
-"""The first status that means that a request was not done."""
+"""The lowest HTTP status that counts as an error."""
 
 Headers = tuple[tuple[bytes, bytes], ...]
 
 
 def usual_headers() -> Headers:
-    """The headers of every answer.  No cache may store it, since the data can change."""
+    """Return the headers of every response. Caching is forbidden because the data can change."""
     return (b"date", formatdate(usegmt=True).encode()), (b"cache-control", b"no-store")
 
 
 def usual_lines() -> bytes:
-    """The same headers as lines."""
+    """Return the headers of every response in wire format."""
     return b"".join(b"%b: %b\r\n" % header for header in usual_headers())
 
 
 class Draining:
-    """An application that can stop accepting requests.  Each connection then ends with its next answer."""
+    """ASGI middleware that can stop accepting requests. Each connection then closes after its next response."""
 
     def __init__(self, app: ASGIApp) -> None:
         self._app = app
         self.leaving = False
-        self.refusals: Counter[int] = Counter()  # answers by status, of those that are errors
+        self.refusals: Counter[int] = Counter()  # error responses by status
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
-        """Answer a request, and tell the server when that is done."""
+        """Serve a request, and notify the server when it is finished."""
 
         async def complete(message: Message) -> None:
             if message["type"] == "http.response.start":
@@ -57,7 +57,7 @@ class Draining:
             scope["state"][ANSWERED]()
 
     def counts(self, status: int) -> None:
-        """An answer has this status."""
+        """Count a response if its status is an error."""
         if status >= ERRORS:
             self.refusals[status] += 1
 
@@ -66,5 +66,5 @@ class Draining:
             async with asyncio.timeout(HEARS_S):
                 while (await receive()).get("more_body"):
                     pass
-        error = {"error": "not done: this node stops, send the request to another node"}
+        error = {"error": "not done: this node is shutting down; send the request to another node"}
         await JSONResponse(error, 503, {"Retry-After": "1"})(scope, receive, send)

@@ -1,6 +1,6 @@
-"""Health checks over HTTP, for load balancers and for programs that start nodes again.
+"""HTTP health checks for load balancers and process supervisors.
 
-The rule they keep: anybody may ask, an answer costs next to nothing, and it tells nothing secret.
+They need no token, so they must be cheap and must reveal nothing secret.
 """
 
 from __future__ import annotations
@@ -21,59 +21,64 @@ WAITS = "the disk does not answer"
 
 
 class Health:
-    """The health of one node.  `vitals` tells that of its service; without it a node answers clients once it has read its disk."""
+    """The health of one node. `vitals` reports on its service; without it, a node is ready once it has loaded
+    its state.
+    """
 
     def __init__(self, host: Host, vitals: Callable[[], Vitals] | None = None) -> None:
         self._host = host
         self._vitals = vitals
 
     def known(self) -> Vitals:
-        """The health now.  A node whose disk takes longer than clients wait answers nobody, whatever its service says."""
+        """Return the current health. A node whose disk write has outlasted the client timeout is not ready,
+        whatever its service says.
+        """
         figures = self._host.figures
-        found = self._vitals() if self._vitals else Vitals("" if figures.turns else STARTS)
-        if found.trouble and (memories := figures.memories()).get("role") == "refused":
+        vitals = self._vitals() if self._vitals else Vitals("" if figures.turns else STARTS)
+        if vitals.trouble and (memories := figures.memories()).get("role") == "refused":
             [why] = memories["refused"].values()
-            return evolve(found, trouble=f"it {why}")
+            return evolve(vitals, trouble=f"it {why}")
         if figures.write_began is None or time.perf_counter() < figures.write_began + PATIENCE_S:
-            return found
-        leads = None if found.leads is None else False
-        return evolve(found, trouble=WAITS, leads=leads, has_leader=False)
+            return vitals
+        leads = None if vitals.leads is None else False
+        return evolve(vitals, trouble=WAITS, leads=leads, has_leader=False)
 
     async def live(self, request: Request) -> Response:
         """
-        summary: Whether the node runs, for a supervisor that restarts it
+        summary: Liveness check, for process supervisors
         security: []
         responses:
-          200: {description: it does, content: {text/plain: {schema: {type: string}}}}
+          200: {description: healthy, content: {text/plain: {schema: {type: string}}}}
         """
         return answer("")
 
     async def ready(self, request: Request) -> Response:
         """
-        summary: Whether the node answers clients, or names the node that does, for load balancers
+        summary: Readiness check, for load balancers. The node serves clients or redirects them to the leader
         security: []
         responses:
-          200: {description: it does, content: {text/plain: {schema: {type: string}}}}
-          503: {description: 'it does not, and why', content: {text/plain: {schema: {type: string}}}}
+          200: {description: healthy, content: {text/plain: {schema: {type: string}}}}
+          503: {description: 'not ready, with the reason', content: {text/plain: {schema: {type: string}}}}
         """
         return answer(self.known().trouble)
 
     async def leads(self, request: Request) -> Response:
         """
-        summary: Whether the node answers clients itself, for load balancers whose clients follow no redirects
+        summary: Leader check, for load balancers whose clients do not follow redirects
         security: []
         responses:
-          200: {description: 'it does: it leads, or its service has no leader', content: {text/plain: {schema: {type: string}}}}
-          503: {description: 'it does not, and why', content: {text/plain: {schema: {type: string}}}}
+          200: {description: 'the node is the leader, or its service is leaderless', content: {text/plain: {schema: {type: string}}}}
+          503: {description: 'not ready, with the reason', content: {text/plain: {schema: {type: string}}}}
         """
-        known = self.known()
-        return answer(known.trouble or ("another node leads" if known.leads is False else ""))
+        vitals = self.known()
+        return answer(vitals.trouble or ("another node leads" if vitals.leads is False else ""))
 
 
 def answer(trouble: str) -> Response:
-    """The answer to a health check.
+    """Build the response to a health check.
 
-    The connection ends with it: a full server closes connections without a token, and would cut off the next check.
+    The response closes the connection. A full server evicts unauthenticated connections, which could fail the
+    next check on a reused one.
     """
     text = f"not ready: {trouble}\n" if trouble else "ok\n"
     return PlainTextResponse(text, 503 if trouble else 200, {"Connection": "close"})

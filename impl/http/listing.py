@@ -1,4 +1,4 @@
-"""Lists of keys in alphabetical order, a page at a time, for all services that store keys."""
+"""Paginated key listings in alphabetical order, for all services that store keys."""
 
 from __future__ import annotations
 
@@ -12,27 +12,29 @@ from starlette.requests import Request
 from impl.http.requests import given, whole
 
 MAX_LISTED = 1000
-"""The most keys in one answer."""
+"""Maximum number of keys in one response."""
 
 
 def chosen(request: Request) -> tuple[str, str, int]:
-    """The keys that a request asks for: their prefix, the key before the first, and their number.
+    """Parse the `prefix`, `after` and `limit` parameters of a listing request.
 
     Raises:
         HTTPException: (422) if a parameter is wrong.
     """
-    asked = given(request, "prefix", "after", "limit")
-    limit = whole(asked.get("limit", str(MAX_LISTED)), "limit", 1, MAX_LISTED)
-    return asked.get("prefix", ""), asked.get("after", ""), limit
+    query = given(request, "prefix", "after", "limit")
+    limit = whole(query.get("limit", str(MAX_LISTED)), "limit", 1, MAX_LISTED)
+    return query.get("prefix", ""), query.get("after", ""), limit
 
 
 def first_of(keys: Iterable[tuple[str, int | None]], prefix: str, after: str, limit: int) -> dict[str, Any]:
-    """At most `limit` keys that follow `after` and begin with a prefix, each with its revision, and whether there are more."""
+    """Return the first `limit` keys after `after` that start with `prefix`, with their revisions and a flag
+    for further pages.
+    """
     matching = (item for item in keys if item[0].startswith(prefix) and item[0] > after)
     first = nsmallest(limit + 1, matching, key=itemgetter(0))
     return {"keys": dict(first[:limit]), "more": len(first) > limit}
 
 
-def page(found: dict[str, Any]) -> dict[str, Any]:
-    """The same with the last key, as `after` for the next page: not every language keeps the order of an object."""
-    return {**found, "last": next(reversed(found["keys"]), None)}
+def page(listing: dict[str, Any]) -> dict[str, Any]:
+    """Add the last key to a listing, for use as the next `after`. Not every JSON parser preserves key order."""
+    return {**listing, "last": next(reversed(listing["keys"]), None)}

@@ -37,9 +37,9 @@ COMMON: Mapping[int, Any] = {
     411: "the header Content-Length is missing",
     413: "the body is too long, or there is no room for it",
     414: "the name in the path is too long",
-    415: "the body is of another type",
+    415: "the content type is not supported",
     422: "the request is not valid: `error` says why",
-    431: {"description": "the head is too long", "content": {"text/plain": {}}},
+    431: {"description": "the headers are too large", "content": {"text/plain": {}}},
     503: {
         "description": "nothing was done: send the request again, perhaps to another node",
         "headers": {"Retry-After": {"schema": {"type": "integer"}}},
@@ -47,7 +47,7 @@ COMMON: Mapping[int, Any] = {
     },
     504: "it is not known yet whether the operation was done",
 }
-"""The usual descriptions of statuses."""
+"""The default description of each status."""
 ALWAYS = (400, 401, 414, 431)
 WITH_BODY = (408, 411, 413, 415, 422)
 IN_SESSION = (410, 422)
@@ -57,8 +57,8 @@ PARAMETERS: Mapping[str, Sequence[Data]] = {
             "name": "Quorate-Session",
             "in": "header",
             "schema": {"type": "string", "pattern": "^[1-9][0-9]{0,17}:[1-9][0-9]{0,17}$"},
-            "description": "`session:serial`: the number of a session, and that of the request in it, from 1.  Sent again with the same"
-            " number, a request has its effect once.  A session has one request at a time.",
+            "description": "`session:serial`: the session id and the request's serial number, starting at 1. A request retried with the same"
+            " serial number takes effect once. A session may have one request in flight.",
         }
     ],
     "page": [
@@ -67,7 +67,7 @@ PARAMETERS: Mapping[str, Sequence[Data]] = {
             "name": "after",
             "in": "query",
             "schema": {"type": "string"},
-            "description": "the last key of the answer before",
+            "description": "the last key of the previous page",
         },
         {
             "name": "limit",
@@ -76,7 +76,7 @@ PARAMETERS: Mapping[str, Sequence[Data]] = {
         },
     ],
 }
-"""Parameters that several routes have."""
+"""Parameters shared by several routes."""
 WORDS: Mapping[str, Data] = {
     "number as text": {
         "type": "string",
@@ -90,8 +90,8 @@ BYTES = {"application/octet-stream": {"schema": {"type": "string", "format": "bi
 
 
 def document(title: str, doc: str, routes: Iterable[BaseRoute]) -> Data:
-    """The document of all routes that have a docstring of this kind."""
-    made: Data = SchemaGenerator(
+    """Build the OpenAPI document from all routes whose docstrings describe an operation."""
+    result: Data = SchemaGenerator(
         {
             "openapi": "3.1.0",
             "info": {"title": title, "version": "1", "description": doc},
@@ -99,26 +99,26 @@ def document(title: str, doc: str, routes: Iterable[BaseRoute]) -> Data:
             "security": [{"token": []}],
         }
     ).get_schema(routes=[*routes])
-    for path, operations in made["paths"].items():
-        for method, said in operations.items():
-            operations[method] = operation(said)
+    for path, operations in result["paths"].items():
+        for method, shorthand in operations.items():
+            operations[method] = operation(shorthand)
         names = re.findall(r"\{(\w+)\}", path)
         operations["parameters"] = [
             {"name": name, "in": "path", "required": True, "schema": {"type": "string", "minLength": 1}}
             for name in names
         ]
-    return made
+    return result
 
 
-def operation(said: Data) -> Data:
-    """An operation in OpenAPI's own form."""
-    body, parameters = said.pop("body", None), said.get("parameters", [])
-    optional = said.pop("optional", False)  # whether fields of the body may be left out
-    statuses = {*ALWAYS, *said["responses"]}
-    if said.get("security") == []:
+def operation(shorthand: Data) -> Data:
+    """Expand the shorthand for an operation into standard OpenAPI."""
+    body, parameters = shorthand.pop("body", None), shorthand.get("parameters", [])
+    optional = shorthand.pop("optional", False)  # whether fields of the body may be left out
+    statuses = {*ALWAYS, *shorthand["responses"]}
+    if shorthand.get("security") == []:
         statuses.remove(401)
     if body is not None:
-        said["requestBody"] = {
+        shorthand["requestBody"] = {
             "required": True,
             "content": BYTES if body == "bytes" else fields(body, optional=optional),
         }
@@ -126,27 +126,29 @@ def operation(said: Data) -> Data:
     if "session" in parameters:
         statuses.update(IN_SESSION)
     return {
-        **said,
+        **shorthand,
         "parameters": [
-            one for each in parameters for one in (PARAMETERS[each] if isinstance(each, str) else [each])
+            parameter
+            for each in parameters
+            for parameter in (PARAMETERS[each] if isinstance(each, str) else [each])
         ],
         "responses": {
-            str(status): response(said["responses"].get(status) or COMMON[status])
+            str(status): response(shorthand["responses"].get(status) or COMMON[status])
             for status in sorted(statuses)
         },
     }
 
 
-def response(said: Any) -> Data:
-    """An answer in OpenAPI's own form."""
-    if isinstance(said, str):
-        said = {"description": said, "fields": {"error": "string"}}
-    rest = {name: value for name, value in said.items() if name != "fields"}
-    return {**rest, "content": fields(said["fields"])} if "fields" in said else rest
+def response(shorthand: Any) -> Data:
+    """Expand the shorthand for a response into standard OpenAPI."""
+    if isinstance(shorthand, str):
+        shorthand = {"description": shorthand, "fields": {"error": "string"}}
+    rest = {name: value for name, value in shorthand.items() if name != "fields"}
+    return {**rest, "content": fields(shorthand["fields"])} if "fields" in shorthand else rest
 
 
 def fields(kinds: Mapping[str, Any], *, optional: bool = False) -> Data:
-    """A JSON object with these fields, each with the name of its type or a schema."""
+    """Return the schema of a JSON object. Each field is given as a type name or a schema."""
     properties = {
         name: WORDS.get(kind, {"type": kind}) if isinstance(kind, str) else kind
         for name, kind in kinds.items()

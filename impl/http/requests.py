@@ -1,7 +1,7 @@
-"""Reads requests over HTTP: names in paths, parameters, numbers, bodies.
+"""Parses HTTP requests: names in paths, query parameters, numbers and bodies.
 
-The rule it keeps: no part of a request is ignored.  A name is used as the client wrote it, to the last character, and
-a condition that the service does not know is refused.
+Invariant: no part of a request is silently ignored. A name is used exactly as the client sent it, and an
+unsupported precondition is rejected.
 """
 
 from __future__ import annotations
@@ -18,20 +18,21 @@ from starlette.requests import Request
 from impl.http.names import MAX_IN_URL, TOO_LONG
 
 MAX_BODY = 1 << 20
-"""Bytes."""
+"""Maximum size of a request body in bytes."""
 BODY_S = 30
 """Seconds within which the body of a request has to arrive."""
 JSON = "application/json"
 REPLACED = "\N{REPLACEMENT CHARACTER}"
 CONDITIONS = ("If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since")
-"""Conditions of HTTP, which this server does not support and therefore refuses."""
+"""HTTP's conditional headers, which this server does not support and therefore rejects."""
 
 
 def named(request: Request, *parameters: str) -> str:
-    """The name in the path of a request.  The query may have only these parameters.
+    """Return the name in a request's path. `parameters` lists the allowed query parameters.
 
     Raises:
-        HTTPException: (422) if it is empty or no text, or if the query has other parameters; (414) if it is too long.
+        HTTPException: (422) if the name is empty or not UTF-8, or a parameter is unknown; (414) if the name
+            is too long.
     """
     name: str = request.path_params["name"]
     given(request, *parameters)
@@ -45,15 +46,15 @@ def named(request: Request, *parameters: str) -> str:
         try:
             unquote_to_bytes(request.scope["raw_path"]).decode()
         except UnicodeDecodeError as error:
-            raise HTTPException(422, "names are texts in UTF-8") from error
+            raise HTTPException(422, "names must be valid UTF-8") from error
     return name
 
 
 def given(request: Request, *parameters: str) -> dict[str, str]:
-    """The parameters in the query of a request.  Each may occur once.
+    """Return a request's query parameters. Each of `parameters` may occur once.
 
     Raises:
-        HTTPException: (422) if there are other parameters, or a value is no text.
+        HTTPException: (422) if a parameter is unknown, repeated or not UTF-8.
     """
     query: bytes = request.scope["query_string"]
     if not query:
@@ -61,28 +62,28 @@ def given(request: Request, *parameters: str) -> dict[str, str]:
     try:
         pairs = parse_qsl(query.decode(), keep_blank_values=True, errors="strict")
     except ValueError as error:
-        raise HTTPException(422, "parameters are texts in UTF-8") from error
+        raise HTTPException(422, "parameters must be valid UTF-8") from error
     for name, _ in pairs:
         if name not in parameters:
-            known = (
+            allowed = (
                 f"there are {', '.join(f'`{each}`' for each in parameters)}"
                 if parameters
                 else "there is none"
             )
             raise HTTPException(
                 422,
-                f"there is no parameter `{name}` here: {known}.  Write a `?` that is part of a name as %3F",
+                f"there is no parameter `{name}` here: {allowed}. Write a `?` that is part of a name as %3F",
             )
     if len(dict(pairs)) < len(pairs):
-        raise HTTPException(422, "a parameter is there twice")
+        raise HTTPException(422, "a parameter is repeated")
     return dict(pairs)
 
 
 def unconditional(request: Request) -> None:
-    """Check that a write has no condition, in a service without revisions.
+    """Reject a conditional write, for services without revisions.
 
     Raises:
-        HTTPException: (422) if it does.
+        HTTPException: (422) if the request has a precondition.
     """
     if "If-Revision" in request.headers:
         raise HTTPException(422, "not done: entries of this service have no revisions")
@@ -90,21 +91,21 @@ def unconditional(request: Request) -> None:
 
 
 def without_other_conditions(request: Request, instead: str) -> None:
-    """Check that a write has none of HTTP's own conditions.
+    """Reject a write that uses HTTP's standard conditional headers.
 
     Raises:
         HTTPException: (422) if it has one; `instead` says what to use.
     """
     for name in CONDITIONS:
         if name in request.headers:
-            raise HTTPException(422, f"not done: nothing here depends on the header {name}; {instead}")
+            raise HTTPException(422, f"not done: the header {name} is not supported; {instead}")
 
 
 def whole(text: str, name: str, least: int, most: int) -> int:
-    """Parse a whole number.
+    """Parse a non-negative integer between `least` and `most`.
 
     Raises:
-        HTTPException: (422) if it is no number, or outside the limits.
+        HTTPException: (422) if the text is not such an integer.
     """
     if not re.fullmatch("[0-9]{1,19}", text) or not least <= int(text) <= most:
         raise HTTPException(422, f"`{name}` has to be a whole number between {least} and {most}")
@@ -112,10 +113,10 @@ def whole(text: str, name: str, least: int, most: int) -> int:
 
 
 def integer(value: Any, name: str) -> int:
-    """A whole number in JSON, which may also be a text, since some languages round numbers beyond 2^53.
+    """Read an integer from JSON. A string is accepted too, because some languages round numbers above 2^53.
 
     Raises:
-        HTTPException: (422) if it is none.
+        HTTPException: (422) if the value is not an integer.
     """
     if type(value) is int:
         return value
@@ -125,14 +126,14 @@ def integer(value: Any, name: str) -> int:
 
 
 async def content(request: Request, most: int = MAX_BODY) -> bytes:
-    """The body of a request, with at most `most` bytes.
+    """Read a request body of at most `most` bytes.
 
     Raises:
         HTTPException: (411) if its length is missing, (413) if it is too long, (415) if it is compressed,
             (408) if it does not arrive in time.
     """
     if "Content-Length" not in request.headers:
-        raise HTTPException(411, "say the length of the body beforehand, in the header Content-Length")
+        raise HTTPException(411, "the Content-Length header is required")
     if int(request.headers["Content-Length"]) > most:
         raise HTTPException(413, f"a body has at most {most} bytes")
     if request.headers.get("Content-Encoding", "identity") != "identity":
@@ -141,11 +142,11 @@ async def content(request: Request, most: int = MAX_BODY) -> bytes:
         async with asyncio.timeout(BODY_S):
             return await request.body()
     except TimeoutError as error:
-        raise HTTPException(408, f"the body has not come within {BODY_S} s") from error
+        raise HTTPException(408, f"the body did not arrive within {BODY_S} s") from error
 
 
 async def json_object(request: Request) -> dict[str, Any]:
-    """The body of a request, if it is a JSON object.
+    """Read a request body that must be a JSON object.
 
     Raises:
         HTTPException: (415) if the content type is not JSON, (422) if the body is no object.
@@ -157,20 +158,23 @@ async def json_object(request: Request) -> dict[str, Any]:
 
 
 async def _json(request: Request) -> Any:
-    """The body of a request as JSON."""
-    said = request.headers.get("Content-Type", JSON).partition(";")[0].strip().lower()
-    if said != JSON:
+    """Parse a request body as JSON."""
+    content_type = request.headers.get("Content-Type", JSON).partition(";")[0].strip().lower()
+    if content_type != JSON:
         raise HTTPException(415, f"the body has to be JSON, with the header Content-Type: {JSON}")
     try:
         body = json.loads(await content(request))
-        json.dumps(body, ensure_ascii=False).encode()  # JSON allows half a surrogate pair, which is no text
+        json.dumps(
+            body, ensure_ascii=False
+        ).encode()  # JSON allows lone surrogates, which are not valid Unicode
     except (ValueError, RecursionError) as error:
         raise HTTPException(422, f"the body is not JSON: {error}") from error
     return body
 
 
 async def fields(request: Request, **kinds: type) -> tuple[Any, ...]:
-    """The fields of a JSON object, each of the given type; `object` allows any type, also null.
+    """Read a JSON object with exactly the given fields and types. The type `object` accepts anything,
+    including null.
 
     Raises:
         HTTPException: (415) if the content type is not JSON, (422) if the body is not such an object.

@@ -1,9 +1,9 @@
-"""The HTTP server of a node.  Clients without a token cannot fill its memory, and cannot keep other clients out.
+"""A node's HTTP server. Unauthenticated clients can neither exhaust its memory nor lock other clients out.
 
-uvicorn speaks HTTP on each connection, and does nothing else here.  uvicorn's own server cannot limit connections
-during the TLS handshake, and allows a handshake to take a minute.  uvicorn documents no way to hand over an accepted
-connection.  So `Server.talk` creates uvicorn's protocol as its own server does, and a test fails if a new version of
-uvicorn does this in another way.
+uvicorn only speaks HTTP on each connection. Its own server cannot limit connections during the TLS handshake,
+and allows a handshake to take a minute. uvicorn has no documented way to take over an accepted connection, so
+`Server.create_protocol` builds uvicorn's protocol the way its own server does. A test fails if a new uvicorn
+version changes that.
 """
 
 from __future__ import annotations
@@ -27,28 +27,31 @@ from impl.http.draining import ANSWERED, Draining
 from impl.network.addresses import Address
 
 HANDSHAKE_S = 5
-"""Seconds for the TLS handshake, and for the end of the TLS connection."""
+"""Timeout in seconds for the TLS handshake and the TLS shutdown."""
 MAX_STRANGERS = 500
-"""Connections without a token.  Each takes a file descriptor, and their number is limited."""
+"""Maximum number of unauthenticated connections. Each takes a file descriptor."""
 ANSWERS_S = 6
-"""Seconds for which a node that stops waits for answers: a little longer than a request may take."""
+"""Seconds that a stopping node waits for requests in flight: slightly more than the request timeout."""
 IDLE_S = 0.5
-"""Seconds for which it keeps idle connections open, since a request may be on its way."""
+"""Seconds that a stopping node keeps idle connections open, in case a request is on its way."""
 OTHERS_S = 0.3
-"""Seconds, at least, for which it goes on with its protocol: if all nodes stop at once, another one may still have to answer."""
+"""Minimum seconds that a stopping node keeps running its protocol. If all nodes stop at once, a peer may
+still need it to answer a client.
+"""
 KEPT_S = 365 * 24 * 3600
-"""Seconds for which uvicorn keeps an idle connection.  Effectively forever: `Connection` enforces the idle timeout."""
+"""Seconds for which uvicorn keeps an idle connection. Effectively forever: `Connection` enforces the idle timeout."""
 CLOSES_S = 1
-"""Seconds for which connections may stay open after the server was closed."""
+"""Seconds that connections may stay open after the server is closed."""
 FULL_S = 0.1
-"""Seconds before the next attempt to accept a connection, if the system has no free file descriptor."""
+"""Seconds to wait before retrying `accept` when there is no free file descriptor."""
 
 
 class Server:
-    """Accepts clients.  When there are too many, connections without a token are closed first.
+    """Accepts client connections, and limits the number of unauthenticated ones.
 
-    The number of connections without a token is limited.  Above the limit, the oldest connection from the most frequent address is closed.
-    An honest client shows its token within moments.  So an attacker cannot keep it out with idle or repeated connections.
+    Above the limit, the server closes the oldest unauthenticated connection from the address that has the
+    most. A legitimate client authenticates almost at once, so idle or repeated connections cannot lock it
+    out.
     """
 
     def __init__(self, config: uvicorn.Config, door: socket.socket, draining: Draining) -> None:
@@ -57,19 +60,19 @@ class Server:
         self._config = config
         self._draining = draining
         self._http = ServerState()
-        self._strangers: dict[
+        self._unauthenticated: dict[
             socket.socket, str
-        ] = {}  # connections without a token and their addresses, the oldest first
+        ] = {}  # unauthenticated connections and their addresses, oldest first
         self._connections: set[Connection] = set()
         self._tasks: set[asyncio.Task[None]] = set()
 
     @property
     def refusals(self) -> Mapping[int, int]:
-        """How many answers were errors, by status."""
+        """The number of error responses, by status."""
         return self._draining.refusals
 
     def show(self, secure: ssl.SSLContext) -> None:
-        """Show another certificate to the clients that come from now on."""
+        """Use a new TLS context for future connections."""
         self._config.ssl = secure
 
     def open(self) -> None:
@@ -78,7 +81,7 @@ class Server:
         self._accepts = self._begin(self._let_in())
 
     async def leave(self) -> None:
-        """Refuse new requests, and wait until all clients have their answers."""
+        """Drain the server: reject new requests and wait for those in flight."""
         clock = asyncio.get_running_loop().time
         began = clock()
         self._draining.leaving = True
@@ -95,7 +98,7 @@ class Server:
         self.door.close()
         for connection in self._connections:
             if not connection.answers():
-                connection.transport.close()
+                connection.close()
         with suppress(TimeoutError):
             async with asyncio.timeout(CLOSES_S):
                 while self._connections:
@@ -104,7 +107,7 @@ class Server:
             connection.transport.abort()
 
     async def _close_door(self) -> None:
-        """Accept the clients that have connected already, and stop listening, so that later clients fail at once."""
+        """Accept the connections in the backlog and stop listening, so that later clients fail fast."""
         self._accepts.cancel()
         await asyncio.gather(self._accepts, return_exceptions=True)
         with suppress(OSError):  # no client is left
@@ -115,11 +118,11 @@ class Server:
         self.door.close()
 
     def _is_asked(self) -> bool:
-        """Whether a client waits for an answer."""
+        """True if any request is in flight."""
         return any(connection.answers() for connection in self._connections)
 
     def _is_open(self) -> bool:
-        """Whether a client is connected, or about to be."""
+        """True if any client is connected or connecting."""
         return bool(self._connections or self._tasks)
 
     def _begin(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
@@ -129,7 +132,7 @@ class Server:
         return task
 
     async def _let_in(self) -> None:
-        """Accept clients for ever."""
+        """Accept connections until cancelled."""
         while True:
             try:
                 client, (host, *_) = await asyncio.get_running_loop().sock_accept(self.door)
@@ -139,35 +142,33 @@ class Server:
             self._meet(client, host)
 
     def _meet(self, client: socket.socket, host: str) -> None:
-        """Begin a connection, which has shown no token yet."""
+        """Register a new, unauthenticated connection and start serving it."""
         with suppress(OSError):  # the client has gone already
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # an answer goes out in two parts
-        self._strangers[client] = host
-        if len(self._strangers) > MAX_STRANGERS:
+        self._unauthenticated[client] = host
+        if len(self._unauthenticated) > MAX_STRANGERS:
             self._send_one_away()
         self._begin(self._greet(client))
 
     def _send_one_away(self) -> None:
-        ((crowded, _),) = Counter(self._strangers.values()).most_common(1)
-        stranger = next(client for client, host in self._strangers.items() if host == crowded)
-        del self._strangers[stranger]
+        ((busiest_host, _),) = Counter(self._unauthenticated.values()).most_common(1)
+        victim = next(client for client, host in self._unauthenticated.items() if host == busiest_host)
+        del self._unauthenticated[victim]
         with suppress(OSError):  # the client has gone already
-            stranger.shutdown(socket.SHUT_RDWR)
+            victim.shutdown(socket.SHUT_RDWR)
 
     async def _greet(self, client: socket.socket) -> None:
-        """Make the TLS handshake with a client, if the cluster uses TLS, and serve the connection."""
-        secure = self._config.ssl
-        patience = (
-            {"ssl_handshake_timeout": HANDSHAKE_S, "ssl_shutdown_timeout": HANDSHAKE_S} if secure else {}
-        )
+        """Perform the TLS handshake, if the cluster uses TLS, and serve the connection."""
+        tls = self._config.ssl
+        timeouts = {"ssl_handshake_timeout": HANDSHAKE_S, "ssl_shutdown_timeout": HANDSHAKE_S} if tls else {}
         with suppress(OSError):  # the handshake has failed
             await asyncio.get_running_loop().connect_accepted_socket(
-                partial(self.talk, client), client, ssl=secure, **patience
+                partial(self.talk, client), client, ssl=tls, **timeouts
             )
 
     def talk(self, client: socket.socket) -> Connection:
-        """The protocol for a new connection, created as `startup` of uvicorn's server does it."""
-        state: dict[str, Any] = {WELCOME: partial(self._strangers.pop, client, None)}
+        """Create the protocol for a new connection, as `startup` in uvicorn's server does."""
+        state: dict[str, Any] = {WELCOME: partial(self._unauthenticated.pop, client, None)}
         http: Any = self._config.http_protocol_class
         connection = Connection(
             http(config=self._config, server_state=self._http, app_state=state),
@@ -179,7 +180,7 @@ class Server:
 
 
 def server_at(address: Address, application: Any, stem: Path | None) -> Server:
-    """The server of an application.  With `stem`, it uses the certificate and the key in the files of this name.
+    """Create a server for an application. With `stem`, it serves TLS using `<stem>.pem` and `<stem>.key`.
 
     Raises:
         OSError: if another program listens at the address.
@@ -188,7 +189,7 @@ def server_at(address: Address, application: Any, stem: Path | None) -> Server:
     config = uvicorn.Config(
         draining,
         log_config=None,
-        log_level="error",  # otherwise strangers could fill the log
+        log_level="error",  # otherwise anyone could flood the log
         access_log=False,
         lifespan="off",
         http="httptools",
@@ -198,5 +199,7 @@ def server_at(address: Address, application: Any, stem: Path | None) -> Server:
         ssl_certfile=stem and stem.with_suffix(".pem"),
         ssl_keyfile=stem and stem.with_suffix(".key"),
     )
-    door = socket.create_server((address.host, address.port), family=address.family, backlog=config.backlog)
-    return Server(config, door, draining)
+    listener = socket.create_server(
+        (address.host, address.port), family=address.family, backlog=config.backlog
+    )
+    return Server(config, listener, draining)

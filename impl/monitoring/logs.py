@@ -1,6 +1,6 @@
-"""Structured logs: one JSON object a line, on standard error.
+"""Structured logging: one JSON object per line, on standard error.
 
-The rule it keeps: a log that cannot be written stops nothing.
+Invariant: a failure to write the log never stops the node.
 """
 
 from __future__ import annotations
@@ -19,45 +19,45 @@ ERR = 2
 
 
 class Log(Protocol):
-    """Writes a line: what happened, and its details."""
+    """A function that logs an event with its details."""
 
     def __call__(self, event: str, /, *, level: str = "info", **details: Any) -> None:
-        """Write one."""
+        """Log one event."""
 
 
 def unread(event: str, /, *, level: str = "info", **details: Any) -> None:
-    """A log that nobody reads."""
+    """Discard a log event."""
 
 
 MOST = 1000
-"""The most messages that are remembered: strangers can cause any number of them."""
+"""Maximum number of messages remembered for deduplication. Unauthenticated peers can cause any number of them."""
 
 
 class News:
-    """Suppresses messages that repeat the last one about the same node or machine."""
+    """Suppresses repeated log messages about the same node or host."""
 
     def __init__(self) -> None:
-        self._told: set[tuple[str, str]] = set()
+        self._seen: set[tuple[str, str]] = set()
 
     def is_news(self, about: str, what: str) -> bool:
-        """Whether a message is new, and should be logged."""
-        if (about, what) in self._told:
+        """True if a message has not been logged yet. It is then remembered."""
+        if (about, what) in self._seen:
             return False
-        if len(self._told) >= MOST:
-            self._told.clear()
-        self._told.add((about, what))
+        if len(self._seen) >= MOST:
+            self._seen.clear()
+        self._seen.add((about, what))
         return True
 
     def changes(self, about: str) -> None:
-        """Forget the last message, since the trouble is over."""
-        self._told = {(other, what) for other, what in self._told if other != about}
+        """Forget the messages about a node or host, because its problem is resolved."""
+        self._seen = {(other, what) for other, what in self._seen if other != about}
 
 
 class StandardError:
-    """Writes whole lines to standard error, and drops those for which the disk has no room."""
+    """Writes whole lines to standard error, dropping them if the disk is full."""
 
     def __init__(self) -> None:
-        self._is_cut = False  # whether the last line has no end
+        self._is_cut = False  # True if the last line was only partly written
 
     def write(self, text: str) -> None:
         """Write a line."""
@@ -69,14 +69,14 @@ class StandardError:
             self._is_cut = not content[:written].endswith(b"\n")
 
     def flush(self) -> None:
-        """Nothing waits."""
+        """Do nothing: writes are unbuffered."""
 
 
 def put_away(file: Path, keeps: int) -> None:
-    """Rename a file to `FILE.1`, an earlier one to `FILE.2` and so on, and delete those beyond `keeps`.
+    """Rotate a file to `FILE.1`, that one to `FILE.2` and so on, keeping at most `keeps` old files.
 
     Raises:
-        OSError: if that is impossible.
+        OSError: if a file cannot be renamed or deleted.
     """
     names = [file, *(file.with_name(f"{file.name}.{number}") for number in range(1, keeps + 1))]
     names[-1].unlink(missing_ok=True)
@@ -86,20 +86,20 @@ def put_away(file: Path, keeps: int) -> None:
 
 
 class Lines(logging.Handler):
-    """Writes the log messages of libraries in the same form."""
+    """Forwards the standard `logging` output of libraries to the structured log."""
 
     def __init__(self, log: Log) -> None:
         super().__init__(logging.WARNING)
         self._log = log
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Write it."""
+        """Forward one log record."""
         level = "error" if record.levelno >= logging.ERROR else "warning"
         self._log(record.getMessage().strip(), level=level, by=record.name, exc_info=record.exc_info)
 
 
 def logger(node: str, level: str = "info") -> Log:
-    """The log of a node."""
+    """Configure logging and return the log function for a node."""
     structlog.configure(
         processors=[
             structlog.processors.add_log_level,

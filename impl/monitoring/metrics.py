@@ -1,4 +1,4 @@
-"""The figures that a node collects while it runs, for `quorate cluster status` and for Prometheus."""
+"""The metrics of a running node, for `quorate cluster status` and Prometheus."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 from prometheus_client.registry import Collector
 
 SHOWN = 1000
-"""The number of recent latencies for the status."""
+"""Number of recent latency samples from which the status computes its quantiles."""
 STARTS = "it starts"
 
 
@@ -22,17 +22,17 @@ STARTS = "it starts"
 class Vitals:
     """The health of a node at one moment."""
 
-    trouble: str = ""  # why clients get no answer; an empty text if they do.  Anybody may read it.
+    trouble: str = ""  # why the node is not ready, or empty; visible without a token
     leads: bool | None = None  # None if the service has no leaders
     has_leader: bool = False  # whether the node leads, or hears a leader
     leader_changes: int = 0
-    size: int = 0  # bytes that the service stores, and may store
+    size: int = 0  # bytes stored; `limit` is the maximum
     limit: int = 0
 
 
 @define
 class Traffic:
-    """The traffic of a node, in frames."""
+    """Counts of a node's peer traffic, in frames."""
 
     sent: int = 0
     lost: int = 0
@@ -41,7 +41,7 @@ class Traffic:
 
 
 class Latency:
-    """Latencies: all of them as a histogram, and the latest in milliseconds."""
+    """A latency metric: a histogram of all samples, and a window of recent ones for quantiles."""
 
     def __init__(self, name: str, what: str) -> None:
         self.histogram = Histogram(f"quorate_{name}_seconds", what, registry=None)
@@ -53,7 +53,7 @@ class Latency:
         self._latest.append(seconds)
 
     def within_ms(self, share: float) -> float | None:
-        """A quantile of the latest latencies, in milliseconds; None if there are none."""
+        """Return a quantile of the recent samples in milliseconds, or None if there are none."""
         if not self._latest:
             return None
         return round(1000 * sorted(self._latest)[int(share * (len(self._latest) - 1))], 1)
@@ -64,27 +64,29 @@ def _answers() -> Latency:
 
 
 def _writes() -> Latency:
-    return Latency("disk", "How long it took to put the steps of a turn on the disk.")
+    return Latency("disk", "Time to write a batch of steps to disk.")
 
 
 @define
 class Figures:
-    """The figures of a node, for any service."""
+    """The metrics that every node has, whatever its service."""
 
     turns: int = 0
     answers: Latency = Factory(_answers)
     writes: Latency = Factory(_writes)
     traffic: Traffic = Factory(Traffic)
-    memories: Callable[[], dict[str, Any]] = dict  # nodes that have lost theirs, or could do so unnoticed
-    refusals: Mapping[int, int] = Factory(dict)  # answers that were errors, by status
+    memories: Callable[[], dict[str, Any]] = (
+        dict  # nodes that have lost their data, or could do so undetected
+    )
+    refusals: Mapping[int, int] = Factory(dict)  # error responses by status
     connected: Callable[[], Collection[str]] = tuple  # the other nodes with a connection
-    missing: Callable[[], Collection[str]] = tuple  # and those without
+    missing: Callable[[], Collection[str]] = tuple  # peers without a connection
     progress: Callable[[str], tuple[int, int]] = lambda name: (0, 0)  # of a snapshot: `Links.progress`
     certificate_ends: datetime | None = None
     write_began: float | None = None  # on the clock of `time.perf_counter`, while the node waits for its disk
 
     def brief(self) -> dict[str, Any]:
-        """The figures that the status shows."""
+        """Return the metrics that appear in the status."""
         return {
             "turns": self.turns,
             "median ms": self.answers.within_ms(0.5),
@@ -94,7 +96,7 @@ class Figures:
 
 
 def exposition(status: Mapping[str, Any], figures: Figures, vitals: Vitals | None = None) -> str:
-    """The figures of a node, and every number in the status of its service, in the text format of Prometheus."""
+    """Render a node's metrics, and every number in its service's status, in the Prometheus text format."""
     registry = CollectorRegistry()
     for latency in (figures.answers, figures.writes):
         registry.register(latency.histogram)
@@ -105,25 +107,23 @@ def exposition(status: Mapping[str, Any], figures: Figures, vitals: Vitals | Non
 
 
 class Counted(Collector):
-    """Exports figures that are counted elsewhere."""
+    """Exports the traffic and request counters, and the numbers in the status."""
 
     def __init__(self, status: Mapping[str, Any], figures: Figures) -> None:
         self._status = status
         self._figures = figures
 
     def collect(self) -> Iterable[Metric]:
-        """The present figures."""
+        """Yield the current values."""
         traffic = self._figures.traffic
         frames = CounterMetricFamily("quorate_frames", "Messages between nodes.", labels=["fate"])
         for fate in ("sent", "lost", "received"):
             frames.add_metric([fate], getattr(traffic, fate))
         yield frames
         yield CounterMetricFamily(
-            "quorate_connections_dropped", "Connections dropped for what came over them.", traffic.dropped
+            "quorate_connections_dropped", "Peer connections dropped because of bad input.", traffic.dropped
         )
-        yield CounterMetricFamily(
-            "quorate_turns", "How often the node has taken steps and written.", self._figures.turns
-        )
+        yield CounterMetricFamily("quorate_turns", "Batches of steps processed.", self._figures.turns)
         refused = CounterMetricFamily(
             "quorate_requests_refused", "Requests that were answered with an error.", labels=["code"]
         )
@@ -138,14 +138,16 @@ class Counted(Collector):
 
 
 class Watched(Collector):
-    """Exports what alerts are about."""
+    """Exports the health metrics that alerts are based on."""
 
     def __init__(self, figures: Figures, vitals: Vitals) -> None:
         self._figures = figures
         self._vitals = vitals
 
     def collect(self) -> Iterable[Metric]:
-        """The present health.  What a service does not have is left out: a 0 would raise alerts."""
+        """Yield the current health. Metrics that do not apply to the service are omitted, since a 0 would
+        trigger alerts.
+        """
         vitals, ends = self._vitals, self._figures.certificate_ends
         connected, missing = len(self._figures.connected()), len(self._figures.missing())
         build = GaugeMetricFamily("quorate_build_info", "The version of Quorate.", labels=["version"])
@@ -163,8 +165,10 @@ class Watched(Collector):
                 "quorate_leader_changes", "How often a leader was elected.", vitals.leader_changes
             )
         if vitals.limit:
-            yield GaugeMetricFamily("quorate_size_bytes", "What the service stores.", vitals.size)
-            yield GaugeMetricFamily("quorate_size_limit_bytes", "What it may store.", vitals.limit)
+            yield GaugeMetricFamily("quorate_size_bytes", "Bytes stored by the service.", vitals.size)
+            yield GaugeMetricFamily(
+                "quorate_size_limit_bytes", "Maximum bytes that the service may store.", vitals.limit
+            )
         if ends is not None:
             yield GaugeMetricFamily(
                 "quorate_certificate_expiration_timestamp_seconds",

@@ -1,4 +1,4 @@
-"""Where servers listen."""
+"""Network addresses."""
 
 from __future__ import annotations
 

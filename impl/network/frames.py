@@ -1,16 +1,17 @@
-"""Frames on a connection between two nodes, and what to do with a message that takes long to send.
+"""Framing for peer connections, and streaming of large messages.
 
-A frame is its length in four bytes, and so many bytes.  A length of 0 announces a message that takes long: the sender
-is alive.  The two highest bits of the length say what the frame holds.  Released versions know whole messages only.
+A frame is a four-byte length followed by the payload. A length of 0 is a keepalive that announces a slow
+message. The top two bits of the length give the frame type. Older releases support only whole messages.
 
     00  a message
     01  an introduction
-    10  a piece of a long message
-    11  the end of a long message: its length and its checksum
+    10  a chunk of a large message
+    11  the end of a large message: its length and checksum
 
-A snapshot may take many seconds.  Other messages pass between its pieces, and each piece is a sign of life.  Released
-versions get a snapshot in one frame, and all other messages to them wait, or are lost.  The sender must not send the snapshot
-again meanwhile: a protocol repeats a message with every heartbeat until it gets an answer.
+A snapshot may take many seconds to send. Other messages are interleaved with its chunks, and each chunk
+counts as a keepalive. Older releases get a snapshot in one frame, so other messages to them wait or are
+dropped. A protocol retransmits a message with every heartbeat until it is acknowledged, so the sender must
+suppress duplicates of a snapshot in flight.
 """
 
 from __future__ import annotations
@@ -26,23 +27,23 @@ from typing import Any, cast
 from impl.codec import Malformed
 
 HEADER = 4
-"""Bytes of the length of a frame."""
+"""Size of the frame header in bytes."""
 MAX_FRAME = 256 << 20
-"""The most bytes of a message.  Longer ones are neither sent nor read."""
+"""Maximum message size in bytes. Larger messages are neither sent nor read."""
 MAX_INTRODUCTION = 4 << 20
-"""The most bytes of an introduction, which names every node that the cluster has ever had: enough for 20,000 nodes."""
+"""Maximum size of an introduction in bytes. It lists every node that the cluster has ever had; this allows 20,000."""
 MAX_UNSENT = 1 << 20
-"""Bytes that may wait for one peer.  If there are more, further messages are lost.  Longer messages are sent in parts."""
+"""Maximum bytes buffered for one peer; further messages are dropped. Larger messages are streamed in chunks."""
 PART = 1 << 16
-"""Bytes of these parts.  TLS would accept the whole message, and report that nothing waits."""
+"""Chunk size in bytes. Without chunking, the TLS layer would accept the whole message and report an empty buffer."""
 REST_S = 1.0
-"""Seconds, at least, before the same long message is sent again: the receiver has to read and to store it."""
+"""Minimum seconds before the same large message is resent, to give the receiver time to read and store it."""
 READS = 4 << 20
-"""Bytes that a slow receiver reads and stores in a second."""
+"""Assumed rate, in bytes per second, at which a slow receiver reads and stores a message."""
 
 
 class Holds(IntEnum):
-    """What a frame holds."""
+    """The type of a frame."""
 
     MESSAGE = 0
     INTRODUCTION = 1
@@ -54,17 +55,17 @@ SHIFT = 30
 
 
 def header(length: int, holds: Holds = Holds.MESSAGE) -> bytes:
-    """The first bytes of a frame."""
+    """Encode a frame header."""
     return (length | holds << SHIFT).to_bytes(HEADER, "big")
 
 
 def ending(length: int, checksum: int) -> bytes:
-    """What the end of a long message says."""
+    """Encode the payload of the frame that ends a chunked message."""
     return length.to_bytes(HEADER, "big") + checksum.to_bytes(HEADER, "big")
 
 
 def cut(parts: Sequence[bytes]) -> Iterator[memoryview]:
-    """The bytes of some parts, in pieces that are not too long."""
+    """Split buffers into chunks of at most `CHUNK_BYTES`."""
     for part in parts:
         for start in range(0, len(part), PART):
             yield memoryview(part)[start : start + PART]
@@ -74,30 +75,32 @@ class FrameWriter:
     """Writes frames to one peer."""
 
     def __init__(self, writer: asyncio.StreamWriter) -> None:
-        self.progress = 0, 0  # of the last message in pieces: the bytes that are sent, and all its bytes
-        self.takes_pieces = False  # whether the peer knows pieces of messages
+        self.progress = 0, 0  # bytes sent and total bytes of the last chunked message
+        self.takes_pieces = False  # True if the peer supports chunked messages
         self._writer = writer
-        self._long: Any = None  # the last long message, and ...
-        self._rests_until = 0.0  # ... when it may be sent again
-        self._poured_at = 0.0  # when its last piece was sent
-        self._pouring: asyncio.Task[None] | None = None
+        self._large_message: Any = None  # the last large message
+        self._cooldown_until = 0.0  # when it may be resent
+        self._streamed_at = 0.0  # when its last piece was sent
+        self._stream_task: asyncio.Task[None] | None = None
 
     def is_full(self) -> bool:
-        """Whether the next message is lost, since too many bytes wait."""
-        alone = self._pouring is not None and not self.takes_pieces
-        return alone or self._writer.transport.get_write_buffer_size() > MAX_UNSENT
+        """True if the next message would be dropped because too much data is buffered."""
+        is_blocked = self._stream_task is not None and not self.takes_pieces
+        return is_blocked or self._writer.transport.get_write_buffer_size() > MAX_UNSENT
 
     def write(self, message: Any, *parts: bytes) -> bool:
-        """Send a message, which is packed in some parts.  Returns False if it is long, and another long one is being sent."""
+        """Send a message that is already encoded in `parts`. Returns False if it is large and another large
+        message is in flight.
+        """
         length = sum(map(len, parts))
         if length <= MAX_UNSENT:
-            self._writer.write(b"".join([header(length), *parts]))  # TLS makes a record of each write
+            self._writer.write(b"".join([header(length), *parts]))  # each write becomes a TLS record
             return True
-        if self._pouring is not None:
+        if self._stream_task is not None:
             return False
-        self._long = message
-        pouring = self._pour_pieces(parts) if self.takes_pieces else self._pour(parts)
-        self._pouring = asyncio.create_task(self._rest_after(pouring, length / READS))
+        self._large_message = message
+        stream = self._pour_pieces(parts) if self.takes_pieces else self._pour(parts)
+        self._stream_task = asyncio.create_task(self._rest_after(stream, length / READS))
         return True
 
     def end(self) -> None:
@@ -108,14 +111,14 @@ class FrameWriter:
         """Send an introduction."""
         self._writer.writelines([header(len(introduction), Holds.INTRODUCTION), introduction])
 
-    async def _rest_after(self, pouring: Coroutine[Any, Any, None], reads_s: float) -> None:
-        """Send a long message, and wait before it is sent again: the peer may need `reads_s` seconds for it."""
+    async def _rest_after(self, stream: Coroutine[Any, Any, None], reads_s: float) -> None:
+        """Stream a large message, then start its resend cooldown. The peer may need `reads_s` seconds to process it."""
         began = time.monotonic()
         with suppress(OSError):  # the connection has ended
-            await pouring
-        now = self._poured_at = time.monotonic()
-        self._rests_until = now + max(REST_S, now - began, reads_s)
-        self._pouring = None
+            await stream
+        now = self._streamed_at = time.monotonic()
+        self._cooldown_until = now + max(REST_S, now - began, reads_s)
+        self._stream_task = None
 
     async def _pour(self, parts: Sequence[bytes]) -> None:
         self._writer.write(header(sum(map(len, parts))))
@@ -125,54 +128,60 @@ class FrameWriter:
 
     async def _pour_pieces(self, parts: Sequence[bytes]) -> None:
         length = checksum = 0
-        whole = sum(map(len, parts))
+        total = sum(map(len, parts))
         for piece in cut(parts):
             length, checksum = length + len(piece), zlib.crc32(piece, checksum)
             self._writer.writelines([header(len(piece), Holds.PIECE), piece])
-            self.progress = length, whole
+            self.progress = length, total
             await self._writer.drain()
             await asyncio.sleep(0)  # `drain` does not yield on a fast link, and heartbeats must get through
         self._writer.writelines([header(2 * HEADER, Holds.END), ending(length, checksum)])
 
     def announce(self) -> None:
-        """Announce a message that takes long."""
+        """Send a keepalive that announces a slow message."""
         self._writer.write(bytes(HEADER))
 
     def end_rest(self, heard_since: float) -> None:
-        """Allow the last long message again, if it was sent before the peer's present connection began: the answer may be lost."""
-        if self._poured_at <= heard_since:
-            self._rests_until = 0.0
+        """End the resend cooldown if the message predates the peer's current connection, since the reply may
+        have been lost.
+        """
+        if self._streamed_at <= heard_since:
+            self._cooldown_until = 0.0
 
     def repeats(self, message: Any) -> bool:
-        """Whether this long message is being sent, or the peer has not had as much time to read it as the sending took."""
-        if self._long is None or (self._pouring is None and time.monotonic() >= self._rests_until):
+        """True if this large message is in flight or still in its resend cooldown."""
+        if self._large_message is None or (
+            self._stream_task is None and time.monotonic() >= self._cooldown_until
+        ):
             return False
-        return bool(self._long == message)
+        return bool(self._large_message == message)
 
 
 class FrameReader:
-    """Reads frames of one peer.  Bad input raises `Malformed`, and takes no more memory than one message may have."""
+    """Reads frames from one peer. Bad input raises `Malformed`, and never takes more memory than the largest
+    valid message.
+    """
 
     def __init__(self, reader: asyncio.StreamReader, alive: Callable[[], None]) -> None:
-        """`alive` is called for each part of a long message, and for its announcement."""
+        """`alive` is called for each keepalive and each chunk of a large message."""
         self._reader = reader
         self._alive = alive
         self._pieces = bytearray()
         self._checksum = 0
 
     async def greeting(self, most: int) -> bytes:
-        """The first frame, in which no bit has a special meaning."""
+        """Read the first frame, whose header has no type bits."""
         return await self._read(await self._number(), most)
 
     async def introduction(self) -> bytes:
-        """The next frame, which has to be an introduction."""
+        """Read the next frame, which must be an introduction."""
         holds, length = divmod(await self._number(), 1 << SHIFT)
         if holds != Holds.INTRODUCTION:
             raise Malformed("an introduction expected")
         return await self._read(length, MAX_INTRODUCTION)
 
     async def whole(self) -> bytes:
-        """The next message of a released version."""
+        """Read the next message from a peer that runs an older release."""
         while True:
             length = await self._number()
             if length:
@@ -180,7 +189,7 @@ class FrameReader:
             self._alive()
 
     async def next(self) -> tuple[Holds, bytes]:
-        """The next message or introduction.  Pieces are put together."""
+        """Read the next message or introduction, reassembling chunks."""
         while True:
             number, length = divmod(await self._number(), 1 << SHIFT)
             match Holds(number):
@@ -206,18 +215,18 @@ class FrameReader:
         self._alive()
 
     def _joined(self, end: bytes) -> bytes:
-        """The message that has ended, if its length and its checksum are right."""
+        """Return the reassembled message after verifying its length and checksum."""
         if not self._pieces or end != ending(len(self._pieces), self._checksum):
-            raise Malformed("the pieces of a message do not fit together")
+            raise Malformed("the chunks of a message do not match its length and checksum")
         message, self._pieces, self._checksum = self._pieces, bytearray(), 0
-        return cast(bytes, message)  # a copy would take as long as to unpack it
+        return cast(bytes, message)  # copying would take as long as decoding
 
     async def _number(self) -> int:
         return int.from_bytes(await self._reader.readexactly(HEADER), "big")
 
-    async def _read(self, length: int, most: int) -> bytes:
-        if length > most:
-            raise Malformed(f"a frame of {length} bytes; {most} is the limit")
+    async def _read(self, length: int, limit: int) -> bytes:
+        if length > limit:
+            raise Malformed(f"a frame of {length} bytes; {limit} is the limit")
         parts = []
         while length > PART:
             parts.append(await self._reader.readexactly(PART))

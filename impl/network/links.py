@@ -1,20 +1,20 @@
-"""Links between nodes: frames over TCP, with TLS in both directions.
+"""Links between nodes: frames over TCP with mutual TLS.
 
-A node opens one connection to each other node, for the messages that it sends.  It receives messages on the
-connections that others open.  `impl.network.frames` says what a frame is; all of them hold MessagePack.  The first one is a greeting,
-with the version of the schema.  Then both sides introduce themselves, and a `Guard` may refuse the other one.  Messages follow.
-Released versions neither send nor expect an introduction.
+A node sends on one outgoing connection per peer, and receives on the connections that its peers open. All
+frames (`impl.network.frames`) hold MessagePack. The first is a greeting with the wire version. Both sides
+then exchange introductions, at which point a `Guard` may refuse the peer. Messages follow. Older releases
+neither send nor expect an introduction.
 
-The rules it keeps:
+Invariants:
 
-- Bad input on one connection does not affect the others.  A connection is dropped, with one line in the log, if it
-  has no certificate of the cluster, or if a frame is too long, incomplete, unknown or malformed.  Well-formed
-  messages of a node are believed: these protocols tolerate crashes, and no lies.
-- A node that was removed from the cluster is told so, and heard no more.
-- A sender never waits for a slow peer.  If the buffer is full, messages are lost, as in any network.  A node that has
-  no room for more messages stops reading.
+- Bad input on one connection does not affect the others. A connection is dropped, with one log line, if it
+  lacks a certificate from the cluster's CA or sends an oversized, truncated, unknown or malformed frame.
+  Well-formed messages are trusted: the protocols tolerate crashes, not Byzantine faults.
+- A node that was removed from the cluster is told so, and its messages are ignored.
+- A sender never blocks on a slow peer: when the buffer is full, messages are dropped. A receiver whose inbox
+  is full stops reading.
 
-This module knows no protocol, and knows nodes only by their labels.
+This module is independent of the protocol, and identifies nodes only by their labels.
 """
 
 from __future__ import annotations
@@ -43,11 +43,13 @@ from impl.system import limit_queue, limit_silence
 
 CONNECT_S = 3
 SILENCE_MS = 5000
-"""Milliseconds without a confirmation by TCP after which a connection is closed and opened again."""
+"""Milliseconds without a TCP acknowledgement after which a connection is dropped and reopened."""
 MAX_QUEUED = 1 << 17
-"""Bytes that the system may hold back for a slow connection.  Otherwise heartbeats would wait behind megabytes of a snapshot."""
+"""Maximum unsent bytes in the kernel's buffer. Without a limit, heartbeats would queue behind megabytes of snapshot."""
 LASTS_S = 1.0
-"""A connection that ends within these seconds was refused: with TLS 1.3 a client is connected before its certificate is checked."""
+"""A connection that closes within this many seconds counts as refused. In TLS 1.3 the client's handshake
+completes before the server checks its certificate.
+"""
 GONE = "it says that this node was removed from the cluster"
 
 
@@ -66,7 +68,9 @@ class Links:
         guard: Guard = TRUSTING,
         for_released: Callable[[Any], Any] = lambda message: message,
     ) -> None:
-        """Messages are of type `kind`.  `for_released` says what nodes of a released version get in place of a message; None is nothing."""
+        """`kind` is the message type. `for_released` translates a message for a peer on an older release, or
+        returns None to drop it.
+        """
         self.me = me
         self.traffic = Traffic()
         self._peers: Mapping[str, Address] = peers
@@ -80,34 +84,34 @@ class Links:
         self._for_released = for_released
         self.released: dict[str, Any] = {}  # the connections of nodes that run an earlier version
         self._is_released = defaultdict[str, asyncio.Event](asyncio.Event)
-        self._lines: dict[str, FrameWriter] = {}
+        self._frame_writers: dict[str, FrameWriter] = {}
         self._listener = Listener(security, self._greet, self.traffic, log)
         self._tasks: set[asyncio.Task[None]] = set()
-        self._kept: dict[str, tuple[Reconnection, asyncio.Task[None]]] = {}  # connections to other nodes
-        self._heard: dict[str, asyncio.StreamWriter] = {}  # the latest connection of each node to this one
+        self._outgoing: dict[str, tuple[Reconnection, asyncio.Task[None]]] = {}  # outgoing connections
+        self._incoming: dict[str, asyncio.StreamWriter] = {}  # the latest incoming connection from each peer
         self.roster: Roster | None = None
         self.removed = asyncio.Event()  # this node was removed
 
     async def open(self, address: Address) -> None:
-        """Listen, and connect to all other nodes, again and again until `close`."""
+        """Start listening, and keep connections to all peers until `close`."""
         self._address = address
         self._listener.open(address)
         self.follow(self._peers)
 
     def follow(self, peers: Mapping[str, Address]) -> None:
-        """Connect to these nodes from now on, and to no others."""
+        """Set the peers: connect to new ones and disconnect from all others."""
         self._peers = peers
-        for name in peers.keys() - self._kept.keys() - {self.me}:
+        for name in peers.keys() - self._outgoing.keys() - {self.me}:
             reconnection = Reconnection(
                 name, partial(self._address_of, name), self._connect, self._security, self._log
             )
             task = asyncio.create_task(reconnection.run())
-            self._kept[name] = reconnection, task
+            self._outgoing[name] = reconnection, task
             self._tasks.add(task)
-        for name in self._kept.keys() - peers.keys():
-            self._kept.pop(name)[1].cancel()
-        for name in [name for name in self._heard if self._is_former(name)]:
-            self._tasks.add(asyncio.create_task(self._dismiss(self._heard.pop(name))))
+        for name in self._outgoing.keys() - peers.keys():
+            self._outgoing.pop(name)[1].cancel()
+        for name in [name for name in self._incoming if self._is_former(name)]:
+            self._tasks.add(asyncio.create_task(self._dismiss(self._incoming.pop(name))))
 
     def _address_of(self, name: str) -> Address:
         return self._peers[name]
@@ -126,36 +130,37 @@ class Links:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
         self._tasks.clear()
-        self._kept.clear()  # `open` connects to all of them again
+        self._outgoing.clear()  # `open` connects to all of them again
         await self._listener.close()
 
     def connected(self) -> frozenset[str]:
-        """The nodes with a connection for messages."""
-        return frozenset(self._lines)
+        """Return the peers that this node can send to."""
+        return frozenset(self._frame_writers)
 
     def missing(self) -> frozenset[str]:
-        """The nodes without one."""
+        """Return the peers that this node has no connection to."""
         return frozenset(self._peers) - self.connected() - {self.me}
 
     def progress(self, name: str) -> tuple[int, int]:
-        """How far the last long message to a node is: the bytes that are sent, and all its bytes."""
-        return self._lines[name].progress if name in self._lines else (0, 0)
+        """Return the bytes sent and the total size of the last large message to a peer."""
+        return self._frame_writers[name].progress if name in self._frame_writers else (0, 0)
 
     def memories(self) -> dict[str, Any]:
-        """What operators have to know of the memories of all nodes."""
+        """Return the status of data loss detection: which nodes are refused or unguarded."""
         return self._guard.status(self._peers)
 
     # -- sending --
 
     def send(self, to: str, instance: str, message: Any) -> None:
-        """Send a message.  It is lost if there is no connection, if too many bytes wait, or if it is not packed yet.
+        """Send a message on a best-effort basis.
 
-        So is a message that the other node does not know.
+        The message is dropped if there is no connection, the buffer is full, it is still being encoded, or
+        the peer's release does not support it.
         """
         if to in self.released:
             message = self._for_released(message)
-        line = None if message is None else self._lines.get(to)
-        if line is not None and self._outbox.send(line, to, (instance, message)):
+        frame_writer = None if message is None else self._frame_writers.get(to)
+        if frame_writer is not None and self._outbox.send(frame_writer, to, (instance, message)):
             self.traffic.sent += 1
         else:
             self.traffic.lost += 1
@@ -174,8 +179,8 @@ class Links:
             )
         try:
             self._check(name, writer)
-            line = FrameWriter(writer)
-            line.write(None, greeting(self.me, self._address))
+            frame_writer = FrameWriter(writer)
+            frame_writer.write(None, greeting(self.me, self._address))
             limit_silence(writer.get_extra_info("socket"), SILENCE_MS)
             limit_queue(writer.get_extra_info("socket"), MAX_QUEUED)
             introduction = await self._answer(name, FrameReader(reader, self._hearer.wait))
@@ -183,40 +188,42 @@ class Links:
                 self.removed.set()
                 raise Refused(GONE)
             if introduction is not None:
-                await self._meet_on(line, name, introduction)
-            self._lines[name] = line
+                await self._meet_on(frame_writer, name, introduction)
+            self._frame_writers[name] = frame_writer
             await self._last(name, reader)
         except Malformed:
             await ended(writer)
             raise
         finally:
-            self._lines.pop(name, None)
+            self._frame_writers.pop(name, None)
             writer.transport.abort()
 
-    async def _meet_on(self, line: FrameWriter, name: str, introduction: bytes) -> None:
-        """Compare an introduction, and answer it.  So a node that must not take part learns why.
+    async def _meet_on(self, frame_writer: FrameWriter, name: str, introduction: bytes) -> None:
+        """Check a peer's introduction and reply with this node's, so that even a refused peer learns why.
 
-        A namesake gets no answer: it would take this connection for the one on which it hears this node.
+        A different node with the expected name gets no reply, since it would mistake this connection for its
+        link from this node.
         """
         try:
             await self._meet(name, introduction)
         except Malformed as error:
             if not isinstance(error, Namesake):
-                self._introduce(line)
+                self._introduce(frame_writer)
             raise
-        self._introduce(line)
-        line.takes_pieces = True
+        self._introduce(frame_writer)
+        frame_writer.takes_pieces = True
 
-    def _introduce(self, line: FrameWriter) -> None:
-        line.introduce(self._guard.introduction(self._peers))
+    def _introduce(self, frame_writer: FrameWriter) -> None:
+        frame_writer.introduce(self._guard.introduction(self._peers))
 
     async def _answer(self, name: str, frames: FrameReader) -> bytes | None:
-        """The introduction with which another node answers a greeting; None if it runs a released version.
+        """Wait for the introduction that answers this node's greeting. Returns None if the peer runs an older
+        release.
 
-        That one never answers.  The integer in its own greeting tells.
+        Such a peer never answers, and is recognised by the integer version in its own greeting.
 
         Raises:
-            Refused: if the connection ends at once, or something else answers.
+            Refused: if the connection closes at once, or the reply is not an introduction.
         """
         answer = asyncio.create_task(frames.introduction())
         released = asyncio.create_task(self._is_released[name].wait())
@@ -230,47 +237,49 @@ class Links:
         finally:
             answer.cancel()
             released.cancel()
-            await asyncio.gather(answer, released, return_exceptions=True)  # so that nobody else reads
+            await asyncio.gather(
+                answer, released, return_exceptions=True
+            )  # ensure that no other task is still reading
 
     async def _meet(self, name: str, introduction: bytes) -> None:
-        """Compare an introduction, and introduce this node again to all others if there was any news."""
+        """Check a peer's introduction, and if it contains anything new, send an updated introduction to all peers."""
         if await self._guard.meet(name, introduction):
-            for line in self._lines.values():
-                if line.takes_pieces:
-                    self._introduce(line)
+            for frame_writer in self._frame_writers.values():
+                if frame_writer.takes_pieces:
+                    self._introduce(frame_writer)
 
     async def _last(self, name: str, reader: asyncio.StreamReader) -> None:
-        """Wait until a connection ends.  The other side sends nothing more on it.
+        """Wait until an outgoing connection closes. The peer should send nothing more on it.
 
         Raises:
-            Refused: if it ends at once, or the other side sends something.
+            Refused: if the connection closes at once, or the peer sends data.
         """
         try:
             async with asyncio.timeout(LASTS_S):
-                said = await reader.read(1)
+                data = await reader.read(1)
         except TimeoutError:
-            if name in self._kept:
-                self._kept[name][0].succeed()
-            said = await reader.read(1)
-            if not said:
+            if name in self._outgoing:
+                self._outgoing[name][0].succeed()
+            data = await reader.read(1)
+            if not data:
                 return
         except OSError as error:
             raise Refused(ENDS) from error
-        if said == FAREWELL[:1] and said + await reader.read(len(FAREWELL)) == FAREWELL:
+        if data == FAREWELL[:1] and data + await reader.read(len(FAREWELL)) == FAREWELL:
             self.removed.set()
             raise Refused(GONE)
-        raise Refused(SAYS if said else ENDS)
+        raise Refused(SAYS if data else ENDS)
 
-    # -- hearing --
+    # -- receiving --
 
     async def _greet(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> Hears:
-        """Exchange introductions with a node that has connected.  Returns what hears its messages."""
+        """Exchange introductions on an incoming connection. Returns the coroutine that receives the peer's messages."""
         frames = FrameReader(reader, self._hearer.wait)
         name = self._greeted(await frames.greeting(MAX_GREETING), writer)
         if self._is_former(name):
             return self._dismiss(writer)
-        if name in self._kept:
-            self._kept[name][0].try_now()
+        if name in self._outgoing:
+            self._outgoing[name][0].try_now()
         if self.released.get(name) is writer:
             return self._listen(name, writer, frames, None)
         self._introduce(FrameWriter(writer))
@@ -279,30 +288,32 @@ class Links:
     async def _listen(
         self, name: str, writer: asyncio.StreamWriter, frames: FrameReader, introduction: bytes | None
     ) -> None:
-        """Hear a node until its connection ends.  Released versions have no introduction."""
+        """Receive a peer's messages until its connection closes. `introduction` is None for an older release."""
         if introduction is not None:
             await self._meet(name, introduction)
-        self._heard[name] = writer
-        # Only a connection that lasts counts: a new node may take this one for a former node, and hang up.
-        lasts = asyncio.get_running_loop().call_later(LASTS_S, self._end_rest, name, time.monotonic())
+        self._incoming[name] = writer
+        # Count only a stable connection: a new node may mistake this one for a removed node and hang up.
+        stable_timer = asyncio.get_running_loop().call_later(LASTS_S, self._end_rest, name, time.monotonic())
         try:
             await self._inbox.listen(name, frames, released=introduction is None)
         finally:
-            lasts.cancel()
-            if self._heard.get(name) is writer:
-                del self._heard[name]
+            stable_timer.cancel()
+            if self._incoming.get(name) is writer:
+                del self._incoming[name]
             if self.released.get(name) is writer:  # and no newer connection
                 del self.released[name]
                 self._is_released[name].clear()
-                if line := self._lines.pop(name, None):  # it may get nothing that it does not know
-                    line.end()
+                if frame_writer := self._frame_writers.pop(
+                    name, None
+                ):  # reconnect, so the peer never gets an unsupported message
+                    frame_writer.end()
 
     def _end_rest(self, name: str, heard_since: float) -> None:
-        if name in self._lines:
-            self._lines[name].end_rest(heard_since)
+        if name in self._frame_writers:
+            self._frame_writers[name].end_rest(heard_since)
 
     def _greeted(self, frame: bytes, writer: asyncio.StreamWriter) -> str:
-        """The name of the node at the other end, checked against its certificate."""
+        """Process a greeting and return the peer's name, after checking it against the certificate."""
         greeted = Greeting.read(frame)
         name = greeted.label
         known = name != self.me and (name in self._peers or self._is_former(name))
@@ -328,7 +339,7 @@ class Links:
 
 
 async def ended(writer: asyncio.StreamWriter) -> None:
-    """Close a connection, and wait until the other side has what was sent."""
+    """Close a connection gracefully, waiting briefly for buffered data to be sent."""
     writer.close()
     with suppress(OSError, TimeoutError):
         async with asyncio.timeout(CONNECT_S):

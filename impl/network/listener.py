@@ -1,4 +1,4 @@
-"""Accepts the connections of other nodes, with TLS, and says in the log why one is dropped."""
+"""Accepts TLS connections from peers, and logs why any connection is dropped."""
 
 from __future__ import annotations
 
@@ -17,21 +17,21 @@ from impl.network.tls import Security, not_let_in
 GREETING_S = 10
 """Seconds within which a peer has to send its greeting."""
 RESTS_S = 1.0
-"""Seconds before another attempt, if the system has no room for a connection."""
+"""Seconds to wait before retrying after `accept` fails."""
 Hears = Coroutine[Any, Any, None]
 Greet = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Coroutine[Any, Any, Hears]]
-"""Reads the greeting of a peer.  Returns what hears the peer from then on."""
+"""Reads a peer's greeting and returns the coroutine that receives its messages."""
 
 
 class Listener:
-    """Accepts connections at one address.  (`asyncio.start_server` does not report failed TLS handshakes.)"""
+    """Accepts connections at one address. (`asyncio.start_server` does not report failed TLS handshakes.)"""
 
     def __init__(self, security: Security, greet: Greet, traffic: Traffic, log: Log) -> None:
         self._security = security
         self._greet = greet
         self._traffic = traffic
         self._log = log
-        self._strangers = News()  # by their hosts
+        self._drop_filter = News()  # keyed by host
         self._tasks: set[asyncio.Task[None]] = set()
 
     def open(self, address: Address) -> None:
@@ -56,41 +56,41 @@ class Listener:
         loop = asyncio.get_running_loop()
         while True:
             try:
-                connection, place = await loop.sock_accept(self._socket)
+                connection, address = await loop.sock_accept(self._socket)
             except OSError as error:
                 self._log("no connection can be taken", level="warning", why=str(error))
                 await asyncio.sleep(RESTS_S)
                 continue
-            task = asyncio.create_task(self._accept(connection, *place[:2]))
+            task = asyncio.create_task(self._accept(connection, *address[:2]))
             self._tasks.add(task)
             task.add_done_callback(self._tasks.discard)
 
     async def _accept(self, connection: socket.socket, host: str, port: int) -> None:
-        """Hear a peer, or drop the connection."""
+        """Serve an incoming connection, or drop it if the handshake or greeting fails."""
         reader = asyncio.StreamReader()
         protocol = asyncio.StreamReaderProtocol(reader)
-        ends = connection.close
+        close = connection.close
         try:
-            async with asyncio.timeout(GREETING_S) as patience:
+            async with asyncio.timeout(GREETING_S) as deadline:
                 transport = await self._shake_hands(connection, protocol)
-                ends = transport.abort  # nothing has to be sent
+                close = transport.abort  # nothing has to be sent
                 writer = asyncio.StreamWriter(transport, protocol, reader, asyncio.get_running_loop())
-                hears = await self._greet(reader, writer)
-            await hears
+                receiver = await self._greet(reader, writer)
+            await receiver
         except Malformed as error:
             self._drop(host, port, str(error))
         except (OSError, asyncio.IncompleteReadError) as error:
-            if patience.expired():
-                self._drop(host, port, "it does not greet")
+            if deadline.expired():
+                self._drop(host, port, "it sent no greeting")
             else:
                 self._log("connection ended", level="debug", peer=f"{host}:{port}", why=str(error))
         finally:
-            ends()
+            close()
 
     async def _shake_hands(
         self, connection: socket.socket, protocol: asyncio.StreamReaderProtocol
     ) -> asyncio.Transport:
-        """Make the TLS handshake, if the cluster uses TLS."""
+        """Perform the TLS handshake, if the cluster uses TLS."""
         try:
             transport, _ = await asyncio.get_running_loop().connect_accepted_socket(
                 lambda: protocol, connection, ssl=self._security.server
@@ -100,7 +100,7 @@ class Listener:
             raise Malformed(not_let_in(error)) from error
 
     def _drop(self, host: str, port: int, why: str) -> None:
-        """Log that a connection was dropped, once for each machine and reason, so that repeated attempts do not fill the log."""
+        """Log a dropped connection, once per host and reason so that retries do not flood the log."""
         self._traffic.dropped += 1
-        if self._strangers.is_news(host, why):
+        if self._drop_filter.is_news(host, why):
             self._log("connection dropped", level="warning", peer=f"{host}:{port}", why=why)

@@ -15,32 +15,32 @@ from impl.monitoring.metrics import Traffic
 from impl.network.frames import MAX_FRAME, MAX_UNSENT, FrameReader, FrameWriter, Holds
 
 BUSY_S = 5
-"""Seconds without room for more messages after which a connection is dropped, with all messages in it."""
+"""Seconds that the inbox may stay full before a connection is dropped, along with its buffered messages."""
 INSTANCE = re.compile(r"[A-Za-z0-9@:._-]{0,200}")
 LASTING = 16 << 20
-"""Bytes of a message that is certainly a snapshot, and so holds most of what this node will have."""
+"""A message of more than this many bytes is assumed to be a snapshot, whose objects are long-lived."""
 SIGN_S = 0.05
-"""Seconds between signs of life of a peer while its long message is unpacked."""
+"""Seconds between resets of the election timer while a large message is being decoded."""
 
 
 class Hearer(Protocol):
     """Receives the messages of other nodes."""
 
     def has_room(self) -> bool:
-        """Whether there is room for another message."""
+        """True if the inbox can take another message."""
 
     async def room(self) -> None:
-        """Wait until there is room for another message.  No message is read before."""
+        """Wait until the inbox can take another message. Nothing is read until then."""
 
     def hear(self, sender: str, instance: str, message: Any, length: int) -> None:
-        """A message has arrived, in so many bytes."""
+        """Queue a message from a peer. `length` is its size in bytes."""
 
     def wait(self) -> None:
-        """A long message is arriving, so its sender is alive."""
+        """Note that a large message is arriving, so its sender is alive."""
 
 
 class Inbox:
-    """Reads what other nodes send."""
+    """Reads and decodes messages from peers."""
 
     def __init__(
         self,
@@ -51,7 +51,7 @@ class Inbox:
         check: Callable[[str], None],
         meet: Callable[[str, bytes], Coroutine[Any, Any, None]],
     ) -> None:
-        """Messages are of type `kind`.  `check` is called before each is heard, and `meet` gets introductions."""
+        """`kind` is the message type. `check` is called before each delivery, and `meet` handles introductions."""
         self._traffic = traffic
         self._codec = codec
         self._kind = kind
@@ -60,26 +60,28 @@ class Inbox:
         self._meet = meet
 
     async def listen(self, name: str, frames: FrameReader, *, released: bool) -> None:
-        """Hear a node, until its connection ends.
+        """Deliver a peer's messages until its connection closes.
 
         Raises:
-            Malformed: if it sends anything else than messages and introductions.
+            Malformed: if the peer sends anything but messages and introductions.
         """
         while True:
             await self._room()
-            holds, frame = (Holds.MESSAGE, await frames.whole()) if released else await frames.next()
-            if holds is Holds.INTRODUCTION:
+            frame_type, frame = (Holds.MESSAGE, await frames.whole()) if released else await frames.next()
+            if frame_type is Holds.INTRODUCTION:
                 await self._meet(name, frame)
                 continue
             instance, message = await self._unpacked(frame)
             if not INSTANCE.fullmatch(instance):
-                raise Malformed(f"{instance!r:.40} is no name of an instance")
+                raise Malformed(f"{instance!r:.40} is not a valid instance name")
             self._check(name)
             self._traffic.received += 1
             self._hearer.hear(name, instance, message, len(frame))
 
     async def _unpacked(self, frame: bytes) -> tuple[str, Any]:
-        """The instance and the message in a frame.  A long one is unpacked in a thread, so that this node goes on."""
+        """Decode a frame into its instance and message. A large frame is decoded on a thread to keep the node
+        responsive.
+        """
         if len(frame) <= MAX_UNSENT:
             return cast(tuple[str, Any], self._codec.unpack(frame, self._kind))
         loop = asyncio.get_running_loop()
@@ -93,7 +95,7 @@ class Inbox:
             return self._codec.unpack(frame, self._kind)
 
     async def _room(self) -> None:
-        """Wait for room, but not for ever: the peer gives up as well, and opens a new connection."""
+        """Wait for room in the inbox, with a timeout: the peer will time out too, and reconnect."""
         if self._hearer.has_room():
             return
         try:
@@ -104,33 +106,37 @@ class Inbox:
 
 
 class Outbox:
-    """Packs and writes messages, which are of type `kind`."""
+    """Encodes and sends messages of type `kind`."""
 
     def __init__(self, codec: Codec, kind: Any, log: Log) -> None:
         self._codec = codec
         self._kind = kind
         self._log = log
         self._latest: Any = None  # the last message that was packed
-        self._parts: Sequence[bytes] = ()  # of that message
+        self._parts: Sequence[bytes] = ()  # its encoding
 
-    def send(self, line: FrameWriter, to: str, message: Any) -> bool:
-        """Send a message to a node.  Returns False if it is lost: too many bytes wait, or it is too long, or not packed yet."""
-        parts = None if line.is_full() else self._packed(line, message)
+    def send(self, writer: FrameWriter, to: str, message: Any) -> bool:
+        """Send a message. Returns False if it is dropped because the buffer is full, or it is too large or
+        still being encoded.
+        """
+        parts = None if writer.is_full() else self._packed(writer, message)
         if parts is None:
             return False
         if (length := sum(map(len, parts))) > MAX_FRAME:
             self._log("message too long", level="error", to=to, bytes=length, limit=MAX_FRAME)
             return False
-        return line.write(message, *parts)
+        return writer.write(message, *parts)
 
-    def _packed(self, line: FrameWriter, message: Any) -> Sequence[bytes] | None:
-        """A message in parts.  If packing takes long, or the peer has just got the message, announce it and return None."""
+    def _packed(self, writer: FrameWriter, message: Any) -> Sequence[bytes] | None:
+        """Return the encoded message. If it is still being encoded or was just sent, send a keepalive and
+        return None.
+        """
         try:
-            if not line.repeats(message):
-                if message != self._latest:  # often all other nodes get the same one
+            if not writer.repeats(message):
+                if message != self._latest:  # often all peers get the same message
                     self._latest, self._parts = message, self._codec.parts(message, self._kind)
                 return self._parts
         except NotYet:
             pass
-        line.announce()
+        writer.announce()
         return None

@@ -1,4 +1,4 @@
-"""What links ask about other nodes: which there are, and which may take part."""
+"""The interfaces through which links learn the cluster's membership and decide which peers to admit."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from impl.labels import number_in
 
 
 class Namesake(Malformed):
-    """Another node of the same name has the address of a node.  That is usual while one replaces the other."""
+    """A different node with the same name answers at a peer's address. This is normal during a replacement."""
 
     def __init__(self, wanted: str, found: str) -> None:
         is_later = number_in(found) > number_in(wanted)
@@ -18,23 +18,23 @@ class Namesake(Malformed):
 
 
 class Guard(Protocol):
-    """Decides which nodes may take part."""
+    """Decides which peers may participate."""
 
     def introduction(self, nodes: Collection[str]) -> bytes:
-        """What this node says of itself, and of others.  `nodes` are the present nodes."""
+        """Return what this node knows about itself and others. `nodes` lists the current members."""
 
     async def meet(self, name: str, introduction: bytes) -> bool:
-        """Compare the introduction of another node with what is known.  Returns whether there was any news, which is on the disk then.
+        """Check a peer's introduction. Returns True if it contained anything new, which is durable by then.
 
         Raises:
-            Malformed: if that node must not be heard.
+            Malformed: if the peer must be refused.
         """
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """What operators have to know of the memories of some nodes."""
+        """Return which of the nodes are refused or unguarded, for the status."""
 
     def check(self, name: str) -> None:
-        """Check that a node may still be heard.
+        """Check that a peer's messages may still be accepted.
 
         Raises:
             Malformed: if not.
@@ -42,10 +42,10 @@ class Guard(Protocol):
 
 
 class Trusting:
-    """Lets every node take part: for protocols without promises that a node could forget."""
+    """A guard that admits every peer, for protocols without durable state."""
 
     def introduction(self, nodes: Collection[str]) -> bytes:
-        """Nothing."""
+        """Return an empty MessagePack map."""
         return b"\x80"
 
     async def meet(self, name: str, introduction: bytes) -> bool:
@@ -53,7 +53,7 @@ class Trusting:
         return False
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """Nothing."""
+        """Return an empty status."""
         return {}
 
     def check(self, name: str) -> None:
@@ -64,16 +64,16 @@ TRUSTING = Trusting()
 
 
 class Roster(Protocol):
-    """Knows who the nodes are, while they come and go."""
+    """Tracks the cluster's membership as it changes."""
 
     def tell(self, told: Callable[[Mapping[str, str | None]], None], /) -> None:
-        """Tell which nodes there are, and again whenever that changes.
+        """Register a callback that receives the members now and after every change.
 
-        Each name has the node's address for other nodes, or None if that is in `cluster.toml`.
+        The callback gets each node's peer address by name, or None if the address is in `cluster.toml`.
         """
 
     def meet(self, name: str, address: str) -> None:
-        """A node has connected that was not known.  It has joined later, and says where it listens."""
+        """Record the address of an unknown node that joined later and has just connected."""
 
     def is_former(self, name: str) -> bool:
-        """Whether a node was removed, for good."""
+        """True if a node has been permanently removed."""

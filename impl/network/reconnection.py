@@ -1,4 +1,4 @@
-"""Keeps a connection to another node: connects again and again, and says in the log why that fails."""
+"""Keeps a connection to a peer open: reconnects with backoff and logs the reason for failures."""
 
 from __future__ import annotations
 
@@ -18,13 +18,15 @@ from impl.network.tls import Refused, Security, shown_at, why_not
 RETRY_S = (0.05, 1.0)
 """The range of seconds before another attempt to connect: exponential backoff, with jitter."""
 MENDED_S = 10.0
-"""The longest wait if the operator has to replace a certificate or a node first.  It ends when the other node connects."""
+"""Maximum backoff in seconds when the operator must first replace a certificate or node. An incoming
+connection from the peer ends the wait.
+"""
 TRIES = 5
-"""Attempts before the log says that a node does not run: nodes that start together need several."""
+"""Failed attempts before a peer is logged as down. Nodes that start together need several."""
 
 
 class Reconnection:
-    """The attempts to connect to one node."""
+    """The reconnection loop for one peer."""
 
     def __init__(
         self,
@@ -34,32 +36,32 @@ class Reconnection:
         security: Security,
         log: Log,
     ) -> None:
-        """`connect` opens a connection, and keeps it until it ends."""
+        """`connect` opens a connection and returns when it closes."""
         self._name = name
         self._address = address
         self._connect = connect
         self._security = security
         self._log = log
-        self._comes = asyncio.Event()
-        self._troubles = News()
+        self._peer_is_up = asyncio.Event()
+        self._log_filter = News()
 
     def try_now(self) -> None:
-        """The other node has connected, so it runs."""
-        self._comes.set()
+        """Skip the backoff: the peer has just connected to this node, so it is up."""
+        self._peer_is_up.set()
 
     def succeed(self) -> None:
-        """The connection lasts."""
-        self._troubles.changes("")
+        """Log that the connection has proved stable."""
+        self._log_filter.changes("")
         self._log("connected", to=self._name)
 
     async def run(self) -> None:
-        """Connect again and again."""
-        chance, longest, tries = Random(), RETRY_S[0], 0
+        """Connect, and reconnect after every failure, until cancelled."""
+        rng, backoff, tries = Random(), RETRY_S[0], 0
         while True:
-            most = RETRY_S[1]
+            max_backoff = RETRY_S[1]
             try:
                 await self._connect(self._name)
-                longest, tries = RETRY_S[0], 0
+                backoff, tries = RETRY_S[0], 0
             except (
                 OSError,
                 asyncio.IncompleteReadError,
@@ -67,31 +69,31 @@ class Reconnection:
                 Refused,
             ) as error:  # ssl.SSLError is an OSError
                 tries += 1
-                certificate = not self._security.accepts(error)
-                if certificate or isinstance(error, Malformed):
-                    most = MENDED_S
-                if certificate or isinstance(error, Malformed) or tries >= TRIES:
+                bad_certificate = not self._security.accepts(error)
+                if bad_certificate or isinstance(error, Malformed):
+                    max_backoff = MENDED_S
+                if bad_certificate or isinstance(error, Malformed) or tries >= TRIES:
                     await self._tell(error)
             except Exception as error:
                 why = f"{type(error).__name__}: {error}"
                 self._log("cannot connect", level="error", to=self._name, why=why)
-            await self._rest(chance.uniform(longest / 2, longest))
-            longest = min(2 * longest, most)
+            await self._rest(rng.uniform(backoff / 2, backoff))
+            backoff = min(2 * backoff, max_backoff)
 
     async def _rest(self, seconds: float) -> None:
-        """Wait before the next attempt, or until the other node has connected."""
+        """Sleep for the backoff, or until the peer connects to this node."""
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds):
-                await self._comes.wait()
-        self._comes.clear()
+                await self._peer_is_up.wait()
+        self._peer_is_up.clear()
 
     async def _tell(self, error: Exception) -> None:
-        """Log why the node cannot be reached, unless the last message said the same."""
-        if not self._troubles.is_news("", f"{type(error).__name__} {error}"):
+        """Log why the peer is unreachable, unless that reason was already logged."""
+        if not self._log_filter.is_news("", f"{type(error).__name__} {error}"):
             return
-        address, shown = self._address(), None
+        address, certificate = self._address(), None
         if isinstance(error, ssl.SSLCertVerificationError) and self._security.curious:
-            shown = await shown_at(address.host, address.port, self._security.curious)
-        why = why_not(error, self._name, shown, self._security.mine)
+            certificate = await shown_at(address.host, address.port, self._security.curious)
+        why = why_not(error, self._name, certificate, self._security.mine)
         level = "info" if isinstance(error, Namesake) else "warning"
         self._log("not connected", level=level, to=self._name, at=str(address), why=why)

@@ -1,3 +1,3 @@
-"""Whole clusters in simulated time: the loop of `impl.node`, with a network and disks whose faults are drawn from a
-seed.
+"""Deterministic simulation of whole clusters: the loop of `impl.node` on a simulated network and disks, with
+seeded faults.
 """

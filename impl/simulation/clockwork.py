@@ -1,4 +1,4 @@
-"""Simulated time: a queue of planned actions.  Nothing waits for a real clock."""
+"""Simulated time: a queue of scheduled callbacks. Nothing waits for a real clock."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from types import coroutine
 
 
 class Clockwork:
-    """Runs actions at their times.  Actions with the same time run in the order in which they were planned."""
+    """Runs callbacks in time order. Ties run in the order in which they were scheduled."""
 
     def __init__(self) -> None:
         self.now = 0.0
@@ -17,11 +17,11 @@ class Clockwork:
         self._numbers = count()
 
     def after(self, seconds: float, action: Callable[[], None]) -> None:
-        """Plan an action."""
+        """Schedule a callback."""
         heapq.heappush(self._planned, (self.now + seconds, next(self._numbers), action))
 
     def run(self, until: float, done: Callable[[], bool] = lambda: False) -> None:
-        """Let time pass until a moment, or until `done` returns True."""
+        """Advance the time to `until`, or until `done` returns True."""
         while self._planned and self._planned[0][0] <= until and not done():
             self.now, _, action = heapq.heappop(self._planned)
             action()
@@ -29,5 +29,5 @@ class Clockwork:
 
 @coroutine
 def pause() -> Generator[None]:
-    """Wait until somebody resumes the coroutine."""
+    """Suspend the coroutine until the simulator resumes it."""
     yield

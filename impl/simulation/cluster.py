@@ -1,7 +1,7 @@
 """A cluster in simulated time: hosts with clocks, timers and disks, and the network between them.
 
-`Host` is the environment of `impl.node.run`.  It drives that coroutine by hand: the coroutine waits for simulated
-disks and messages, and goes on when they are ready.
+`Host` is the environment of `impl.node.run`. It drives that coroutine directly, resuming it when a simulated
+write completes or a message arrives.
 """
 
 from __future__ import annotations
@@ -25,12 +25,14 @@ from impl.timers import Delays, Timers
 T = TypeVar("T")
 
 PACKED = 0.1
-"""The share of messages that are packed and unpacked, as between real nodes: that takes longer than the rest of a simulation."""
+"""Fraction of messages that are encoded and decoded as on a real network. Doing so for all would dominate the
+running time.
+"""
 
 
 @frozen
 class Parts:
-    """The parts of a node that starts."""
+    """The components of a starting node."""
 
     node: Node
     service: Service
@@ -42,18 +44,18 @@ class Journal(Protocol):
     """Records the steps of all nodes."""
 
     def starts(self, me: Any, states: Mapping[str, Any]) -> None:
-        """A node starts, with the states on its disk."""
+        """Record a start of a node, with the states recovered from its disk."""
 
     def add(self, me: Any, batch: Batch) -> None:
         """Add the steps of a batch, before it is written."""
 
 
 AGAIN = 0.05
-"""Seconds after which a disk is lost that could not be lost yet."""
+"""Seconds before retrying a disk loss that had to be postponed."""
 
 
 class NodeFailed(Exception):
-    """A node has ended with an exception, which no simulated fault has caused."""
+    """A node raised an exception that no injected fault explains."""
 
 
 class Cluster:
@@ -74,12 +76,12 @@ class Cluster:
         self.faults = faults
         self.chance = chance
         self.journal = journal
-        self._cuts: list[frozenset[Any]] = []
+        self._partitions: list[frozenset[Any]] = []
         self._latest: dict[tuple[Any, Any], float] = {}
         self.hosts = {me: Host(self, me) for me in nodes}
 
     def start(self, faults: Sequence[Fault]) -> None:
-        """Start all nodes, and plan the faults."""
+        """Start all nodes and schedule the faults."""
         for host in self.hosts.values():
             host.start()
         for fault in faults:
@@ -95,14 +97,16 @@ class Cluster:
                 self._lose_disk(fault)
             case Partition():
                 cut = frozenset(self._numbered(number).me for number in fault.nodes)
-                self._cuts.append(cut)
-                self.clockwork.after(fault.lasts, lambda: self._cuts.remove(cut))
+                self._partitions.append(cut)
+                self.clockwork.after(fault.lasts, lambda: self._partitions.remove(cut))
 
     def _lose_disk(self, fault: LostDisk) -> None:
-        """A node loses its disk, unless that would have to stay unnoticed, or most of the disks were lost then."""
-        victim, lives = self._numbered(fault.node), sum(host.disks - 1 for host in self.hosts.values())
+        """Wipe a node's disk. The fault is postponed while it could go undetected, and skipped unless a
+        majority of disks would survive.
+        """
+        victim, lost = self._numbered(fault.node), sum(host.disks - 1 for host in self.hosts.values())
         if victim.up and any(host.up and host.memory.is_guarded() for host in self.hosts.values()):
-            if victim.disks == 1 and 2 * (lives + 1) < len(self.hosts):
+            if victim.disks == 1 and 2 * (lost + 1) < len(self.hosts):
                 victim.lose_disk(fault.lasts)
         else:
             self.clockwork.after(AGAIN, partial(self._lose_disk, fault))
@@ -112,7 +116,7 @@ class Cluster:
 
     def send(self, sender: Any, to: Any, input_: Input) -> None:
         """Give a message to the network, which may lose, delay or repeat it."""
-        if any((sender in cut) != (to in cut) for cut in self._cuts):
+        if any((sender in cut) != (to in cut) for cut in self._partitions):
             return
         chance, faults = self.chance.random, self.faults
         if chance() < faults.lossy:
@@ -129,7 +133,7 @@ class Cluster:
 
 
 class Host:
-    """One node's machine: a clock that drifts, a disk that takes its time, an inbox."""
+    """A simulated machine with a drifting clock, a disk with latency, and an inbox."""
 
     def __init__(self, cluster: Cluster, me: Any) -> None:
         self.cluster = cluster
@@ -140,10 +144,10 @@ class Host:
         self._rate = 1 + cluster.chance.uniform(-1, 1) * cluster.faults.drift
         self._paused_until = 0.0
         self._writing: Changes = {}
-        self._early: list[Step] = []  # steps whose messages have left before they were written
+        self._early: list[Step] = []  # steps whose messages were sent before the write finished
 
     def clock(self) -> float:
-        """Seconds, as this machine counts them."""
+        """Return the time on this machine's clock, in seconds."""
         return self.cluster.clockwork.now * self._rate
 
     def _by_my_clock(self, seconds: float, action: Callable[[], None]) -> None:
@@ -152,7 +156,7 @@ class Host:
     # -- faults and inputs --
 
     def start(self) -> None:
-        """Run the node with the states on the disk."""
+        """Recover the state from disk and run the node."""
         self.parts = self.cluster.make(self.me)
         self.parts.node.states.update(self.parts.archive.states(self.records))
         if self.cluster.faults.lost_disks:
@@ -168,11 +172,11 @@ class Host:
             self.cluster.delays, self.cluster.chance, self.clock, self._by_my_clock, self.hear
         )
         self._idle = False
-        self._life = run(self.parts.node, self.parts.service, dict(self.records), self)
+        self._coroutine = run(self.parts.node, self.parts.service, dict(self.records), self)
         self._go_on()
 
     def crash(self, *, written: bool, lasts: float) -> None:
-        """Stop, with or without the present write on the disk, and start again later."""
+        """Crash the node and schedule its restart. `written` decides whether the write in flight reaches the disk."""
         if not self.up:
             return
         if written:
@@ -180,55 +184,55 @@ class Host:
         self.up = False
         self._timers.stop()
         self._writing = {}
-        self._life.close()
+        self._coroutine.close()
         self.cluster.clockwork.after(lasts, self.start)
 
     def lose_disk(self, lasts: float) -> None:
-        """Stop, and start again later on an empty disk.  The log of the node ends here: the others do not hear it any more."""
+        """Crash the node and restart it on an empty disk. Its journal ends here, because its peers will refuse it."""
         self.crash(written=False, lasts=lasts)
         self.records.clear()
         self.disks += 1
 
     def introduction(self) -> Introduction | None:
-        """What the node says of itself with each message, where disks can be lost."""
+        """Return the introduction to attach to each message, or None if disks are never lost."""
         return self.memory.introduction() if self.cluster.faults.lost_disks else None
 
     def receive(self, introduction: Introduction | None, input_: Input) -> None:
-        """Hear a message, unless its sender has lost its memory."""
+        """Deliver a message, unless its sender or this node has lost its data."""
         if introduction is None or (self.up and self.memory.admits(introduction)):
             self.hear(input_)
 
     def pause(self, lasts: float) -> None:
-        """Do nothing for a while."""
+        """Suspend the node for `lasts` seconds."""
         self._paused_until = max(self._paused_until, self.cluster.clockwork.now + lasts)
 
     def hear(self, input_: Input) -> None:
-        """Add an input, which the node handles when it has time."""
+        """Queue an input for the node."""
         if self.up:
             self._inbox.append(input_)
             if self._idle:
                 self._idle = False
-                self._soon(0, self._life)
+                self._soon(0, self._coroutine)
 
-    def _soon(self, seconds: float, life: Any) -> None:
-        """Let the node go on after a time, unless it has crashed meanwhile.  A paused node goes on after its pause."""
+    def _soon(self, seconds: float, coroutine: Any) -> None:
+        """Resume the node after a delay, unless it has crashed by then. A paused node resumes when its pause ends."""
 
         def go_on() -> None:
-            if life is not self._life or not self.up:
+            if coroutine is not self._coroutine or not self.up:
                 return
-            left = self._paused_until - self.cluster.clockwork.now
-            if left > 0:
-                self._soon(left, life)
+            remaining = self._paused_until - self.cluster.clockwork.now
+            if remaining > 0:
+                self._soon(remaining, coroutine)
             else:
                 self._go_on()
 
         self.cluster.clockwork.after(seconds, go_on)
 
     def _go_on(self) -> None:
-        self.compute(partial(self._life.send, None))
+        self.compute(partial(self._coroutine.send, None))
 
     def compute(self, work: Callable[[], T]) -> T:
-        """Run code of this node.
+        """Run node code, attributing any exception to this node.
 
         Raises:
             NodeFailed: if that code raises.
@@ -236,7 +240,7 @@ class Host:
         try:
             return work()
         except Exception as error:
-            raise NodeFailed(f"{self.me} fails by itself: {type(error).__name__}: {error}") from error
+            raise NodeFailed(f"{self.me} raised an exception: {type(error).__name__}: {error}") from error
 
     def _store(self) -> None:
         for key, value in self._writing.items():
@@ -249,7 +253,7 @@ class Host:
     # -- the environment of `impl.node.run` --
 
     async def write(self, batch: Batch, records: Changes) -> None:
-        """Write all changes to the disk, which takes its time."""
+        """Write a batch to the simulated disk, which takes simulated time."""
         if self.disks == 1:
             self.cluster.journal.add(self.me, batch)
         self._writing = {**self.parts.archive.changes(batch), **records}
@@ -258,7 +262,7 @@ class Host:
             for step in self._early:
                 self._send(step)
             self.parts.service.during_write(batch)
-            self._soon(self.cluster.chance.uniform(*self.cluster.faults.sync), self._life)
+            self._soon(self.cluster.chance.uniform(*self.cluster.faults.sync), self._coroutine)
             await pause()
             self._store()
 
@@ -267,11 +271,11 @@ class Host:
         if not self._inbox:
             self._idle = True
             await pause()
-        taken, self._inbox = self._inbox, []
-        return taken
+        batch, self._inbox = self._inbox, []
+        return batch
 
     def perform(self, step: Step) -> None:
-        """Set timers and send messages, as the effects say."""
+        """Apply the effects of a step: set its timers and send its messages."""
         self._timers.follow(step.instance, step.effects)
         if self._early and self._early[0] is step:
             del self._early[0]

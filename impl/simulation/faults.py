@@ -1,9 +1,9 @@
-"""The faults in a simulation, with the same words as in `checker.lang.cluster`.
+"""The faults of a simulation, named as in `checker.lang.cluster`.
 
-Crashes, pauses and partitions are drawn from a seed before the run, so that a failing run can be reduced.  Faults of
-single messages are drawn as the messages are sent.
+Crashes, pauses and partitions are drawn from the seed before the run, so that a failing run can be shrunk.
+Faults of individual messages are drawn as the messages are sent.
 
-`Faults` are upper limits.  In each run some kinds of faults are rare or absent, so that they cannot mask a bug
+`Faults` holds upper limits. Each run makes some types of fault rare or absent, so that they cannot mask a bug
 (Groce, Zhang, Eide, Chen and Regehr, "Swarm Testing", ISSTA 2012).
 """
 
@@ -16,7 +16,7 @@ from attrs import evolve, frozen
 
 @frozen
 class Faults:
-    """The upper limits of all faults.  Times are in seconds of simulated time."""
+    """The upper limits of all faults. Times are in seconds of simulated time."""
 
     lossy: float = 0.1  # the share of messages that are lost
     duplicating: float = 0.1  # the share that arrive twice
@@ -32,26 +32,26 @@ class Faults:
 
 
 NONE = Faults(lossy=0, duplicating=0, delay=(0.0005, 0.01), crashes=0, pauses=0, partitions=0, drift=0)
-"""No faults, but messages take some time."""
+"""No faults, only message latency."""
 
 
-def climate(faults: Faults, chance: Random) -> Faults:
-    """The limits for one run: each kind of fault has its upper limit, less, or is absent."""
+def climate(faults: Faults, rng: Random) -> Faults:
+    """Draw the limits for one run: each type of fault is at its limit, reduced or absent."""
     shortest, longest = faults.delay
     return evolve(
         faults,
-        lossy=faults.lossy * chance.choice((0, 0.2, 1)),
-        duplicating=faults.duplicating * chance.choice((0, 0.2, 1)),
-        delay=(shortest, max(shortest, longest * chance.choice((0.1, 1)))),
-        crashes=chance.randint(0, faults.crashes),
-        pauses=chance.randint(0, faults.pauses),
-        partitions=chance.randint(0, faults.partitions),
+        lossy=faults.lossy * rng.choice((0, 0.2, 1)),
+        duplicating=faults.duplicating * rng.choice((0, 0.2, 1)),
+        delay=(shortest, max(shortest, longest * rng.choice((0.1, 1)))),
+        crashes=rng.randint(0, faults.crashes),
+        pauses=rng.randint(0, faults.pauses),
+        partitions=rng.randint(0, faults.partitions),
     )
 
 
 @frozen
 class Crash:
-    """A node stops, loses everything that is not on its disk, and starts again."""
+    """A node crashes, loses its volatile state, and restarts."""
 
     at: float
     node: int
@@ -61,7 +61,7 @@ class Crash:
 
 @frozen
 class Pause:
-    """A node is suspended for a while, and does not notice."""
+    """A node is suspended for a while, as by SIGSTOP."""
 
     at: float
     node: int
@@ -70,7 +70,7 @@ class Pause:
 
 @frozen
 class Partition:
-    """No message gets through between some nodes and the others."""
+    """A network partition between `nodes` and all other nodes."""
 
     at: float
     nodes: frozenset[int]
@@ -79,9 +79,9 @@ class Partition:
 
 @frozen
 class LostDisk:
-    """A node stops, and starts again on an empty disk.
+    """A node crashes and restarts on an empty disk.
 
-    That happens when a node says that all know each other, so that the lost memory has to be noticed.
+    The fault waits until some node reports that all nodes know each other, so the data loss must be detected.
     """
 
     at: float
@@ -92,43 +92,41 @@ class LostDisk:
 Fault = Crash | Pause | Partition | LostDisk
 
 
-def draw(faults: Faults, nodes: int, seconds: float, chance: Random) -> tuple[Fault, ...]:
-    """The faults of a run of so many seconds, with their times."""
+def draw(faults: Faults, nodes: int, seconds: float, rng: Random) -> tuple[Fault, ...]:
+    """Draw the faults, with their times, for a run of the given length."""
 
     def when() -> float:
-        return round(chance.uniform(0, seconds), 4)
+        return round(rng.uniform(0, seconds), 4)
 
     def lasts() -> float:
-        return round(chance.uniform(*faults.lasts), 4)
+        return round(rng.uniform(*faults.lasts), 4)
 
     def some() -> frozenset[int]:
-        return frozenset(chance.sample(range(nodes), chance.randint(1, max(1, nodes - 1))))
+        return frozenset(rng.sample(range(nodes), rng.randint(1, max(1, nodes - 1))))
 
     drawn: list[Fault] = [
-        *(
-            Crash(when(), chance.randrange(nodes), lasts(), chance.random() < 0.5)
-            for _ in range(faults.crashes)
-        ),
-        *(Pause(when(), chance.randrange(nodes), lasts()) for _ in range(faults.pauses)),
+        *(Crash(when(), rng.randrange(nodes), lasts(), rng.random() < 0.5) for _ in range(faults.crashes)),
+        *(Pause(when(), rng.randrange(nodes), lasts()) for _ in range(faults.pauses)),
         *(Partition(when(), some(), lasts()) for _ in range(faults.partitions)),
-        *(fault for _ in range(faults.lost_disks) for fault in worst_loss(when(), nodes, chance)),
+        *(fault for _ in range(faults.lost_disks) for fault in worst_loss(when(), nodes, rng)),
     ]
     return tuple(sorted(drawn, key=lambda fault: fault.at))
 
 
 BEFORE, DOWN = (0.1, 1.0), (0.5, 2.0)
-"""The ranges of seconds for which one node hears nothing before a disk is lost, and for which others are down afterwards."""
+"""Ranges, in seconds, of the partition before a disk loss and of the downtime of other nodes after it."""
 
 
-def worst_loss(at: float, nodes: int, chance: Random) -> list[Fault]:
-    """A disk is lost when one node has missed the latest writes, and the others that have them are about to crash.
+def worst_loss(at: float, nodes: int, rng: Random) -> list[Fault]:
+    """Build the worst case for a disk loss: one node has missed the latest writes, and the others that have
+    them then crash.
 
-    The node without memory and the late one are then a majority of three, which has forgotten these writes.
+    In a cluster of three, the wiped node and the lagging node then form a majority that lacks those writes.
     """
-    victim, late, *others = chance.sample(range(nodes), nodes)
-    missed = round(min(at, chance.uniform(*BEFORE)), 4)
+    victim, lagging, *others = rng.sample(range(nodes), nodes)
+    missed = round(min(at, rng.uniform(*BEFORE)), 4)
     return [
-        Partition(round(at - missed, 4), frozenset({late}), missed),
+        Partition(round(at - missed, 4), frozenset({lagging}), missed),
         LostDisk(at, victim, BEFORE[0]),
-        *(Crash(round(at + BEFORE[0], 4), other, round(chance.uniform(*DOWN), 4), True) for other in others),
+        *(Crash(round(at + BEFORE[0], 4), other, round(rng.uniform(*DOWN), 4), True) for other in others),
     ]

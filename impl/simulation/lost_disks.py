@@ -1,7 +1,8 @@
-"""Lost disks in simulated time: nodes introduce themselves, as in `impl.cluster.introductions`.
+"""Data loss detection in simulated time, mirroring `impl.cluster.introductions`.
 
-Between real nodes an introduction comes before the first message of a connection, and again whenever a node has news.  So what
-the receiver knows is the same as if each message came with an introduction, which is how it is here.
+Real nodes send an introduction before the first message on a connection, and again whenever they learn
+something. The simulation attaches an introduction to every message, which gives the receiver the same
+knowledge.
 """
 
 from __future__ import annotations
@@ -13,33 +14,33 @@ from impl.node import Changes
 
 
 class Memory:
-    """What the machine of one node knows of the memories of all nodes."""
+    """One simulated node's knowledge of the incarnations of all nodes."""
 
     def __init__(self, me: str, nodes: Collection[str], disk: dict[str, bytes], life: int) -> None:
-        """`life` says how many disks the node has had."""
+        """`life` is the number of disks that the node has had."""
         self._disk = disk
         self._nodes = nodes
         self._identities = Identities(me, "", disk)
         if self._identities.is_new():
             self._write(self._identities.begin(f"{me}/{life}"))
         self._met: dict[str, Introduction] = {}
-        self._mine = self._identities.introduction(self._nodes)
+        self._introduction = self._identities.introduction(self._nodes)
 
     @property
     def halted(self) -> bool:
-        """Whether the node knows that it has lost its memory."""
+        """True if the node knows that it has lost its data."""
         return self._identities.has_lost_memory()
 
     def introduction(self) -> Introduction:
-        """What the node says of itself and the others with each message."""
-        return self._mine
+        """Return the introduction to attach to each message."""
+        return self._introduction
 
     def is_guarded(self) -> bool:
-        """Whether this node says that a lost memory of any node would be noticed."""
+        """True if this node believes that data loss on any node would be detected."""
         return not self.halted and not self._identities.unguarded(self._nodes)
 
     def admits(self, introduction: Introduction) -> bool:
-        """Whether a message that comes with this introduction may be heard."""
+        """True if a message with this introduction may be delivered."""
         if self.halted:
             return False
         name = introduction.name
@@ -52,7 +53,7 @@ class Memory:
                 return False
             if news:
                 self._write(self._identities.learn(news))
-                self._mine = self._identities.introduction(self._nodes)
+                self._introduction = self._identities.introduction(self._nodes)
             self._met[name] = introduction
         return self._identities.refusal(name) is None
 

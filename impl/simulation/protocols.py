@@ -1,8 +1,7 @@
-"""Any node protocol of the library in simulated time, without a service: clients send requests, and nodes do as `step`
-says.
+"""Simulates any node protocol without a service: clients send random requests, and nodes follow `step`.
 
-So a protocol can be run before it has a service.  The logs of the nodes also show whether a variant behaves
-differently (`checker.traces.nodes`).
+This lets a protocol run before it has a service. The nodes' journals also show whether a variant behaves
+differently from the original (`checker.traces.nodes`).
 """
 
 from __future__ import annotations
@@ -26,19 +25,21 @@ from impl.storage.archive import Archive
 from impl.timers import Delays
 
 WAITS = (0.02, 0.2)
-"""The range of seconds for a timer.  It often fires before the message arrives that it waits for."""
+"""Range of timeouts in seconds. It is short enough that a timer often beats the message it waits for."""
 HASTE = (0.2, 1, 1, 5)
-"""The factors for these times, one of which is drawn for each timer in a run."""
+"""Scale factors for the timeouts. Each run draws one per timer."""
 REQUESTS = (4, 20, 60)
-"""The number of requests in a run, one of which is drawn."""
+"""The possible numbers of requests in a run."""
 
 
 ROOM = 9
-"""The limit for terms, logs and the like."""
+"""The bound on terms, log lengths and similar constants."""
 
 
 def roomy(cls: type[Any]) -> Any:
-    """A protocol with larger limits than in a search: constants named `max_...` have their largest values."""
+    """Instantiate a protocol with larger bounds than a model check uses: each `max_...` constant is raised as
+    far as allowed.
+    """
     hints = field_hints(cls)
     bounds = {
         name: bound.high
@@ -51,10 +52,10 @@ def roomy(cls: type[Any]) -> Any:
 
 
 def as_large(cls: type[Any], other: Any) -> Any:
-    """A protocol with the constants of another protocol, where both have them."""
-    known = {attribute.name for attribute in attrs.fields(cls)}
-    given = attrs.asdict(other, recurse=False)
-    return cls(**{name: value for name, value in given.items() if name in known})
+    """Instantiate a protocol with the constants that it shares with `other`."""
+    names = {attribute.name for attribute in attrs.fields(cls)}
+    constants = attrs.asdict(other, recurse=False)
+    return cls(**{name: value for name, value in constants.items() if name in names})
 
 
 class Nobody:
@@ -77,10 +78,10 @@ class ClientRequest:
 
 
 class Bared:
-    """A protocol in a simulation.
+    """A simulation subject that runs a protocol without a service.
 
-    Its disks store whole states, and `recover` decides what is left after a crash: a broken protocol may rely on fields that it has
-    not declared as durable.
+    Its disks store whole states, and `recover` decides what survives a crash, because a broken protocol may
+    rely on fields that it has not declared durable.
     """
 
     def __init__(self, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any]) -> None:
@@ -93,40 +94,40 @@ class Bared:
         self._codec = Codec({member: repr(member) for sort in sorts for member in protocol.every(sort)})
 
     def _members(self, kind: Any) -> list[Any]:
-        """All values of a type, in the same order in every run; none if the protocol does not use the type."""
+        """Return all values of a type in a deterministic order, or none if the protocol does not use the type."""
         return [] if kind is Never else sorted(self.protocol.every(kind), key=order)
 
     def parts(self, me: Any) -> Parts:
-        """A node without a service."""
+        """Build a node without a service."""
         archive = Archive(self.protocol, me, self._codec, whole=True)
         return Parts(Node(self.protocol, me), Service(), archive)
 
-    def pace(self, chance: Random) -> Delays:
-        """Draw a factor for each timer: some are slow, and some are fast."""
+    def pace(self, rng: Random) -> Delays:
+        """Draw the timeout ranges, making some timers slow and others fast."""
         return {
-            timer: (WAITS[0] * haste, WAITS[1] * haste)
-            for timer, haste in ((timer, chance.choice(HASTE)) for timer in self._timers)
+            timer: (WAITS[0] * scale, WAITS[1] * scale)
+            for timer, scale in ((timer, rng.choice(HASTE)) for timer in self._timers)
         }
 
-    def work(self, chance: Random, seconds: float) -> tuple[ClientRequest, ...]:
-        """Draw requests; in some runs most of them are early."""
+    def work(self, rng: Random, seconds: float) -> tuple[ClientRequest, ...]:
+        """Draw the requests. In some runs most of them come early."""
         if not self._commands:
             return ()
-        early = chance.choice((1, 4))
+        early = rng.choice((1, 4))
         return tuple(
             ClientRequest(
-                seconds * chance.random() ** early,
-                chance.randrange(len(self.nodes)),
-                chance.choice(self._commands),
+                seconds * rng.random() ** early,
+                rng.randrange(len(self.nodes)),
+                rng.choice(self._commands),
             )
-            for _ in range(chance.choice(REQUESTS))
+            for _ in range(rng.choice(REQUESTS))
         )
 
     def begin(
         self, cluster: Cluster, work: Sequence[ClientRequest], history: list[dict[str, Any]]
     ) -> Callable[[], bool]:
-        """Send the requests at their times.  The run ends when its time is over."""
-        for asked in work:
-            input_ = Input("", Request(asked.command), Nobody())
-            cluster.clockwork.after(asked.at, partial(cluster.hosts[self.nodes[asked.node]].hear, input_))
+        """Send the requests at their times. The run ends when its time is over."""
+        for request in work:
+            input_ = Input("", Request(request.command), Nobody())
+            cluster.clockwork.after(request.at, partial(cluster.hosts[self.nodes[request.node]].hear, input_))
         return lambda: False

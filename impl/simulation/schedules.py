@@ -1,4 +1,6 @@
-"""Schedules: all faults and requests of a simulation, drawn from a seed.  They are played, and reduced if the run fails."""
+"""Schedules: the faults and requests of one simulated run. Draws them from a seed, plays them, and shrinks
+failing ones.
+"""
 
 from __future__ import annotations
 
@@ -16,14 +18,14 @@ from impl.timers import Delays
 
 
 class Notes:
-    """The logs of all nodes of a simulation."""
+    """The in-memory journals of all simulated nodes."""
 
     def __init__(self) -> None:
         self.logs: dict[Any, list[Noted]] = {}
         self._turns = 0
 
     def starts(self, me: Any, states: Mapping[str, Any]) -> None:
-        """A node starts, with the states on its disk."""
+        """Record a start of a node, with the states recovered from its disk."""
         self.logs.setdefault(me, []).append(Started(dict(states)))
 
     def add(self, me: Any, batch: Batch) -> None:
@@ -44,30 +46,32 @@ class Notes:
 
 
 class Subject(Protocol):
-    """The subject of a simulation: a protocol with or without a service, and its users."""
+    """What a simulation runs: a protocol, with or without a service, and its clients."""
 
     @property
     def nodes(self) -> Sequence[Any]:
         """The members of the cluster."""
 
     def pace(self, chance: Random) -> Delays:
-        """The durations of timers in a run."""
+        """Draw the timeout ranges for a run."""
 
     def parts(self, me: Any) -> Parts:
-        """The parts of a node that starts."""
+        """Build the components of a starting node."""
 
     def work(self, chance: Random, seconds: float) -> tuple[Any, ...]:
-        """The operations of its users, which can be left out one by one."""
+        """Draw the clients' operations. Shrinking may drop any of them."""
 
     def begin(
         self, cluster: Cluster, work: Sequence[Any], history: list[dict[str, Any]]
     ) -> Callable[[], bool]:
-        """Start the users, who add their answers to `history`.  Returns a function that tells whether all of them are done."""
+        """Start the clients, which append their events to `history`. Returns a function that is true once all
+        have finished.
+        """
 
 
 @frozen
 class Schedule:
-    """All faults and operations of a run.  Faults of single messages are drawn from the seed during the run."""
+    """All faults and operations of a run. Faults of single messages are drawn from the seed during the run."""
 
     seed: int
     seconds: float
@@ -79,32 +83,34 @@ class Schedule:
 
 @define
 class Run:
-    """The result of a schedule: the logs of the nodes, and the history of their users."""
+    """The result of playing a schedule: the nodes' journals and the client history."""
 
     schedule: Schedule
     notes: Notes = Factory(Notes)
     history: list[dict[str, Any]] = Factory(list)
     seconds: float = 0  # of simulated time
-    finished: bool = False  # whether the users were done
+    finished: bool = False  # True if all clients finished
     failed: str | None = None  # the exception that ended a node, if no simulated fault did
 
 
 def schedule(subject: Subject, seed: int, faults: Faults, seconds: float) -> Schedule:
-    """The schedule of a seed.  The last third has no crashes, pauses or partitions, so that the cluster can recover."""
-    chance = Random(seed)
-    here = climate(faults, chance)
-    strikes = draw(here, len(subject.nodes), seconds * 2 / 3, chance)
-    return Schedule(seed, seconds, subject.pace(chance), here, strikes, subject.work(chance, seconds))
+    """Draw the schedule for a seed. No crash, pause or partition starts in its last third, so that the
+    cluster can recover.
+    """
+    rng = Random(seed)
+    limits = climate(faults, rng)
+    strikes = draw(limits, len(subject.nodes), seconds * 2 / 3, rng)
+    return Schedule(seed, seconds, subject.pace(rng), limits, strikes, subject.work(rng, seconds))
 
 
-def play(subject: Subject, what: Schedule) -> Run:
-    """Run a schedule.  The result is the same each time."""
-    run = Run(what)
-    cluster = Cluster(subject.parts, subject.nodes, what.delays, what.faults, Random(what.seed), run.notes)
+def play(subject: Subject, plan: Schedule) -> Run:
+    """Run a schedule deterministically."""
+    run = Run(plan)
+    cluster = Cluster(subject.parts, subject.nodes, plan.delays, plan.faults, Random(plan.seed), run.notes)
     try:
-        cluster.start(what.strikes)
-        done = subject.begin(cluster, what.work, run.history)
-        cluster.clockwork.run(what.seconds, done)
+        cluster.start(plan.strikes)
+        done = subject.begin(cluster, plan.work, run.history)
+        cluster.clockwork.run(plan.seconds, done)
         run.finished = done()
     except NodeFailed as error:
         run.failed = str(error)
@@ -113,34 +119,34 @@ def play(subject: Subject, what: Schedule) -> Run:
 
 
 TRIES = 200
-"""The most runs for the reduction of a schedule."""
+"""Maximum number of runs spent on shrinking a schedule."""
 
 
-def smallest(what: Schedule, fails: Callable[[Schedule], bool], tries: int = TRIES) -> tuple[Schedule, bool]:
-    """A smaller schedule that still fails, and whether it is minimal; False if `tries` ran out before that was known."""
-    left = tries
+def smallest(plan: Schedule, fails: Callable[[Schedule], bool], tries: int = TRIES) -> tuple[Schedule, bool]:
+    """Shrink a failing schedule. Also returns True if the result is minimal, or False if `tries` ran out first."""
+    remaining = tries
     while True:
-        for other in without_a_part(what):
-            if not left:
-                return what, False
-            left -= 1
-            if fails(other):
-                what = other
+        for candidate in without_a_part(plan):
+            if not remaining:
+                return plan, False
+            remaining -= 1
+            if fails(candidate):
+                plan = candidate
                 break
         else:
-            return what, True
+            return plan, True
 
 
-def without_a_part(what: Schedule) -> Iterator[Schedule]:
-    """The schedules without some of the faults or operations, beginning with large parts."""
+def without_a_part(plan: Schedule) -> Iterator[Schedule]:
+    """Yield variants of a schedule with some faults or operations removed, largest removals first."""
     for name in ("strikes", "work"):
-        items = getattr(what, name)
+        items = getattr(plan, name)
         size = len(items)
         while size:
             for start in range(0, len(items), size):
-                yield evolve(what, **{name: items[:start] + items[start + size :]})
+                yield evolve(plan, **{name: items[:start] + items[start + size :]})
             size //= 2
-    if what.faults.duplicating:
-        yield evolve(what, faults=evolve(what.faults, duplicating=0))
-    if what.faults.lossy:
-        yield evolve(what, faults=evolve(what.faults, lossy=0))
+    if plan.faults.duplicating:
+        yield evolve(plan, faults=evolve(plan.faults, duplicating=0))
+    if plan.faults.lossy:
+        yield evolve(plan, faults=evolve(plan.faults, lossy=0))

@@ -1,6 +1,4 @@
-"""The services of `impl.services.registry` in simulated time: the parts of real nodes, and users that behave as real
-clients do.
-"""
+"""Simulates the services in `impl.services.registry`, using the real node components and realistic clients."""
 
 from __future__ import annotations
 
@@ -21,12 +19,12 @@ from impl.timers import Delays
 NODES = ("n1", "n2", "n3")
 USERS = 3
 OPERATIONS = 6
-"""Operations of each user."""
+"""Number of operations per client."""
 TIMING = Timing(heartbeat=(0.04, 0.05), patience=(0.15, 0.3))
 
 
 class Served:
-    """A service in a simulation, with a class of users."""
+    """A simulation subject that runs a service with clients of a given class."""
 
     def __init__(self, service: str, user: type[User], spec: type[Any] | None = None) -> None:
         """With `spec`, the service runs on that protocol in place of the usual one."""
@@ -46,28 +44,28 @@ class Served:
         return assemble(self._service, Place(name, NODES, {}, TIMING, ""), self._spec)
 
     def parts(self, me: Any) -> Parts:
-        """The parts of a real node."""
-        made = self._assembled(self._names.get(me) or f"{me}.{number_of(me)}")
-        archive = Archive(made.node.protocol, me, self._codec)
-        return Parts(made.node, made.service, archive, self._over_the_wire)
+        """Build the same components that a real node uses."""
+        assembly = self._assembled(self._names.get(me) or f"{me}.{number_of(me)}")
+        archive = Archive(assembly.node.protocol, me, self._codec)
+        return Parts(assembly.node, assembly.service, archive, self._over_the_wire)
 
     def _over_the_wire(self, message: Any) -> Any:
         return self._codec.unpack(self._codec.pack(message, self._message), self._message)
 
     def pace(self, chance: Random) -> Delays:
-        """The durations of the service."""
+        """Return the service's own timeout ranges."""
         return self._delays
 
-    def work(self, chance: Random, seconds: float) -> tuple[tuple[int, Any], ...]:
-        """The operations of all users."""
-        return tuple((user, self._user.drawn(chance)) for _ in range(OPERATIONS) for user in range(USERS))
+    def work(self, rng: Random, seconds: float) -> tuple[tuple[int, Any], ...]:
+        """Draw the operations of all clients."""
+        return tuple((user, self._user.drawn(rng)) for _ in range(OPERATIONS) for user in range(USERS))
 
     def begin(
         self, cluster: Cluster, work: Sequence[tuple[int, Any]], history: History
     ) -> Callable[[], bool]:
-        """Start all users."""
+        """Start all clients."""
         users = [
-            self._user(cluster, name, [operation for by, operation in work if by == name], history)
+            self._user(cluster, name, [operation for client, operation in work if client == name], history)
             for name in range(USERS)
         ]
         idle, over = all_begin(users), False

@@ -13,13 +13,13 @@ SUBJECTS = {
     "two-phase-bank": "impl.services.bank.simulated:two_phase_bank",
     "three-phase-bank": "impl.services.bank.simulated:three_phase_bank",
 }
-"""The services that can be simulated, by their names in `cluster.toml`, each with a function that makes the subject."""
+"""The import path of the subject factory for each service name in `cluster.toml`."""
 WITHOUT_USERS = {"failure-detector": "heartbeat-nodes"}
-"""Services without requests, and the specs of their nodes, which can be simulated instead."""
+"""Services that take no requests, each with the node spec to simulate instead."""
 
 
 def served(service: str) -> Served:
-    """A service with its users."""
+    """Create the simulation subject for a service."""
     module, _, name = SUBJECTS[service].partition(":")
-    made: Served = getattr(import_module(module), name)()
-    return made
+    subject: Served = getattr(import_module(module), name)()
+    return subject

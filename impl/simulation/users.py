@@ -1,6 +1,6 @@
-"""Users of a simulated service: each executes its operations one after another, and records the answers.
+"""Simulated clients. Each runs its operations sequentially and records their invocations and results.
 
-The record is a history in the format of `quorate history check` (docs/histories.md).
+The resulting history is in the format of `quorate history check` (docs/histories.md).
 """
 
 from __future__ import annotations
@@ -16,38 +16,40 @@ from impl.node import Input
 from impl.simulation.cluster import Cluster, Host
 
 RETRY = (0.02, 0.06)
-"""The range of seconds after which a user sends a request again."""
+"""Range of the delay, in seconds, before a client retries."""
 PATIENCE = 0.5
-"""Seconds for which a user waits for an answer."""
+"""Request timeout in seconds."""
 ANOTHER = 1000
-"""Added to the number of a user that gives up.  The request may still be done, so later operations belong to another user."""
+"""Added to a client's process id when it gives up. As in Jepsen, the request may still take effect, so later
+operations belong to a new process.
+"""
 
 Event = dict[str, Any]
 History = list[Event]
 
 
 class Try:
-    """One request to one node."""
+    """One attempt at a request."""
 
     def __init__(self, user: User) -> None:
         self.user = user
         self.over = False
 
     def answer(self, answer: Any) -> None:
-        """The node answers."""
+        """Complete the attempt with a reply."""
         if not self.over:
             self.over = True
             self.user.learn(answer)
 
     def refuse(self, *, done: bool | None) -> None:
-        """The node refuses, or does not answer in time."""
+        """Fail the attempt after a refusal or a timeout."""
         if not self.over:
             self.over = True
             self.user.retry(done=done)
 
 
 class User(ABC):
-    """Sends requests, waits for the answers, and repeats a request if that is safe.  `model` is the consistency model of the service."""
+    """A client that sends requests and retries when that is safe. `model` is the service's consistency model."""
 
     model: ClassVar[str] = "linearizable"
 
@@ -59,7 +61,7 @@ class User(ABC):
 
     @property
     def idle(self) -> bool:
-        """Whether all operations have ended."""
+        """True once all operations have finished."""
         return not self.left
 
     # -- for subclasses --
@@ -67,38 +69,40 @@ class User(ABC):
     @classmethod
     @abstractmethod
     def drawn(cls, chance: Random) -> Any:
-        """Draw an operation.  No two operations write the same value."""
+        """Draw an operation. No two operations write the same value."""
 
     @classmethod
     def over(cls, cluster: Cluster, history: History) -> bool:
-        """All users are done.  Returns whether the run can end, and may add final reads to the history."""
+        """Called once all clients have finished. Returns True if the run can end, and may add final reads to
+        the history.
+        """
         return True
 
     @abstractmethod
     def command(self, host: Host) -> tuple[str, Any]:
-        """The instance and the command for the next operation."""
+        """Return the instance and the command for the next operation."""
 
     @abstractmethod
     def called(self, time: float) -> Event | None:
-        """The event for the start of an operation; None if it does not belong to the history."""
+        """Return the invocation event of an operation, or None to omit it from the history."""
 
     @abstractmethod
     def answered(self, time: float, answer: Any) -> Event | None:
-        """The event for the end of an operation; `answer` is None if there is no answer."""
+        """Return the completion event of an operation. `answer` is None if there was no reply."""
 
     def hosts(self) -> list[Host]:
-        """The nodes that get the request at the same time: one at random."""
+        """Return the nodes to send the request to. The default is one random node."""
         return [self.cluster.chance.choice([*self.cluster.hosts.values()])]
 
     def retry(self, *, done: bool | None) -> None:
-        """Send the request again if nothing was done; otherwise give up."""
+        """Retry if the request certainly had no effect; otherwise give up."""
         if done is False:
             self.later()
         else:
             self.give_up()
 
     def learn(self, answer: Any) -> None:
-        """Go on with the next operation."""
+        """Handle a reply. The default completes the operation."""
         self.end(answer)
 
     # -- for all users --
@@ -121,16 +125,16 @@ class User(ABC):
         return self.cluster.chance.uniform(*self.cluster.faults.delay)
 
     def later(self) -> None:
-        """Send the request again after a while."""
+        """Retry the request after a random delay."""
         self.cluster.clockwork.after(self.cluster.chance.uniform(*RETRY), self._try)
 
     def give_up(self) -> None:
-        """Go on without an answer."""
+        """Record an unknown outcome and continue as a new process."""
         self.end(None)
         self.name += ANOTHER
 
     def end(self, answer: Any) -> None:
-        """Go on with the next operation."""
+        """Record the operation's completion and schedule the next one."""
         self._note(self.answered(self.cluster.clockwork.now, answer))
         del self.left[0]
         self.cluster.clockwork.after(self._delay(), self.ask)
@@ -141,7 +145,7 @@ class User(ABC):
 
 
 def all_begin(users: Sequence[User]) -> Callable[[], bool]:
-    """Start the users.  Returns a function that tells whether all of them are done."""
+    """Start the clients. Returns a function that is true once all have finished."""
     for user in users:
         user.ask()
     return lambda: all(user.idle for user in users)

@@ -1,13 +1,14 @@
-"""The durable fields of a node's states as records, and back.
+"""Converts the durable fields of a node's states to key-value records and back.
 
     state/<instance>/<field>               a field
-    state/<instance>/<field>/<position>    an item of a field that is a sequence
-    state/<instance>/<field>/<key>         an item of a field that is a table
-    state/<instance>/<field>/<piece>       a piece of a field that is stored in pieces (`impl.codec.Divided`)
-    state/<instance>/<field>/unfinished    an earlier version crashed while writing this field; its pieces are discarded
+    state/<instance>/<field>/<position>    an item of a sequence field
+    state/<instance>/<field>/<key>         an entry of a table field
+    state/<instance>/<field>/<piece>       a chunk of a chunked field (`impl.codec.Divided`)
+    state/<instance>/<field>/unfinished    an older version crashed mid-write; discard the chunks
 
-If a sequence grows, or is cut at either end, only the records of the changed items are written.  The same holds for a table.
-The protocol's `recover` decides the state after a restart.  A state may be written as another record (`impl.codec.Form`).  This module does not know how records are stored.
+When a sequence grows or is truncated at either end, or a table changes, only the changed items are written.
+The protocol's `recover` determines the state after a restart. A state may be stored as a different record
+type (`impl.codec.Form`). This module is independent of how the records are stored.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ SEQUENCES = (tuple, SharedTuple)
 
 
 class Archive:
-    """Remembers the last states that were written, so that only changed records are written."""
+    """Tracks the last states written, so that only changed records are written again."""
 
     def __init__(
         self,
@@ -40,7 +41,7 @@ class Archive:
         *,
         whole: bool = False,
     ) -> None:
-        """With `whole`, fields that are not durable are kept as well."""
+        """With `whole`, volatile fields are stored too."""
         self._protocol = protocol
         self._me = me
         self._codec = codec
@@ -53,22 +54,22 @@ class Archive:
         self._item_type = cache(lambda name: item_type(fields[name]))
         self._written: dict[Instance, Any] = {}
         self._first: dict[tuple[Instance, str], int] = {}
-        self._left_over: list[str] = []  # pieces of an unfinished field, deleted with the next write
+        self._left_over: list[str] = []  # chunks of an unfinished field, deleted by the next write
 
     # -- from records --
 
     def states(self, records: Records) -> dict[Instance, Any]:
-        """The states after a restart, by instance."""
-        ours = sorted(key for key in records if key.startswith(PREFIX))
-        found = {}
-        for instance, keys in groupby(ours, key=lambda key: key.split("/")[1]):
+        """Return the state of each instance after a restart."""
+        state_keys = sorted(key for key in records if key.startswith(PREFIX))
+        states = {}
+        for instance, keys in groupby(state_keys, key=lambda key: key.split("/")[1]):
             saved = evolve(self._fresh, **self._read(instance, [*keys], records))
             self._written[instance] = saved
-            found[instance] = self._protocol.recover(self._me, self._form.read(saved))
-        return found
+            states[instance] = self._protocol.recover(self._me, self._form.read(saved))
+        return states
 
     def _read(self, instance: Instance, keys: list[str], records: Records) -> dict[str, Any]:
-        """The fields of one instance that were ever written."""
+        """Decode the stored fields of one instance."""
         fields: dict[str, Any] = {}
         pieces: dict[str, dict[str, bytes]] = {}
         items: dict[str, list[Any]] = {}
@@ -76,9 +77,9 @@ class Archive:
             _, _, name, *position = key.split("/")
             if isinstance(getattr(self._fresh, name), Table):
                 key_type, value_type = get_args(plain_type(self._fields[name]))
-                place = self._codec.unpack(bytes.fromhex(position[0]), key_type)
+                entry_key = self._codec.unpack(bytes.fromhex(position[0]), key_type)
                 value = self._codec.unpack(records[key], value_type)
-                fields[name] = fields.get(name, getattr(self._fresh, name)).set(place, value)
+                fields[name] = fields.get(name, getattr(self._fresh, name)).set(entry_key, value)
                 continue
             if self._divided(name, getattr(self._fresh, name)):
                 pieces.setdefault(name, {})["/".join(position)] = records[key]
@@ -88,24 +89,24 @@ class Archive:
                 continue
             self._first.setdefault((instance, name), int(position[0]))
             items.setdefault(name, []).append(self._codec.unpack(records[key], self._item_type(name)))
-        fields.update({name: tuple(found) for name, found in items.items()})
-        for name, found in pieces.items():
-            if UNFINISHED in found:
-                self._left_over += [f"{PREFIX}{instance}/{name}/{piece}" for piece in found]
+        fields.update({name: tuple(stored) for name, stored in items.items()})
+        for name, stored in pieces.items():
+            if UNFINISHED in stored:
+                self._left_over += [f"{PREFIX}{instance}/{name}/{piece}" for piece in stored]
                 continue
             divided = self._divided(name, getattr(self._fresh, name))
             assert divided is not None
-            fields[name] = divided.joined(found)
+            fields[name] = divided.joined(stored)
         return fields
 
     def _divided(self, name: str, value: Any) -> Divided[Any] | None:
-        """How a field is stored in pieces; None if it is stored whole.  A sequence has a record for each item instead."""
+        """Return how a field is split into chunks, or None if it is not. A sequence has one record per item instead."""
         return None if isinstance(value, SEQUENCES) else self._codec.divided(plain_type(self._fields[name]))
 
     # -- to records --
 
     def may_change(self, batch: Batch) -> bool:
-        """Whether there may be changes.  To compute them can take a while."""
+        """True if a batch may have changed durable state. Much cheaper than calling `changes`."""
         return bool(batch.forgotten) or any(
             getattr(step.before, name) is not getattr(step.after, name)
             for step in batch.steps
@@ -113,7 +114,7 @@ class Archive:
         )
 
     def changes(self, batch: Batch) -> dict[str, bytes | None]:
-        """The records in which durable fields differ from what was written last, and those of forgotten instances."""
+        """Return the records that changed since the last write, including deletions for forgotten instances."""
         changes: dict[str, bytes | None] = dict.fromkeys(self._left_over)
         self._left_over = []
         for instance in batch.forgotten:
@@ -130,13 +131,13 @@ class Archive:
         return changes
 
     def _keys(self, instance: Instance) -> set[str]:
-        """The keys of all records that an instance may have."""
-        written, found = self._written.get(instance, self._fresh), set()
+        """Return the keys of all records that an instance may have."""
+        written, keys = self._written.get(instance, self._fresh), set()
         for name in self._fields:
-            found |= {f"{PREFIX}{instance}/{name}"}
-            found |= {*self._field(instance, name, getattr(self._fresh, name), getattr(written, name))}
+            keys |= {f"{PREFIX}{instance}/{name}"}
+            keys |= {*self._field(instance, name, getattr(self._fresh, name), getattr(written, name))}
             self._first.pop((instance, name), None)
-        return found
+        return keys
 
     def _field(self, instance: Instance, name: str, old: Any, new: Any) -> Changes:
         key = f"{PREFIX}{instance}/{name}"
@@ -149,65 +150,65 @@ class Archive:
         return {} if old == new else {key: self._codec.pack(new, self._fields[name])}
 
     def _entries(self, name: str, key: str, old: Table[Any, Any], new: Table[Any, Any]) -> Changes:
-        """The entries of a table that were set."""
+        """Return the records for the table entries that were set."""
         key_type, value_type = get_args(plain_type(self._fields[name]))
         changes: dict[str, bytes | None] = {}
-        for place in new.set_since(old):
-            value = new[place]
+        for entry_key in new.set_since(old):
+            value = new[entry_key]
             packed = None if value is None else self._codec.pack(value, value_type)
-            changes[f"{key}/{self._codec.pack(place, key_type).hex()}"] = packed
+            changes[f"{key}/{self._codec.pack(entry_key, key_type).hex()}"] = packed
         return changes
 
-    def _items(self, place: tuple[Instance, str], key: str, old: Items, new: Items) -> Changes:
-        """The items that were removed at both ends of a sequence, and the items that were appended."""
-        first = self._first.get(place, 0)
+    def _items(self, field: tuple[Instance, str], key: str, old: Items, new: Items) -> Changes:
+        """Return deletions for the items removed from either end of a sequence, and records for the appended items."""
+        first = self._first.get(field, 0)
         cut = removed_in_front(old, new)
         same = common(old[cut:], new)
-        gone = [*range(cut), *range(cut + same, len(old))]
-        changes: dict[str, bytes | None] = {f"{key}/{first + position:012}": None for position in gone}
-        kind = self._item_type(place[1])
+        removed = [*range(cut), *range(cut + same, len(old))]
+        changes: dict[str, bytes | None] = {f"{key}/{first + position:012}": None for position in removed}
+        item_hint = self._item_type(field[1])
         for position, item in enumerate(new[same:], first + cut + same):
-            changes[f"{key}/{position:012}"] = self._codec.pack(item, kind)
-        self._first[place] = first + cut
+            changes[f"{key}/{position:012}"] = self._codec.pack(item, item_hint)
+        self._first[field] = first + cut
         return changes
 
 
 def latest_states(batch: Batch) -> dict[Instance, Any]:
-    """The states after a batch, of the instances that took steps and are not forgotten."""
+    """Return the final state of each instance that took a step in the batch and is not forgotten."""
     return {step.instance: step.after for step in batch.steps if step.instance not in batch.forgotten}
 
 
 def _kept(record: type[Any], *, whole: bool) -> dict[str, Any]:
-    """The durable fields of a record with their types, or all fields."""
+    """Return the types of a record's durable fields by name, or of all fields with `whole`."""
     durable = durability(record)
     return {name: hint for name, hint in field_hints(record).items() if whole or durable.get(name, False)}
 
 
 def item_type(hint: Any) -> Any:
-    """The type of the items of a sequence: `tuple[item, ...]`, perhaps annotated."""
+    """Return the item type of a possibly annotated `tuple[item, ...]`."""
     return get_args(plain_type(hint))[0]
 
 
 def plain_type(hint: Any) -> Any:
-    """A type without its annotations."""
+    """Strip `Annotated` from a type."""
     while get_origin(hint) is Annotated:
         hint = hint.__origin__
     return hint
 
 
 def removed_in_front(old: Items, new: Items) -> int:
-    """The number of items that were removed from the beginning of a sequence."""
+    """Return the number of items removed from the front of a sequence."""
     if not old or (new and new[0] is old[0]):
         return 0
     if not new:
         return len(old)
     front = new[0]
-    return next((place for place, item in enumerate(old) if item is front), len(old))
+    return next((index for index, item in enumerate(old) if item is front), len(old))
 
 
 def common(old: Items, new: Items) -> int:
-    """The length of the longest common beginning of two sequences."""
+    """Return the length of the common prefix of two sequences."""
     shorter = min(len(old), len(new))
     if old[:shorter] == new[:shorter]:
         return shorter
-    return next(place for place in range(shorter) if old[place] != new[place])
+    return next(index for index in range(shorter) if old[index] != new[index])

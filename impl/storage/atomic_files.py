@@ -1,4 +1,4 @@
-"""Files that are written whole: readers find the old contents or the new ones, also after a crash."""
+"""Atomic file writes: readers see either the old contents or the new, even after a crash."""
 
 from __future__ import annotations
 
@@ -12,32 +12,32 @@ from impl import system
 
 
 def write_whole(file: Path, content: bytes | str, mode: int = 0o600) -> None:
-    """Write a short file, or replace it."""
+    """Atomically create or replace a small file."""
     with written_whole(file, mode) as opened:
         opened.write(content.encode() if isinstance(content, str) else content)
 
 
 @contextmanager
 def written_whole(file: Path, mode: int = 0o600) -> Iterator[IO[bytes]]:
-    """A file that gets its name when everything is on the disk.  After an error there is the old file, or none."""
-    new = file.with_name(f".{file.name}.{os.getpid()}")
+    """Yield a temporary file that is synced and renamed to `file` on success. On error, `file` is left unchanged."""
+    temporary = file.with_name(f".{file.name}.{os.getpid()}")
     try:
-        new.unlink(missing_ok=True)
-        with open(os.open(new, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as opened:
+        temporary.unlink(missing_ok=True)
+        with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as opened:
             yield opened
             opened.flush()
             system.synchronise(opened.fileno())
-        new.replace(file)
+        temporary.replace(file)
         synchronise(file.parent)
     finally:
         with suppress(OSError):
-            new.unlink(missing_ok=True)
+            temporary.unlink(missing_ok=True)
 
 
 def synchronise(path: Path) -> None:
-    """Wait until the disk has the contents of a file, or the list of files in a folder."""
-    number = os.open(path, os.O_RDONLY)
+    """Flush a file or a directory to stable storage."""
+    descriptor = os.open(path, os.O_RDONLY)
     try:
-        system.synchronise(number)
+        system.synchronise(descriptor)
     finally:
-        os.close(number)
+        os.close(descriptor)

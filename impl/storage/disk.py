@@ -1,11 +1,12 @@
-"""Stable storage: records by key, with checksums.  Each write stores all of its records, or none.
+"""Stable storage: checksummed key-value records with atomic writes.
 
-The rule it keeps: when `write` returns, the records survive everything but the loss of the disk.  If that is not
-certain, `write` raises `DiskError`, and the node stops before it sends anything.  This module does not know what the
-records mean.
+Invariant: once `write` returns, the records survive anything but the loss of the disk. If that cannot be
+guaranteed, `write` raises `DiskError` and the node stops before sending anything. This module does not
+interpret the records.
 
-SQLite does the work, with a write-ahead log that is synchronised at each commit.  SQLite does not notice that its
-files were changed while the node was stopped, so `impl.storage.integrity` checks them before they are opened.
+The records live in SQLite, with a write-ahead log (WAL) that is synced on every commit. SQLite does not
+detect that its files changed while the node was stopped, so `impl.storage.integrity` checks them before they
+are opened.
 """
 
 from __future__ import annotations
@@ -41,20 +42,23 @@ SCHEMA = (
     "create trigger total_is_there instead of insert on total begin select 1; end",
     "create trigger total_changes instead of update on total begin update node set checksums = new.checksums; end",
 )
-"""Records; and one row with the owner, the number of writes, and the sum of all checksums.  The sum shows that a record is missing or old.
+"""The records, plus one row with the owner, the write count and the sum of all checksums. The sum reveals a
+missing or stale record.
 
-The first table has row numbers besides the keys (it is not `without rowid`).  Otherwise SQLite would read long values while it looks for a
-key, and with 100 MB of values a short write would take four times as long.
+`record` is not a `without rowid` table, because SQLite would then read large values while searching for a
+key. With 100 MB of values, a small write would take four times as long.
 
-Earlier versions keep the sum in the table `total`, which is a view for them.  With one row, each write changes one page
-less, and the number of writes always fits the sum.
+Older versions keep the sum in the table `total`, which is provided as a view. Using a single row saves one
+page per write and keeps the write count consistent with the sum.
 """
 
 COUNT = (
     "update node set writes = writes + {writes}, "
     "checksums = checksums + {more} - (select coalesce(sum(checksum), 0) from record where key in ({keys}))"
 )
-"""Adds a write and the checksums of its new records, and subtracts those of the records that it replaces or deletes."""
+"""Increments the write count, adds the checksums of the new records, and subtracts those of replaced or
+deleted records.
+"""
 DELETE = "delete from record where key in ({})"
 INSERT = "insert or replace into record (key, value, checksum) values {}"
 ONE_RECORD = (
@@ -63,37 +67,43 @@ ONE_RECORD = (
     f"{COUNT.format(writes=1, more='new.checksum', keys='new.key')}; "
     f"{INSERT.format('(new.key, new.value, new.checksum)')}; end",
 )
-"""A view in memory, with which a whole write is one statement in place of four.  A single client waits for such writes."""
+"""A temporary view that turns a single-record write into one statement instead of four, to cut latency for a
+lone client.
+"""
 
 PAGE = 1 << 12
-"""Bytes of a page.  With longer pages a large write takes less time, and a short write takes more."""
+"""Page size in bytes. Larger pages speed up large writes and slow down small ones."""
 CACHE = 64 << 20
-"""Bytes of changed pages that SQLite keeps in memory during a write.  If there are more, it writes some pages to the log more than once."""
+"""Bytes of dirty pages that SQLite keeps in memory during a write. Beyond that, some pages go to the WAL more
+than once.
+"""
 MAX_LOG = 8 << 20
-"""Bytes in the log, roughly, at which it is copied into the database.  The disk has to synchronise four times for that."""
+"""Approximate WAL size in bytes that triggers a checkpoint. A checkpoint costs four syncs."""
 PAGES = 5
-"""Pages that a short write changes."""
+"""Number of pages that a small write changes."""
 ROWS_AT_ONCE = 64
-"""Records in one statement.  After each statement the thread of the disk has to wait for the interpreter's lock."""
+"""Maximum number of records per statement. The disk thread must reacquire the GIL after every statement."""
 SHORT = 2000
-"""Bytes of a value that may share a statement.  Each prepared statement keeps its last values in memory."""
+"""Maximum size in bytes of a value in a multi-row statement. Each prepared statement keeps its last values in
+memory.
+"""
 
 
 class DiskError(Exception):
-    """The disk is full, broken or locked by another process, or the files are wrong.  The message says which."""
+    """The disk is full, faulty or locked by another process, or the files are invalid. The message says which."""
 
 
 class Disk(Protocol):
-    """The operations that a node needs of stable storage."""
+    """The interface to a node's stable storage."""
 
     def load(self) -> Records:
-        """All records."""
+        """Return all records."""
 
     def write(self, changes: Changes) -> None:
-        """Write some records, and delete those that are None: all of them, or none.
+        """Atomically write records, deleting those whose value is None.
 
         Raises:
-            DiskError: if it is not certain that they are stored.
+            DiskError: if the write may not be durable.
         """
 
     def close(self) -> None:
@@ -101,7 +111,9 @@ class Disk(Protocol):
 
 
 class SQLiteDisk:
-    """A file `node.db` in a folder that one process uses, and that belongs to `owner`.  Other users may not read it."""
+    """Stable storage in `node.db`, in a directory that is locked by one process, belongs to `owner`, and is
+    private to the user.
+    """
 
     def __init__(self, directory: Path, owner: Owner = ANYBODY) -> None:
         self.files = Files(directory)
@@ -112,12 +124,12 @@ class SQLiteDisk:
         self._log_begins = True
         try:
             directory.mkdir(parents=True, exist_ok=True, mode=0o700)
-            with ExitStack() as ends:
+            with ExitStack() as cleanup:
                 lock = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
-                ends.callback(os.close, lock)
+                cleanup.callback(os.close, lock)
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                if wrong := objection(self.files, owner):
-                    raise DiskError(wrong)
+                if problem := objection(self.files, owner):
+                    raise DiskError(problem)
                 self.path.touch(mode=0o600)  # SQLite gives its other files the same mode
                 self._db = sqlite3.connect(
                     self.path,
@@ -126,10 +138,10 @@ class SQLiteDisk:
                     check_same_thread=False,
                     cached_statements=4 * ROWS_AT_ONCE,
                 )
-                ends.callback(close, self._db, self.files, self._write_count)
+                cleanup.callback(close, self._db, self.files, self._write_count)
                 self._open(owner)
-                # If nobody closes the disk, Python does, and it has to use the same function.
-                self._close = weakref.finalize(self, ends.pop_all().close)
+                # A disk that is garbage-collected must be closed by the same function.
+                self._close = weakref.finalize(self, cleanup.pop_all().close)
         except (OSError, sqlite3.Error) as error:
             raise DiskError(self._told(error)) from error
 
@@ -140,19 +152,20 @@ class SQLiteDisk:
         self._db.execute(
             "pragma secure_delete = off"
         )  # otherwise SQLite overwrites deleted records with zeros
-        self._db.execute("pragma temp_store = memory")  # no record is ever outside the folder
+        self._db.execute("pragma temp_store = memory")  # never write records outside the directory
         self._db.execute("pragma journal_mode = wal")
         self._db.execute("pragma synchronous = full")
         self._db.execute("pragma fullfsync = on")  # for macOS, as in `impl.system`
         self._db.execute("pragma wal_autocheckpoint = 0")  # SQLite reports no error if this fails
         self._db.execute(f"pragma journal_size_limit = {2 * MAX_LOG}")
-        # The log begins again, so that the rest of an interrupted write is never taken for a later write after another crash.
+        # Restart the WAL, so that the remains of a torn write cannot be mistaken for a later write after
+        # another crash.
         self._db.execute("pragma wal_checkpoint(full)")
-        if has_content(self.files.needs_log):  # a file of an earlier version, which is out of date
+        if has_content(self.files.needs_log):  # a stale file from an older version
             self.files.needs_log.unlink()
             synchronise(self.files.folder)
         empty_log(self._db)
-        self._write_count.open()  # before the database counts: without this file it would be refused
+        self._write_count.open()  # first: a database with a count but no count file is rejected
         self._db.execute("begin immediate")
         if not self._db.execute("select 1 from sqlite_master where type = 'view'").fetchone():
             for statement in SCHEMA:
@@ -163,7 +176,7 @@ class SQLiteDisk:
         self._db.execute("commit")
         for statement in ONE_RECORD:
             self._db.execute(statement)
-        empty_log(self._db)  # so the database has its count, even if its first log is lost
+        empty_log(self._db)  # keeps the count even if the first WAL is lost
         (self._writes,) = self._db.execute("select writes from node").fetchone()
         self._write_count.set(self._writes, wait=True)
         self.files.index.unlink(missing_ok=True)  # no other process can open the database
@@ -171,28 +184,29 @@ class SQLiteDisk:
         self.files.needs_log.touch(mode=0o600)  # ... this file
 
     def load(self) -> Records:
-        """All records.
+        """Return all records.
 
         Raises:
-            DiskError: if a record has changed.  `impl.storage.integrity` has already checked that none is missing.
+            DiskError: if a checksum is wrong. `impl.storage.integrity` has already checked that no record is
+                missing.
         """
-        found = {}
+        records = {}
         try:
             for key, value, checksum in self._db.execute(
                 "select key, value, checksum from record order by key"
             ):
                 if checksum != checksum_of(key, value):
                     raise DiskError(
-                        f"the record {key!r} in {self.path} is damaged: its checksum is wrong.  A node must not run with "
-                        f"a part of its memory.  {INSTEAD}"
+                        f"the record {key!r} in {self.path} is corrupt: its checksum is wrong. A node must not run with "
+                        f"incomplete data. {INSTEAD}"
                     )
-                found[key] = value
+                records[key] = value
         except sqlite3.Error as error:
             raise DiskError(self._told(error)) from error
-        return found
+        return records
 
     def find(self, prefix: str) -> Records:
-        """The few records whose keys begin with a prefix.
+        """Return the records whose keys start with `prefix`. Intended for small ranges.
 
         Raises:
             DiskError: if the database cannot be read.
@@ -206,11 +220,11 @@ class SQLiteDisk:
             raise DiskError(self._told(error)) from error
 
     def write(self, changes: Changes) -> None:
-        """Write and delete records in one transaction, and wait for the disk."""
+        """Write and delete records in one transaction, and wait until it is durable."""
         if not changes:
             return
         if self._failed:
-            raise DiskError(f"{self.path} is not written any more: a write has failed")
+            raise DiskError(f"{self.path} accepts no more writes, because an earlier write failed")
         written = [
             (key, value, checksum_of(key, value)) for key, value in changes.items() if value is not None
         ]
@@ -222,29 +236,29 @@ class SQLiteDisk:
                 self._transact(changes, written)
             self._count(length)
         except (OSError, sqlite3.Error) as error:
-            self._failed = True  # the log may have any part of it
+            self._failed = True  # the WAL may hold any part of this write
             raise DiskError(self._told(error)) from error
 
     def _transact(self, changes: Changes, written: Sequence[tuple[str, bytes, int]]) -> None:
-        """Make some changes in one transaction.  `written` are the rows of those that delete nothing."""
+        """Apply changes in one transaction. `written` holds the rows for the changes that are not deletions."""
         self._db.execute("begin immediate")
-        more = sum(checksum for _, _, checksum in written)
+        checksum_sum = sum(checksum for _, _, checksum in written)
         count = COUNT.format(writes="?", more="?", keys="{}")
         for number, keys in enumerate(in_groups([*changes])):
-            self._db.execute(filled(count, "?", keys), (0, 0, *keys) if number else (1, more, *keys))
+            self._db.execute(filled(count, "?", keys), (0, 0, *keys) if number else (1, checksum_sum, *keys))
         for keys in in_groups([key for key, value in changes.items() if value is None]):
             self._db.execute(filled(DELETE, "?", keys), keys)
         for rows in in_groups([row for row in written if len(row[1]) <= SHORT]):
             self._db.execute(filled(INSERT, "(?,?,?)", rows), [*chain.from_iterable(rows)])
-        if long := [row for row in written if len(row[1]) > SHORT]:
-            self._db.executemany(INSERT.format("(?,?,?)"), long)
+        if large_rows := [row for row in written if len(row[1]) > SHORT]:
+            self._db.executemany(INSERT.format("(?,?,?)"), large_rows)
         self._db.execute("commit")
 
     def _count(self, length: int) -> None:
-        """Count a write of so many bytes that is on the disk, and copy the log into the database if the log is long.
+        """Count a durable write of `length` bytes, and checkpoint if the WAL is large.
 
-        The first write of a log also waits until the count is on the disk.  So the count is higher than that of the database
-        without its log, also after a power cut, and the check notices if the log is gone.
+        The first write to a new WAL also syncs the write count. The count then exceeds that of the database
+        without its WAL, even after a power failure, so a deleted WAL is detected.
         """
         self._writes += 1
         self._write_count.set(self._writes, wait=self._log_begins)
@@ -268,28 +282,28 @@ class SQLiteDisk:
         self._close()
 
     def _told(self, error: Exception) -> str:
-        """The message for an error: what is wrong, and what to do."""
+        """Return a message for an error that says what is wrong and what to do."""
         if isinstance(error, BlockingIOError):
             return f"another process uses {self.path}: a directory belongs to one node"
         if "locked" in str(error):
-            return f"another process uses {self.path}, `sqlite3` perhaps, or a backup.  End that, and start the node again"
+            return f"another process uses {self.path}, perhaps `sqlite3` or a backup. Stop it and restart the node"
         if type(error) is sqlite3.DatabaseError:
-            return f"cannot use {self.path}: {error}.  {INSTEAD}"
+            return f"cannot use {self.path}: {error}. {INSTEAD}"
         return f"cannot use {self.path}: {reason(error, self.path)}"
 
 
 def in_groups(items: Sequence[T]) -> list[Sequence[T]]:
-    """Some items in groups that fit into one statement."""
+    """Split items into groups that each fit in one statement."""
     return [items[start : start + ROWS_AT_ONCE] for start in range(0, len(items), ROWS_AT_ONCE)]
 
 
-def filled(statement: str, place: str, items: Sequence[object]) -> str:
-    """A statement with a place for each item."""
-    return statement.format(",".join([place] * len(items)))
+def filled(statement: str, placeholder: str, items: Sequence[object]) -> str:
+    """Insert one placeholder per item into a statement."""
+    return statement.format(",".join([placeholder] * len(items)))
 
 
 def close(database: sqlite3.Connection, files: Files, write_count: WriteCount) -> None:
-    """Close a database.  If its log cannot be copied into it, because the disk is full for example, the log stays."""
+    """Close a database. The WAL is kept if the checkpoint fails, for example on a full disk."""
     with suppress(OSError, sqlite3.Error):
         database.rollback()
         empty_log(database)
@@ -302,12 +316,12 @@ def close(database: sqlite3.Connection, files: Files, write_count: WriteCount) -
 
 
 def empty_log(database: sqlite3.Connection) -> None:
-    """Copy the whole log into the database, and wait for the disk.  Then the database is complete without the log."""
+    """Checkpoint and truncate the WAL, so that the database file is complete on its own."""
     database.execute(
         "pragma wal_checkpoint(truncate)"
     )  # no other process uses the database, so this fails only if the disk does
 
 
 def checksum_of(key: str, value: bytes) -> int:
-    """CRC-32 of a record."""
+    """Return the CRC-32 of a record's key and value."""
     return zlib.crc32(value, zlib.crc32(key.encode()))

@@ -1,4 +1,4 @@
-"""Why the system does not let a node use a file, and what the operator can do about it."""
+"""Explains file system errors to the operator: the cause and the fix."""
 
 from __future__ import annotations
 
@@ -9,41 +9,41 @@ import sqlite3
 from pathlib import Path
 
 REASONS = {
-    errno.ENOSPC: "the disk is full.  Make room, and start again",
-    errno.EDQUOT: "the quota of this user is used up.  Make room, and start again",
-    errno.EFBIG: "no file may grow to this size (`ulimit -f`).  Raise that limit, and start again",
-    errno.EROFS: "the file system is read-only.  Mount it so that it can be written; after an error the system may have mounted it so",
-    errno.EACCES: "this user lacks the permission.  Start the node as the owner of the files, or change their owner",
-    errno.EPERM: "this user lacks the permission.  Start the node as the owner of the files, or change their owner",
-    errno.ENOTDIR: "there is a file where a folder is needed.  Move it away",
-    errno.EEXIST: "there is a file where a folder is needed.  Move it away",
-    errno.EISDIR: "there is a folder where a file is needed.  Move it away",
-    errno.EIO: "the disk does not work: the system says `input/output error`.  Its log may say more",
+    errno.ENOSPC: "the disk is full. Free some space and restart the node",
+    errno.EDQUOT: "this user's disk quota is exceeded. Free some space and restart the node",
+    errno.EFBIG: "the file size limit is exceeded (`ulimit -f`). Raise it and restart the node",
+    errno.EROFS: "the file system is read-only. Remount it read-write; the kernel may have remounted it after an I/O error",
+    errno.EACCES: "permission denied. Start the node as the owner of the files, or change their owner",
+    errno.EPERM: "permission denied. Start the node as the owner of the files, or change their owner",
+    errno.ENOTDIR: "there is a file where a folder is needed. Move it away",
+    errno.EEXIST: "there is a file where a folder is needed. Move it away",
+    errno.EISDIR: "there is a folder where a file is needed. Move it away",
+    errno.EIO: "the disk reports an I/O error. Check the kernel log",
     errno.EMFILE: "too many files are open (`ulimit -n`)",
     errno.ENFILE: "too many files are open on this machine",
 }
-"""Reasons by `errno`."""
+"""The explanation for each `errno`."""
 SQLITE = {
     "SQLITE_FULL": errno.ENOSPC,
     "SQLITE_READONLY": errno.EACCES,
     "SQLITE_IOERR": errno.EIO,
     "SQLITE_PERM": errno.EACCES,
 }
-"""The `errno` for an error of SQLite, if `hindrance` finds no other cause."""
+"""The `errno` for each SQLite error, used when `probe_errno` finds no other cause."""
 
 
 def reason(error: Exception, path: Path) -> str:
-    """Why a file, or its folder, cannot be used."""
+    """Explain why a file or its directory cannot be used."""
     if isinstance(error, sqlite3.Error):
         name = "_".join(getattr(error, "sqlite_errorname", "").split("_")[:2])
-        number = hindrance(path) or SQLITE.get(name)
+        code = hindrance(path) or SQLITE.get(name)
     else:
-        number = error.errno if isinstance(error, OSError) else None
-    return REASONS.get(number or 0, str(error))
+        code = error.errno if isinstance(error, OSError) else None
+    return REASONS.get(code or 0, str(error))
 
 
 def hindrance(path: Path) -> int | None:
-    """The `errno` with which this process would fail to write a file; None if no cause is visible without writing."""
+    """Return the `errno` that writing a file would fail with, or None if no cause is visible without writing."""
     folder = path.parent
     if path.is_dir():
         return errno.EISDIR

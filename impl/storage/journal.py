@@ -1,12 +1,12 @@
-"""The journal of a running node: `journal.jsonl` in its folder, for `quorate validate`.
+"""Writes a node's journal, `journal.jsonl`, which `quorate validate` checks against the protocol.
 
-The first line names the node and its cluster.  Then there is a line for each start, with the states that were on the
-disk, and a line for each step, with the event, the effects and a digest of the next state.  `turn` is the number of
-the first line of a batch of steps.  Bytes are {"#bytes": "base64"}.
+The first line names the node and its cluster. After it comes one line per start, with the states recovered
+from disk, and one line per step, with the event, the effects and a digest of the next state. `turn` is the
+line number of the first step in a batch. Bytes are encoded as {"#bytes": "base64"}.
 
-The journal is not synchronised, so its last lines may be lost when the machine crashes.  But lines are numbered, and
-the number of the last line is stored together with the states.  So the next start knows how many lines are missing,
-and leaves out their numbers.  `impl.storage.journal_reader` reads the journal.
+The journal is not synced, so a machine crash may lose its last lines. Lines are numbered, however, and the
+last number is stored atomically with the states. The next start therefore knows how many lines are missing
+and skips their numbers. `impl.storage.journal_reader` reads the journal.
 """
 
 from __future__ import annotations
@@ -46,20 +46,20 @@ from impl.storage.file_errors import reason
 FILE = "journal.jsonl"
 FORMAT = "quorate-journal"
 VERSION = 5
-"""All versions have the same format.  Their steps are those of different protocols of the store."""
+"""The format is the same in all versions. They differ in the store's protocol."""
 EARLIER = 2
-"""The released version, whose store knows no pre-votes and no changes of members."""
+"""The oldest supported version, whose store has no pre-vote and no membership changes."""
 PROBING = 4
 """The first version whose leaders probe followers that lag behind."""
 SPARING_LEARNERS = 5
-"""The first version whose leaders send a long log to a learner in portions, and do not ask learners to confirm reads."""
+"""The first version whose leaders send a long log to a learner in chunks, and do not ask learners to confirm reads."""
 VERSIONS = range(EARLIER, VERSION + 1)
 LAST = "journal/last"
-"""The record with the number of the last line whose steps are on the disk."""
+"""Key of the record that holds the number of the last line whose step is durable."""
 RESERVE = 1 << 30
-"""Bytes that a journal leaves free on the disk, or a tenth of a small disk."""
+"""Bytes of disk space that the journal leaves free, or a tenth of the disk if that is less."""
 LOOKS = 1 << 20
-"""Bytes between two looks at the room on the disk."""
+"""Bytes written between checks of the free disk space."""
 
 
 @frozen
@@ -72,7 +72,7 @@ class Kinds:
 
     @classmethod
     def of(cls, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any], state: Any) -> Kinds:
-        """The types of a protocol, from its type parameters."""
+        """Derive the types from a protocol's type arguments."""
         given = type_arguments(type(protocol), NodeProtocol)
         events, effects = (
             _there_are((Start, Receive, Timeout, Request), given),
@@ -81,17 +81,17 @@ class Kinds:
         return cls(state, Union[events], tuple[(Union[effects], ...)])  # type: ignore[valid-type]  # noqa: UP007 - computed types
 
 
-def _there_are(generics: Iterable[Any], given: Mapping[Any, Any]) -> tuple[Any, ...]:
-    """The events or effects that a protocol can have, with its own types."""
-    found = []
+def _there_are(generics: Iterable[Any], bindings: Mapping[Any, Any]) -> tuple[Any, ...]:
+    """Specialise generic event or effect classes for a protocol, omitting those that it does not use."""
+    types = []
     for generic in generics:
         arguments = tuple(
-            given[{Node: N, Content: CONTENTS[generic]}[parameter]]
+            bindings[{Node: N, Content: CONTENTS[generic]}[parameter]]
             for parameter in getattr(generic, "__parameters__", ())
         )
         if Never not in arguments:
-            found.append(generic[arguments] if arguments else generic)
-    return tuple(found)
+            types.append(generic[arguments] if arguments else generic)
+    return tuple(types)
 
 
 CONTENTS: dict[Any, Any] = {
@@ -103,24 +103,26 @@ CONTENTS: dict[Any, Any] = {
     CancelTimer: T,
     Reply: R,
 }
-"""The contents of events and effects, as type parameters of protocols."""
+"""The protocol type parameter that each event or effect carries."""
 
 
 @frozen
 class Script:
-    """How the journals of a protocol are written and read.  `brief` is the codec for digests."""
+    """The codecs and types for writing and reading a protocol's journals. `brief` is the codec for digests."""
 
     codec: Codec
     brief: Codec
     kinds: Kinds
 
     def digest(self, state: Any) -> str:
-        """Sixteen letters, which are different for different states, but for a negligible chance."""
+        """Return a 64-bit hash of a state in hexadecimal."""
         return blake2b(self.brief.pack(state, self.kinds.state), digest_size=8).hexdigest()
 
 
 class Journal:
-    """The journal of a node that runs.  It ends at `most` bytes, or when the disk has no room for it: the node goes on without."""
+    """The journal of a running node. It stops at the size limit or when the disk is nearly full; the node
+    keeps running.
+    """
 
     def __init__(
         self,
@@ -133,7 +135,7 @@ class Journal:
         keeps: int = 0,
         log: Log = unread,
     ) -> None:
-        """A `most` of 0 stands for no limit.  `keeps` is how many earlier journals are kept."""
+        """`most` is the size limit in bytes, or 0 for none. `keeps` is the number of rotated journals to keep."""
         self._script = script
         self._heading = {
             "format": FORMAT,
@@ -147,13 +149,13 @@ class Journal:
         if (folder / FILE).exists() and 0 < most <= 2 * (folder / FILE).stat().st_size:
             put_away(folder / FILE, keeps)
         self._file = (folder / FILE).open("ab", buffering=0)
-        self._most = most
+        self._max_bytes = most
         self._log = log
-        self._looks_at = self._file.tell()  # the size at which the room on the disk is looked at
+        self._next_space_check = self._file.tell()  # the size at which free space is checked next
         self._ended = False
 
     def starts(self, states: Mapping[str, Any], records: Records) -> None:
-        """The node starts, with these states and records."""
+        """Record a start of the node, with the states and records read from disk."""
         self._last = max(self._last, int(records.get(LAST, 0)))
         plain = {
             name: self._script.codec.plain(state, self._script.kinds.state) for name, state in states.items()
@@ -161,9 +163,10 @@ class Journal:
         self._write([*([] if self._file.tell() else [self._heading]), {"starts": plain}])
 
     def add(self, batch: Batch) -> Changes:
-        """Add the steps of a batch, before it is written.  Returns the records that belong to the same write.
+        """Record the steps of a batch before it is written. Returns records to include in the same write.
 
-        Messages leave early only if the journal has their steps: if that write fails as well, nothing else would tell of them.
+        Messages may be sent early only if their steps are in the journal. Otherwise a failed write would
+        leave no record of them.
         """
         if not batch.steps:
             return {}
@@ -174,7 +177,7 @@ class Journal:
         codec, kinds = self._script.codec, self._script.kinds
         first = self._last + 1
         forgets = {"forgets": sorted(batch.forgotten)} if batch.forgotten else {}
-        is_there = self._write(
+        is_written = self._write(
             {
                 **(forgets if step is batch.steps[-1] else {}),
                 "turn": first,
@@ -186,33 +189,33 @@ class Journal:
             }
             for step in batch.steps
         )
-        if not is_there:
+        if not is_written:
             batch.early = ()
         return {LAST: b"%d" % self._last}
 
     def _write(self, lines: Iterable[Mapping[str, Any]]) -> bool:
-        """Write all of these lines, or none and end the journal.  Returns whether they are there."""
+        """Append all the lines and return True, or append none, stop the journal and return False."""
         texts = []
         for line in lines:
             self._last += 1
             numbered = {**line, "line": self._last}
             texts.append(json.dumps(numbered, default=_text_of, separators=(",", ":")) + "\n")
-        content, begins = "".join(texts).encode(), self._file.tell()
-        why = self._objection(begins + len(content))
+        content, offset = "".join(texts).encode(), self._file.tell()
+        why = self._objection(offset + len(content))
         try:
             while content and not why:
                 content = content[self._file.write(content) :]
         except OSError as error:
             why = reason(error, Path(self._file.name))
         if why:
-            self._end(begins, why)
+            self._end(offset, why)
         return not why
 
     def _end(self, size: int, why: str) -> None:
-        """Cut the journal off at a size.
+        """Truncate the journal to `size` bytes and stop writing it.
 
-        The last line is that of a start before which lines are missing.  So `quorate validate` does not expect what this node
-        has sent later.
+        The final line is a start preceded by a gap, so that `quorate validate` does not expect to see the
+        messages that this node sends later.
         """
         self._file.truncate(size)
         self._ended = True
@@ -223,36 +226,36 @@ class Journal:
                 self._file.write(b'{"starts":{},"line":%d}\n' % self._last)
 
     def _objection(self, size: int) -> str:
-        """Why the journal may not get this size; an empty text if it may."""
-        if 0 < self._most < size:
-            return f"it would have more than {self._most} bytes.  See `logs` in cluster.toml"
-        if size >= self._looks_at:
-            self._looks_at = size + LOOKS
+        """Return the reason why the journal may not grow to `size` bytes, or an empty string if it may."""
+        if 0 < self._max_bytes < size:
+            return f"it would have more than {self._max_bytes} bytes. See `logs` in cluster.toml"
+        if size >= self._next_space_check:
+            self._next_space_check = size + LOOKS
             disk = shutil.disk_usage(Path(self._file.name).parent)
             if disk.free < min(RESERVE, disk.total // 10):
-                return "the disk is almost full, and the data of the node need the rest"
+                return "the disk is almost full, and the remaining space is reserved for the node's data"
         return ""
 
 
 class Silence:
-    """Stands for the journal of a node that keeps none.  Each run counts as one line, which a later journal will lack."""
+    """Replaces `Journal` when journalling is off. Each start counts as one line, so a later journal shows a gap."""
 
     def __init__(self, folder: Path) -> None:
         self._last = mend(folder / FILE)
-        self._unsaid: Changes = {}
+        self._pending: Changes = {}
 
     def starts(self, states: Mapping[str, Any], records: Records) -> None:
-        """The node starts, with these states and records."""
-        self._unsaid = {LAST: b"%d" % (max(self._last, int(records.get(LAST, 0))) + 1)}
+        """Reserve one line number for this start of the node."""
+        self._pending = {LAST: b"%d" % (max(self._last, int(records.get(LAST, 0))) + 1)}
 
     def add(self, batch: Batch) -> Changes:
-        """Add the steps of a batch, before it is written.  Returns the records that belong to the same write."""
-        unsaid, self._unsaid = self._unsaid, {}
-        return unsaid
+        """Return the updated line counter for the first batch, and nothing afterwards."""
+        pending, self._pending = self._pending, {}
+        return pending
 
 
 def mend(file: Path) -> int:
-    """Cut off incomplete lines that a crash has left.  Returns the number of the last line, or 0."""
+    """Truncate any partial line left by a crash. Returns the number of the last line, or 0."""
     if not file.exists() or not file.stat().st_size:
         return 0
     with file.open("rb+") as opened, mmap(opened.fileno(), 0) as content:
@@ -264,7 +267,7 @@ def mend(file: Path) -> int:
 
 
 def put_aside(file: Path) -> None:
-    """Rename a journal of an earlier version: the steps that follow are those of another protocol."""
+    """Rename a journal written by an older version, because the steps that follow belong to a different protocol."""
     if file.exists():
         with file.open("rb") as opened:
             heading = opened.readline()
@@ -274,7 +277,7 @@ def put_aside(file: Path) -> None:
 
 
 def whole(content: bytes | mmap) -> int:
-    """The end of the last complete line.  After a crash an incomplete line may follow, or zeros."""
+    """Return the offset just after the last complete line. A crash may leave a partial line or zeros there."""
     zeros = content.find(b"\0")
     return content.rfind(b"\n", 0, len(content) if zeros < 0 else zeros) + 1
 

@@ -1,8 +1,8 @@
-"""Reads the journals of nodes, and refuses files that `impl.storage.journal` has not written.
+"""Reads node journals, and rejects files that `impl.storage.journal` did not write.
 
-A node leaves out no number while it runs.  If a number is missing before the line of a start, a crash has lost that
-line.  Any other gap means that somebody has changed the file.  A journal may be compressed, or saved with another
-encoding or other line endings.
+A running node never skips a line number. A gap just before a start means that a crash lost those lines; any
+other gap means that the file was edited. A journal may be compressed, or saved with a different encoding or
+line endings.
 """
 
 from __future__ import annotations
@@ -40,97 +40,97 @@ class Heading:
 
 
 def heading(path: Path) -> Heading:
-    """The node and the cluster of a journal.
+    """Read the first line of a journal, which names its node and cluster.
 
     Raises:
-        CallError: if it is none.
+        CallError: if the file is not a journal.
     """
     first = next(_lines(path), None)
     if first is None:
         raise _wrong(path, 1, "it is empty: the node has never run with `journal = true`", "Leave it out.")
     if first.get("format") != FORMAT or first.get("version") not in VERSIONS:
-        raise _wrong(path, 1, f"it is no journal of version {EARLIER} to {VERSION}", NAME_IT)
+        raise _wrong(path, 1, f"it is not a journal of version {EARLIER} to {VERSION}", NAME_IT)
     try:
-        found: Heading = PLAIN.value(first, Heading)
+        parsed: Heading = PLAIN.value(first, Heading)
     except Malformed as error:
-        raise _wrong(path, 1, f"no node writes this: {error}", NAME_IT) from error
-    if found.service not in SERVICES or not (found.node in found.nodes or LATER.fullmatch(found.node)):
-        raise _wrong(path, 1, f"there is no node `{found.node}` of a `{found.service}`", NAME_IT)
-    return found
+        raise _wrong(path, 1, f"invalid journal line: {error}", NAME_IT) from error
+    if parsed.service not in SERVICES or not (parsed.node in parsed.nodes or LATER.fullmatch(parsed.node)):
+        raise _wrong(path, 1, f"there is no node `{parsed.node}` of a `{parsed.service}`", NAME_IT)
+    return parsed
 
 
 def same_cluster(headings: Iterable[Heading]) -> bool:
-    """Whether journals are of different nodes of one cluster."""
-    found = [*headings]
-    return len({(one.service, one.nodes) for one in found}) == 1 and len({one.node for one in found}) == len(
-        found
-    )
+    """True if the journals come from distinct nodes of one cluster."""
+    parsed = [*headings]
+    return len({(each.service, each.nodes) for each in parsed}) == 1 and len(
+        {each.node for each in parsed}
+    ) == len(parsed)
 
 
 def read(path: Path, script: Script) -> list[Noted]:
-    """The contents of a journal, without a last line that a crash has left incomplete.
+    """Parse a journal, ignoring a partial last line left by a crash.
 
     Raises:
         CallError: if a line was changed, added or moved.
     """
-    noted: list[Noted] = []
+    entries: list[Noted] = []
     last, turn, missing = 0, 0, range(0)
-    for place, line in enumerate(_lines(path), 1):
-        number = _number(path, place, line)
+    for position, line in enumerate(_lines(path), 1):
+        number = _number(path, position, line)
         if number != last + 1:
-            _check_lost(path, place, line, last)
+            _check_lost(path, position, line, last)
             missing = range(last + 1, number)
         last = number
-        if place > 1:
-            noted.append(found := _noted(path, place, line, script, missing))
+        if position > 1:
+            entries.append(entry := _noted(path, position, line, script, missing))
             missing = range(0)
-            turn = _turn(path, place, found, number, turn) if isinstance(found, Stepped) else 0
-    return noted
+            turn = _turn(path, position, entry, number, turn) if isinstance(entry, Stepped) else 0
+    return entries
 
 
-def _turn(path: Path, place: int, found: Stepped, number: int, before: int) -> int:
-    """The turn of a step, which is the number of its first line: this line, or the turn of the step `before`."""
-    if found.turn in (number, before):
-        return found.turn
+def _turn(path: Path, position: int, step: Stepped, number: int, before: int) -> int:
+    """Validate and return a step's `turn`: either its own line number, or the previous step's turn (`before`)."""
+    if step.turn in (number, before):
+        return step.turn
     why = (
-        f"line {number} is of turn {found.turn}, and a turn has the number of its first line: it was changed."
+        f"line {number} is of turn {step.turn}, and a turn has the number of its first line: it was changed."
     )
-    raise _altered(path, place, why)
+    raise _altered(path, position, why)
 
 
-def _check_lost(path: Path, place: int, line: Mapping[str, Any], last: int) -> None:
-    """Check that the lines before this one may have been lost in a crash, or belong to runs without a journal."""
+def _check_lost(path: Path, position: int, line: Mapping[str, Any], last: int) -> None:
+    """Check that a crash, or a run with journalling off, explains the gap before a line."""
     number = line["line"]
-    if number > last and (place == 1 or "starts" in line):
+    if number > last and (position == 1 or "starts" in line):
         return
-    how = "cut out or swapped" if number > last else "doubled or swapped"
+    how = "cut out or swapped" if number > last else "duplicated or swapped"
     why = f"line {number} follows line {last}, and the node did not stop in between: lines were {how}."
-    raise _altered(path, place, why)
+    raise _altered(path, position, why)
 
 
 def _lines(path: Path) -> Iterator[dict[str, Any]]:
     content = _content(path)
     end = whole(content)
-    if _is_object(content[end:]):  # an editor has removed the end of the last line, which is complete
+    if _is_object(content[end:]):  # an editor stripped the final newline
         end = len(content)
-    for place, line in enumerate(content[:end].splitlines(), 1):
+    for position, line in enumerate(content[:end].splitlines(), 1):
         try:
-            found = json.loads(line, object_hook=_bytes_in)
+            parsed = json.loads(line, object_hook=_bytes_in)
         except (ValueError, TypeError, RecursionError) as error:
-            raise _wrong(path, place, f"it is not JSON as nodes write it: {error}") from error
-        if not isinstance(found, dict):
-            raise _wrong(path, place, "no node writes this: it is no object")
-        yield found
+            raise _wrong(path, position, f"it is not JSON as nodes write it: {error}") from error
+        if not isinstance(parsed, dict):
+            raise _wrong(path, position, "invalid journal line: it is not a JSON object")
+        yield parsed
 
 
 def _content(path: Path) -> bytes:
-    """The contents of a file as the node has written them: unpacked, and in UTF-8."""
+    """Return a file's contents as the node wrote them: uncompressed and in UTF-8."""
     try:
         content = path.read_bytes()
     except OSError as error:
         raise _wrong(path, 1, str(error), NAME_IT) from error
     if content.startswith(b'{"') or not content.strip(b"\0"):
-        return content  # perhaps with the rest of a crash, which is no text
+        return content  # may end in binary garbage from a crash
     # A line may hold a whole snapshot.
     return read_text(path, "journal/unreadable", NAME_IT, long_lines=True).encode()
 
@@ -146,14 +146,14 @@ def _bytes_in(value: dict[str, Any]) -> Any:
     return b64decode(value["#bytes"]) if [*value] == ["#bytes"] else value
 
 
-def _number(path: Path, place: int, line: Mapping[str, Any]) -> int:
+def _number(path: Path, position: int, line: Mapping[str, Any]) -> int:
     try:
         return exactly(int, line["line"])
     except (KeyError, TypeError) as error:
-        raise _wrong(path, place, "no node writes this: it has no number") from error
+        raise _wrong(path, position, "invalid journal line: it has no number") from error
 
 
-def _noted(path: Path, place: int, line: Mapping[str, Any], script: Script, missing: range) -> Noted:
+def _noted(path: Path, position: int, line: Mapping[str, Any], script: Script, missing: range) -> Noted:
     codec, kinds = script.codec, script.kinds
     try:
         if "starts" in line:
@@ -169,26 +169,26 @@ def _noted(path: Path, place: int, line: Mapping[str, Any], script: Script, miss
             exactly(bool, line.get("early", False)),
         )
     except (Malformed, KeyError, TypeError) as error:
-        raise _wrong(path, place, f"no node writes this: {error}") from error
+        raise _wrong(path, position, f"invalid journal line: {error}") from error
 
 
-def _altered(path: Path, place: int, why: str) -> CallError:
-    """The error for a line of a node that was changed or moved."""
+def _altered(path: Path, position: int, why: str) -> CallError:
+    """Build the error for a line that was edited or moved."""
     return CallError(
         "journal/altered",
-        f"`{path}` is not as the node has written it",
+        f"`{path}` was modified after the node wrote it",
         why=why,
         instead="Take the journal from the node's folder again.",
-        at=Location(str(path), place),
+        at=Location(str(path), position),
     )
 
 
-def _wrong(path: Path, place: int, why: str, instead: str = "") -> CallError:
-    """The error for a line that no node has written."""
+def _wrong(path: Path, position: int, why: str, instead: str = "") -> CallError:
+    """Build the error for a line that is not in the journal format."""
     return CallError(
         "journal/unreadable",
         f"`{path}` cannot be read",
         why=why,
         instead=instead,
-        at=Location(str(path), place),
+        at=Location(str(path), position),
     )

@@ -1,12 +1,12 @@
-"""How many writes a database has had, in a small file beside the database.
+"""Counts a database's writes in a small file next to it.
 
-The database also counts its writes, in the transaction of each write.  If SQLite's log is gone, cut off or damaged,
-SQLite drops the writes that were in it without an error.  This file shows the loss: the database then has fewer
-writes than the file says.
+The database counts its writes too, inside each transaction. If the WAL is deleted, truncated or corrupted,
+SQLite silently drops the writes in it. The database's count is then lower than this file's, which reveals the
+loss.
 
-The rule it keeps: it never counts a write that is not on the disk.  After a kill of the process the count is exact,
-since the system still writes the file.  The file is not synchronised with each write, so after a power cut the count
-may be too low.
+Invariant: the file never counts a write that is not durable. The count is exact after the process is killed,
+because the kernel still flushes the file. It may be too low after a power failure, because the file is not
+synced on every write.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from impl import system
 from impl.storage.atomic_files import write_whole
 
 TEXT = "{:020} writes are in {}.  Keep both files together.\n"
-"""Always the same length, and within one sector: the disk writes all of it or nothing."""
+"""The file's contents. They have a fixed length and fit in one sector, so updates are atomic."""
 
 
 class WriteCount:
@@ -30,7 +30,7 @@ class WriteCount:
         self._file = -1
 
     def known(self) -> int | None:
-        """The lowest possible number of writes; None if there is no file.
+        """Return a lower bound on the number of writes, or None if the file is missing.
 
         Raises:
             ValueError: if the file holds no number.
@@ -41,24 +41,24 @@ class WriteCount:
             return None
 
     def open(self) -> None:
-        """Open the file, or create it with a 0.  It holds a number at any moment, also after a crash."""
+        """Open the file, creating it with a count of 0 if necessary. It always holds a number, even after a crash."""
         if not self.path.exists():
             write_whole(self.path, TEXT.format(0, self._database))
         self._file = os.open(self.path, os.O_RDWR)
 
     def set(self, writes: int, *, wait: bool = False) -> None:
-        """Store the number of writes; with `wait`, until the disk has it."""
+        """Store the number of writes. With `wait`, also sync the file."""
         os.pwrite(self._file, TEXT.format(writes, self._database).encode(), 0)
         if wait:
             self.synchronise()
 
     def synchronise(self) -> None:
-        """Wait until the disk has the file."""
+        """Flush the file to stable storage."""
         if self._file != -1:
             system.synchronise(self._file)
 
     def is_deleted(self) -> bool:
-        """Whether the file was deleted, and so probably all files of the database."""
+        """True if the file was deleted, which suggests that the whole database was."""
         return self._file != -1 and os.fstat(self._file).st_nlink == 0
 
     def close(self) -> None:

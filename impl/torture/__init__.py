@@ -1,1 +1,1 @@
-"""Clusters of real processes under faults, with clients at work."""
+"""Jepsen-style fault injection on clusters of real processes under client load."""

@@ -1,4 +1,4 @@
-"""Clients of a store under torture: threads that send random requests and record the answers."""
+"""The torture workload: threads that send random requests to a store and record a history."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from impl.services.store.histories import Event, answered, called
 KEYS = 5
 LEASE_MS = 500
 TRANSACTIONS = 0.2
-"""The share of transactions."""
+"""Fraction of operations that are transactions."""
 
 
 class Clients:
@@ -53,27 +53,25 @@ class Clients:
         if self._failed:
             raise self._failed[0]
 
-    def _work(self, process: int, chance: Random) -> None:
+    def _work(self, process: int, rng: Random) -> None:
         try:
-            self._ask(process, chance)
+            self._ask(process, rng)
         except Exception as error:
             self._failed.append(error)
 
-    def _ask(self, process: int, chance: Random) -> None:
+    def _ask(self, process: int, rng: Random) -> None:
         serial = 0
         with StoreClient(self._folder, patience_s=5) as store:
             while not self._stop.is_set():
                 serial += 1
-                operation = self._draw(chance, f"{process}.{serial}")
+                operation = self._draw(rng, f"{process}.{serial}")
                 self.note(called(process, 0, operation))
                 try:
                     answer = answer_of(store, operation)
                 except Unanswered:
                     answer = None
                 self.note(answered(process, 0, operation, answer))
-                if (
-                    answer is None
-                ):  # the request may still be done, so later operations belong to another process
+                if answer is None:  # the request may still take effect, so continue as a new process
                     process = self._next()
 
     def _next(self) -> int:
@@ -87,9 +85,9 @@ class Clients:
             self.history.append({**event, "time": time.monotonic()})
 
 
-def drawn(chance: Random, value: str) -> op.Operation:
-    """Draw an operation that released versions know as well."""
-    key = f"k{chance.randrange(KEYS)}"
+def drawn(rng: Random, value: str) -> op.Operation:
+    """Draw a single-key operation, which older releases support too."""
+    key = f"k{rng.randrange(KEYS)}"
     operations: list[op.Operation] = [
         op.Get(key),
         op.Get(key),
@@ -97,29 +95,29 @@ def drawn(chance: Random, value: str) -> op.Operation:
         op.Delete(key),
         op.Add(key, 1),
     ]
-    return operations[chance.choices(range(5), [4, 4, 6, 1, 3])[0]]
+    return operations[rng.choices(range(5), [4, 4, 6, 1, 3])[0]]
 
 
-def drawn_with_transactions(chance: Random, value: str) -> op.Operation:
-    """Draw any operation."""
-    first, second = (f"k{number}" for number in chance.sample(range(KEYS), 2))
+def drawn_with_transactions(rng: Random, value: str) -> op.Operation:
+    """Draw a single-key operation or a transaction."""
+    first, second = (f"k{number}" for number in rng.sample(range(KEYS), 2))
     both = tuple(op.Write(key, value.encode()) for key in (first, second))
     operations: list[op.Operation] = [
         op.Transact((), both, (first,)),
         op.Transact((op.Condition(first),), (op.Write(second, value.encode(), LEASE_MS),), (first, second)),
         op.Transact((), (), (first, second)),
     ]
-    return chance.choice(operations) if chance.random() < TRANSACTIONS else drawn(chance, value)
+    return rng.choice(operations) if rng.random() < TRANSACTIONS else drawn(rng, value)
 
 
 def answer_of(store: StoreClient, operation: op.Operation) -> op.Answer:
-    """Execute an operation."""
+    """Execute an operation and return its result."""
     match operation:
         case op.Get(key):
-            got = store.get(key)
-            if got.status_code == 404:
+            response = store.get(key)
+            if response.status_code == 404:
                 return op.Missing()
-            return op.Entry(got.content, int(got.headers["Revision"]))
+            return op.Entry(response.content, int(response.headers["Revision"]))
         case op.Put(key, value):
             return _written(store.put(key, value))
         case op.Delete(key):
@@ -128,20 +126,20 @@ def answer_of(store: StoreClient, operation: op.Operation) -> op.Answer:
             return op.Count(store.add(counter, amount).json()["value"])
         case op.Transact():
             return _transacted(store, operation)
-    raise ValueError(f"nobody asks for {operation}")
+    raise ValueError(f"unsupported operation: {operation}")
 
 
-def _transacted(store: StoreClient, asked: op.Transact) -> op.Answer:
-    """Execute a transaction whose writes all store something, with the same lease or none."""
-    lease_ms = max((write.lease_ms for write in asked.writes), default=0) or None
-    puts = {write.key: write.value for write in asked.writes if write.value is not None}
-    answer = store.transact(asked.conditions, puts, get=asked.reads, lease_ms=lease_ms).json()
-    there = [answer["entries"][key] for key in asked.reads]
-    found = tuple(entry and op.Entry(entry["value"].encode(), entry["revision"]) for entry in there)
+def _transacted(store: StoreClient, transaction: op.Transact) -> op.Answer:
+    """Execute a transaction that has no deletions and uses at most one lease duration."""
+    lease_ms = max((write.lease_ms for write in transaction.writes), default=0) or None
+    puts = {write.key: write.value for write in transaction.writes if write.value is not None}
+    answer = store.transact(transaction.conditions, puts, get=transaction.reads, lease_ms=lease_ms).json()
+    raw_entries = [answer["entries"][key] for key in transaction.reads]
+    entries = tuple(entry and op.Entry(entry["value"].encode(), entry["revision"]) for entry in raw_entries)
     if "failed" in answer:
         failed = tuple((each["condition"] - 1, each["revision"]) for each in answer["failed"])
-        return op.Unmet(failed, found)
-    return op.Committed(answer["revision"], found)
+        return op.Unmet(failed, entries)
+    return op.Committed(answer["revision"], entries)
 
 
 def _written(answer: httpx.Response) -> op.Answer:

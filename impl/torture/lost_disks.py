@@ -1,4 +1,4 @@
-"""Lets nodes of a running cluster lose their disks, and sees whether the others notice."""
+"""Wipes nodes in a running cluster, and checks that their peers detect it."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from impl.cluster.status import TROUBLES, survey
 from impl.torture.recovery import NoRecovery
 
 NOTICED_S = 30.0
-"""Seconds within which a lost memory has to be noticed."""
+"""Seconds within which data loss must be detected."""
 MADE = ("node.pem", "node.key", "number")
-"""The files that `quorate cluster init` or `quorate cluster add` has made for a node."""
+"""The files that `quorate cluster init` or `quorate cluster add` creates for a node."""
 
 
 class LostDisks:
-    """Replaces the folder of a node by the one that was made for it, and puts the old one back in the end."""
+    """Temporarily swaps a node's folder for a freshly initialised one."""
 
     def __init__(self, folder: Path) -> None:
         self.noticed: list[str] = []
@@ -27,33 +27,34 @@ class LostDisks:
         self._folder = folder
 
     def lose(self, name: str) -> None:
-        """A node is killed and loses its disk.  It starts again, and is refused.
+        """Restart a node on an empty disk, record whether it is refused, and restore its data.
 
         Raises:
-            NoRecovery: if nobody has promised to notice that, or an earlier refusal would count again.
+            NoRecovery: if a node stays unguarded, so detection is not guaranteed, or an earlier refusal is
+                still reported.
         """
         if not self._wait(lambda rows: not any(kind in row for row in rows for kind in TROUBLES)):
             raise NoRecovery(f"for {NOTICED_S:.0f} s a node has been unguarded or refused")
         cluster = settings.read(self._folder)
-        mine, kept = self._folder / name, self._folder / f"{name}.kept"
+        node_folder, backup = self._folder / name, self._folder / f"{name}.kept"
         local.kill(self._folder, name)
-        mine.rename(kept)
+        node_folder.rename(backup)
         try:
-            mine.mkdir(mode=0o700)
+            node_folder.mkdir(mode=0o700)
             for file in MADE:
-                if (kept / file).exists():
-                    shutil.copy(kept / file, mine)
+                if (backup / file).exists():
+                    shutil.copy(backup / file, node_folder)
             local.start(self._folder, cluster, [name], tied=True)
-            found = self._wait(lambda rows: any(name in row.get("refused", {}) for row in rows))
-            (self.noticed if found else self.unnoticed).append(name)
-        finally:  # the journal that is judged is the old one
+            is_refused = self._wait(lambda rows: any(name in row.get("refused", {}) for row in rows))
+            (self.noticed if is_refused else self.unnoticed).append(name)
+        finally:  # the original journal is the one that gets validated
             local.kill(self._folder, name)
-            shutil.rmtree(mine, ignore_errors=True)
-            kept.rename(mine)
+            shutil.rmtree(node_folder, ignore_errors=True)
+            backup.rename(node_folder)
         local.start(self._folder, cluster, [name], tied=True)
 
     def _wait(self, condition: Callable[[list[dict[str, Any]]], bool]) -> bool:
-        """Wait until the nodes say something, but not for ever."""
+        """Wait until the status rows satisfy a condition. Returns False on timeout."""
         deadline = time.monotonic() + NOTICED_S
         while time.monotonic() < deadline:
             if condition(survey(self._folder)):

@@ -19,9 +19,9 @@ from impl.torture.proxies import Proxies
 from impl.torture.recovery import NoRecovery
 
 TRIES = 20
-"""How often a change is asked for."""
+"""Maximum number of attempts at a membership change."""
 CHANGES_S = 300.0
-"""Seconds for which a new node may catch up."""
+"""Timeout in seconds for a membership change, including catch-up."""
 
 
 class Nemesis:
@@ -30,30 +30,32 @@ class Nemesis:
     def __init__(
         self, folder: Path, proxies: Proxies, chance: Random, *, members: bool = False, wipe: bool = False
     ) -> None:
-        """With `members`, nodes also come and go.  With `wipe`, every other fault is a lost disk."""
+        """With `members`, also add, remove and replace nodes. With `wipe`, half of the faults are lost disks."""
         self.done: list[str] = []
         self.disks = LostDisks(folder)
         self._wipe = wipe
         self._folder = folder
         self._members = members
         self._proxies = proxies
-        self._chance = chance
+        self._rng = chance
         self._left: list[Callable[[str], None]] = []
 
     def strike(self) -> None:
-        """Inject a fault, wait, and undo it.  Each kind of fault comes once before any comes again."""
+        """Inject one fault, wait, and heal it. Every type of fault occurs once before any repeats. The
+        method's name is its label in reports.
+        """
         if not self._left:
             self._left = [self.kills, self.pauses, self.cuts_off, self.slows, self.fills_the_disk_of]
             if self._members:
                 self._left += [self.replaces, self.adds_one_and_removes]
             self._left += [self.wipes] * len(self._left) if self._wipe else []
-            self._chance.shuffle(self._left)
-        harm, victim = self._left.pop(), self._chance.choice([*self._cluster.nodes])
-        self.done.append(f"{harm.__name__.replace('_', ' ')} {victim}")
-        harm(victim)
+            self._rng.shuffle(self._left)
+        fault, victim = self._left.pop(), self._rng.choice([*self._cluster.nodes])
+        self.done.append(f"{fault.__name__.replace('_', ' ')} {victim}")
+        fault(victim)
 
     def _wait(self, least: float = 0.5, most: float = 3) -> None:
-        time.sleep(self._chance.uniform(least, most))
+        time.sleep(self._rng.uniform(least, most))
 
     @property
     def _cluster(self) -> Settings:
@@ -67,21 +69,22 @@ class Nemesis:
         self._change(partial(membership.replace, self._folder, name, tied=True))
 
     def adds_one_and_removes(self, name: str) -> None:
-        """Add a node, and then remove another one.
+        """Add a node, then remove the node `name`.
 
-        The new node gets the name that has proxies and is free.  Otherwise no link would be left to cut in the end.
+        The new node takes the free name that already has proxies. Otherwise there would eventually be no link
+        left to cut.
         """
         new = min({sender for sender, _ in self._proxies.ways} - self._cluster.nodes.keys())
         self._change(partial(membership.add, self._folder, new, None, tied=True))
         self._change(partial(membership.remove, self._folder, name))
 
     def _change(self, command: Callable[..., None]) -> None:
-        """Repeat a change until it is done, as an operator would."""
+        """Retry a membership change until it succeeds, as an operator would."""
         deadline = time.monotonic() + CHANGES_S
 
         def listen(progress: str) -> None:
             if time.monotonic() > deadline:
-                raise NoRecovery(f"a change of the members has not ended within {CHANGES_S:.0f} s")
+                raise NoRecovery(f"a membership change did not finish within {CHANGES_S:.0f} s")
 
         for _ in range(TRIES):
             try:
@@ -99,11 +102,11 @@ class Nemesis:
         local.start(self._folder, self._cluster, [name], tied=True)
 
     def wipes(self, name: str) -> None:
-        """Let a node lose its disk, and put that back once the others have noticed."""
+        """Wipe a node's disk, and restore it once the peers have noticed."""
         self.disks.lose(name)
 
     def pauses(self, name: str) -> None:
-        """Suspend a node, which does not notice."""
+        """Suspend a node with SIGSTOP for a while."""
         pid = local.running(self._folder, name)
         if pid is None:
             return
@@ -112,24 +115,24 @@ class Nemesis:
         os.kill(pid, signal.SIGCONT)
 
     def cuts_off(self, name: str) -> None:
-        """Cut the traffic to a node, from a node, or both."""
-        directions = self._chance.choice([(0,), (1,), (0, 1)])
-        for way in self._proxies.ways:
-            if any(way[direction] == name for direction in directions):
-                self._proxies.cut(way)
+        """Partition a node: drop its incoming traffic, its outgoing traffic, or both."""
+        directions = self._rng.choice([(0,), (1,), (0, 1)])
+        for link in self._proxies.ways:
+            if any(link[direction] == name for direction in directions):
+                self._proxies.cut(link)
         self._wait()
         self._proxies.heal()
 
     def slows(self, name: str) -> None:
-        """Delay the traffic of a node for longer than the others wait."""
-        for way, state in self._proxies.ways.items():
-            if name in way:
-                state.delay_s = self._chance.uniform(0.01, 0.5)
+        """Add up to half a second of latency to a node's links."""
+        for link, state in self._proxies.ways.items():
+            if name in link:
+                state.delay_s = self._rng.uniform(0.01, 0.5)
         self._wait()
         self._proxies.heal()
 
     def fills_the_disk_of(self, name: str) -> None:
-        """Let no file of a node grow, as on a full disk.  The node has to stop.  Then start it again."""
+        """Simulate a full disk by capping the node's file size, which should stop it. Then restart it."""
         pid = local.running(self._folder, name)
         if pid is None:
             return

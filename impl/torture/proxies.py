@@ -1,7 +1,7 @@
-"""Proxies between nodes, one for each direction: they can delay, slow down and cut the traffic.
+"""TCP proxies between nodes, one per direction, that can delay or cut traffic.
 
-They run in a thread of their own.  TCP sends lost packets again, so a lost packet is a delay, and a lost message is a
-broken connection.
+They run on their own thread. TCP retransmits, so packet loss shows up as delay, and message loss as a broken
+connection.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from impl.network.addresses import Address
 
 CHUNK = 1 << 16
 Place = Address | Callable[[], Address | None]
-"""Where a node listens.  For a node that comes and goes, a function says that, or None while it is not there."""
+"""A node's address. For a node that may join or leave, a function that returns the address or None."""
 
 
 @define
 class Way:
-    """The traffic from one node to another."""
+    """The proxied link from one node to another."""
 
     listens: Address
     leads: Place
@@ -40,73 +40,73 @@ class Proxies:
         self._thread = threading.Thread(target=self._loop.run_forever, name="proxies", daemon=True)
 
     def start(self) -> None:
-        """Listen."""
+        """Start the thread and listen on all proxy ports."""
         self._thread.start()
-        for which in self.ways:
-            self._run(self._listen(which))
+        for pair in self.ways:
+            self._run(self._listen(pair))
 
     def stop(self) -> None:
         """End all connections, and the thread."""
-        for which in self.ways:
-            self._run(self._break(which))
+        for pair in self.ways:
+            self._run(self._break(pair))
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
 
-    def cut(self, which: tuple[str, str]) -> None:
+    def cut(self, pair: tuple[str, str]) -> None:
         """Cut the traffic, until `heal`."""
-        self.ways[which].cut = True
-        self._run(self._break(which))
+        self.ways[pair].cut = True
+        self._run(self._break(pair))
 
     def heal(self) -> None:
-        """Pass on all traffic without a delay."""
+        """Restore all links and remove all delays."""
         for way in self.ways.values():
             way.cut, way.delay_s = False, 0
 
     def _run(self, coroutine: Any) -> None:
         asyncio.run_coroutine_threadsafe(coroutine, self._loop).result(10)
 
-    async def _break(self, which: tuple[str, str]) -> None:
-        for writer in [*self._open[which]]:
+    async def _break(self, pair: tuple[str, str]) -> None:
+        for writer in [*self._open[pair]]:
             writer.transport.abort()
 
-    async def _listen(self, which: tuple[str, str]) -> None:
-        way = self.ways[which]
+    async def _listen(self, pair: tuple[str, str]) -> None:
+        way = self.ways[pair]
 
         async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            self._open[which].add(writer)
+            self._open[pair].add(writer)
             try:
                 if not way.cut:
-                    await self._connect(which, reader, writer)
+                    await self._connect(pair, reader, writer)
             except (OSError, asyncio.CancelledError):
                 pass  # the receiver is down, or the proxies are closed
             finally:
-                self._open[which].discard(writer)
+                self._open[pair].discard(writer)
                 writer.transport.abort()
 
         await asyncio.start_server(accept, way.listens.host, way.listens.port)
 
     async def _connect(
-        self, which: tuple[str, str], reader: asyncio.StreamReader, writer: asyncio.StreamWriter
+        self, pair: tuple[str, str], reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        way = self.ways[which]
-        there = way.leads() if callable(way.leads) else way.leads
-        if there is None:
+        way = self.ways[pair]
+        target = way.leads() if callable(way.leads) else way.leads
+        if target is None:
             return
-        there_reader, there_writer = await asyncio.open_connection(there.host, there.port)
-        self._open[which].add(there_writer)
+        target_reader, target_writer = await asyncio.open_connection(target.host, target.port)
+        self._open[pair].add(target_writer)
         try:
-            forth = asyncio.create_task(_carry(way, reader, there_writer))
-            back = asyncio.create_task(_carry(way, there_reader, writer))
+            forth = asyncio.create_task(_carry(way, reader, target_writer))
+            back = asyncio.create_task(_carry(way, target_reader, writer))
             await asyncio.wait([forth, back], return_when=asyncio.FIRST_COMPLETED)
             forth.cancel()
             back.cancel()
         finally:
-            self._open[which].discard(there_writer)
-            there_writer.transport.abort()
+            self._open[pair].discard(target_writer)
+            target_writer.transport.abort()
 
 
 async def _carry(way: Way, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    """Pass the bytes on, in order."""
+    """Forward bytes in order, applying the link's delay."""
     while data := await reader.read(CHUNK):
         if way.delay_s:
             await asyncio.sleep(way.delay_s)

@@ -1,4 +1,4 @@
-"""Whether a cluster has recovered from its faults: a dead cluster violates nothing, and proves nothing."""
+"""Checks that a cluster recovers from faults. A dead cluster violates nothing, so it must not count as a pass."""
 
 from __future__ import annotations
 
@@ -9,21 +9,21 @@ from pathlib import Path
 from impl.cluster import local, settings
 
 RECOVERS_S = 60.0
-"""Seconds within which a cluster answers again after the last fault."""
+"""Seconds within which a cluster must answer again after the last fault."""
 
 
 class NoRecovery(Exception):
-    """The cluster has not recovered; the text says how that shows."""
+    """The cluster did not recover. The message gives the symptom."""
 
 
 def must_run(folder: Path) -> None:
-    """NoRecovery if a node has ended that no fault has killed."""
+    """Raise `NoRecovery` if any node is not running."""
     if ended := [name for name in settings.read(folder).nodes if local.running(folder, name) is None]:
         raise NoRecovery(f"no process runs {', '.join(ended)}; log.jsonl in the folder of a node may say why")
 
 
 def must_answer(answers: Callable[[], int], clients: int) -> None:
-    """Wait until a request is answered that began after this call; NoRecovery if that takes too long."""
+    """Wait for the reply to a request that started after this call. Raises `NoRecovery` on timeout."""
     earlier, deadline = answers() + clients, time.monotonic() + RECOVERS_S
     while answers() <= earlier:
         if time.monotonic() > deadline:

@@ -1,4 +1,4 @@
-"""Torture: a new cluster in a folder of its own, clients at work, and faults."""
+"""Runs a torture test: creates a cluster, starts the workload and injects faults."""
 
 from __future__ import annotations
 
@@ -26,21 +26,21 @@ from impl.torture.recovery import NoRecovery, must_answer, must_run
 from impl.torture.watcher import Watcher
 
 CALM_S = 2.0
-"""Seconds for which clients go on after the last fault."""
+"""Seconds for which clients keep running after the last fault."""
 TELLS_S = 60.0
-"""Seconds between two lines of progress."""
+"""Seconds between progress lines."""
 
 
 @frozen
 class Ordeal:
-    """The result: the faults, the history of the clients, and the journals of the nodes."""
+    """The result of a torture test: the faults, the client history and the nodes' journals."""
 
     strikes: tuple[str, ...]
     history: list[Event]
     journals: tuple[Path, ...]
     noticed: tuple[str, ...] = ()  # nodes that lost their disks, and were refused
-    unnoticed: tuple[str, ...] = ()  # and that were not
-    failure: str | None = None  # how it shows that the cluster has not recovered from the last strike
+    unnoticed: tuple[str, ...] = ()  # nodes that lost their disks and were not refused
+    failure: str | None = None  # the symptom, if the cluster did not recover from the last fault
 
 
 def torture(
@@ -57,18 +57,18 @@ def torture(
 ) -> Ordeal:
     """Create a cluster in a new folder, and inject faults for some seconds, or until it is stopped, while clients work.
 
-    With `members`, nodes are also replaced, added and removed.  With `wipe`, nodes also lose their disks.  `tell` gets a line
+    With `members`, nodes are also replaced, added and removed. With `wipe`, nodes also lose their disks. `tell` gets a line
     of progress each minute.
 
     Raises:
-        CallError: on another system than Linux.
+        CallError: on any system but Linux.
     """
     if not hasattr(resource, "prlimit"):
         raise CallError(
             "torture/system",
             "`quorate cluster torture` cannot run on this system",
             why="It fills the disk of a running node with `prlimit`, which only Linux has.",
-            instead="Run it on Linux, also in a container.  `quorate cluster simulate store` injects faults in simulated time on every system.",
+            instead="Run it on Linux, also in a container. `quorate cluster simulate store` injects faults in simulated time on every system.",
         )
     names = [f"n{number}" for number in range(1, nodes + 1)]
     make(folder, names, "store")
@@ -91,7 +91,7 @@ def torture(
             _strike_for(seconds, nemesis, folder, work.history, stopped, tell)
             must_answer(partial(answers, work.history), clients)
             time.sleep(CALM_S)
-        except (CallError, Unanswered, Unchanged, NoRecovery) as error:  # the run is judged all the same
+        except (CallError, Unanswered, Unchanged, NoRecovery) as error:  # the history is still checked
             failure = error.problem.what if isinstance(error, CallError) else str(error)
     finally:
         work.stop()
@@ -111,28 +111,28 @@ def _strike_for(
     stopped: Callable[[], bool],
     tell: Callable[[str], None],
 ) -> None:
-    """Inject one fault after the other; NoRecovery if a node does not run after one."""
-    began = told = time.monotonic()
+    """Inject faults one after another. Raises `NoRecovery` if a node is down after a fault has healed."""
+    began = reported_at = time.monotonic()
     while (now := time.monotonic()) < began + seconds and not stopped():
-        if now >= told + TELLS_S:
-            told, done = now, f"{len(nemesis.done):,} strikes, {answers(history):,} operations"
+        if now >= reported_at + TELLS_S:
+            reported_at, done = now, f"{len(nemesis.done):,} faults, {answers(history):,} operations"
             tell(f"{now - began:.0f} of {seconds:.0f} s: {done}")
         nemesis.strike()
         must_run(folder)
 
 
 def answers(history: Sequence[Event]) -> int:
-    """How many operations of clients were answered."""
+    """Count the client operations that completed successfully."""
     return sum(event["type"] == "ok" and event["f"] != WATCH for event in history)
 
 
 def ways_between(cluster: settings.Settings) -> dict[tuple[str, str], Way]:
-    """A proxy from each node to each other node."""
+    """Create a proxy link for each ordered pair of nodes."""
     return _ways({name: node.peers for name, node in cluster.nodes.items()})
 
 
 def ways_among(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], Way]:
-    """The same for nodes that come and go: a proxy looks up its node for each connection."""
+    """Create proxy links for nodes that may join or leave. Each link looks up its target for every connection."""
 
     def address(name: str) -> Address | None:
         node = settings.read(folder).nodes.get(name)

@@ -1,4 +1,4 @@
-"""Somebody who watches all keys of a store under torture, and records what each node has told."""
+"""A torture client that watches all keys and records the notifications that it receives."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ from impl.services.store.json_values import value_from_json
 from impl.services.store.watch_client import Forgotten, Watching
 
 LAST = "the last write"
-"""A key that is written once the clients have stopped: a watcher that has seen it has seen all writes."""
+"""A sentinel key, written after the clients stop. A watcher that has seen it has seen all writes."""
 TRIES, JOINS_S = 10, 2.0
-"""How often that is tried, and how many seconds the watcher then has to see it."""
+"""The number of attempts to write the sentinel, and the seconds to wait for the watcher after each."""
 
 
 class Watcher:
@@ -30,11 +30,11 @@ class Watcher:
         self._thread = threading.Thread(target=self._watch, daemon=True)
 
     def start(self) -> None:
-        """Begin with the first revision."""
+        """Start watching from the first revision."""
         self._thread.start()
 
     def stop(self) -> None:
-        """Write for the last time, and wait until the watcher has seen that, unless no node answers any more."""
+        """Write the sentinel and wait until the watcher has seen it, or until no node answers."""
         with StoreClient(self._folder) as store:
             for _ in range(TRIES):
                 if not self._thread.is_alive():
@@ -60,6 +60,6 @@ class Watcher:
                     return
 
 
-def changed(revision: int, told: dict[str, Any]) -> Change:
-    """A change from what a node has sent."""
-    return Change(revision, told["key"], value_from_json(told), "expired" in told)
+def changed(revision: int, notification: dict[str, Any]) -> Change:
+    """Decode a change from a watch notification."""
+    return Change(revision, notification["key"], value_from_json(notification), "expired" in notification)

@@ -66,8 +66,8 @@ def test_a_stopped_cluster_is_told_in_words(tmp_path: Path) -> None:
     [
         (0, []),
         (1, []),
-        (2, ["1 of 3 nodes answers, which is no majority"]),
-        (3, ["0 of 3 nodes answer, which is no majority"]),
+        (2, ["1 of 3 nodes answers, which is not a majority"]),
+        (3, ["0 of 3 nodes answer, which is not a majority"]),
     ],
 )
 def test_the_status_says_that_there_is_no_majority(silent: int, said: list[str]) -> None:

@@ -158,7 +158,7 @@ def test_other_tasks_run_between_the_pieces_of_a_long_message():
         line, seen = frames.FrameWriter(Wire()), set()
         line.takes_pieces = True
         line.write("long", LONG)
-        while line._pouring:
+        while line._stream_task:
             await asyncio.sleep(0)
             seen.add(line.progress)
         return seen
@@ -179,7 +179,7 @@ def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatc
             await until(lambda: two.heard)
             one.links.send("n2", "", long)
             assert one.links.traffic.sent == 1
-            two.links._lines["n1"].end()
+            two.links._frame_writers["n1"].end()
             await until(lambda: one.links.send("n2", "", long) or len(two.heard) == 2)
 
     asyncio.run(talk())
@@ -195,12 +195,12 @@ def test_a_connection_that_ends_at_once_repeats_no_message(secured, monkeypatch)
         async with pair(secured) as (one, two, _):
             one.links.send("n2", "", long)
             await until(lambda: two.heard)
-            first = one.links._heard["n2"]
+            first = one.links._incoming["n2"]
             call = asyncio.create_task(two.links._connect("n1"))
-            await until(lambda: one.links._heard["n2"] is not first)
+            await until(lambda: one.links._incoming["n2"] is not first)
             call.cancel()
-            await until(lambda: one.links._heard.get("n2") in {None, first})
-            assert one.links._lines["n2"].repeats(("", long))
+            await until(lambda: one.links._incoming.get("n2") in {None, first})
+            assert one.links._frame_writers["n2"].repeats(("", long))
 
     asyncio.run(talk())
 
@@ -326,5 +326,5 @@ def test_the_command_says_that_a_new_node_has_ended(tmp_path, monkeypatch):
     pids = iter([1, None])
     monkeypatch.setattr(local, "running", lambda folder, name: next(pids))
     standing = Standing({"n4.4": {"has": 0, "lacks": 9}}, [], 0)
-    with pytest.raises(CallError, match="`n4` has ended before it had all data"):
+    with pytest.raises(CallError, match="`n4` exited before it had caught up"):
         membership._catch_up(SimpleNamespace(folder=tmp_path, standing=lambda: standing), "n4", "n4.4", print)

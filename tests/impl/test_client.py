@@ -62,7 +62,7 @@ def test_two_of_three_nodes_are_a_majority(client: Made) -> None:
 
 def test_one_of_three_nodes_is_no_majority(client: Made) -> None:
     asks, _ = client(only("n2"))
-    with pytest.raises(Unanswered, match="1 of 3 nodes run, which is no majority") as told:
+    with pytest.raises(Unanswered, match="1 of 3 nodes run, which is not a majority") as told:
         asks.majority("/v1/kv")
     assert told.value.done is False
 

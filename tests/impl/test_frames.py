@@ -51,7 +51,7 @@ async def written(*between: bytes) -> list[bytes]:
         await asyncio.sleep(0)
         assert not writer.is_full()
         assert writer.write(None, message)
-    while writer._pouring:
+    while writer._stream_task:
         assert writer.repeats("long")
         assert not writer.write("another", LONG)
         await asyncio.sleep(0)
@@ -175,7 +175,7 @@ def test_released_versions_get_one_frame() -> None:
         writer = FrameWriter(wire)  # type: ignore[arg-type]  # it is all that is needed
         writer.write("long", LONG)
         assert writer.is_full()
-        while writer._pouring:
+        while writer._stream_task:
             await asyncio.sleep(0)
         assert b"".join(wire.sent) == len(LONG).to_bytes(HEADER, "big") + LONG
 

@@ -128,7 +128,7 @@ def test_a_node_that_waits_for_its_disk_answers_nobody() -> None:
 
 def test_a_node_that_has_lost_its_memory_names_the_remedy() -> None:
     """To wait for a leader would help nobody.  What the node says of others is no trouble of its own."""
-    ill, why = Vitals("there is no leader"), "has lost its memory: quorate cluster replace n2"
+    ill, why = Vitals("there is no leader"), "has lost its data: quorate cluster replace n2"
     refused = checked(READY, ill, role="refused", refused={"n2": why})
     assert (refused.status_code, refused.text) == (503, f"not ready: it {why}\n")
     assert checked(READY, ill, refused={"n2": why}).text == "not ready: there is no leader\n"

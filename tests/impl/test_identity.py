@@ -12,7 +12,7 @@ from impl.codec import Malformed
 from impl.network.frames import MAX_INTRODUCTION
 
 NODES = ("n1", "n2", "n3")
-LOST = "n2 has lost its memory: quorate cluster replace n2"
+LOST = "n2 has lost its data: quorate cluster replace n2"
 
 
 class Machine:
@@ -143,9 +143,9 @@ def test_a_new_node_takes_the_place_of_one_that_is_refused(
     meet(one, new, three)
     assert (one.identities.born("n2.4"), three.identities.born("n2.4")) == ("d", "d")
     assert one.identities.status(("n1", "n2.4", "n3")) == {}
-    with pytest.raises(Forgotten, match=r"n2\.4 has lost its memory: quorate cluster replace n2$"):
+    with pytest.raises(Forgotten, match=r"n2\.4 has lost its data: quorate cluster replace n2$"):
         three.hears(Machine("n2.4", "e"))
-    refused = {"n2": "has lost its memory: quorate cluster replace n2"}
+    refused = {"n2": "has lost its data: quorate cluster replace n2"}
     assert three.identities.status(("n1", "n2.4", "n3")) == {"refused": refused}
 
 
@@ -159,7 +159,7 @@ def test_what_makes_no_sense_is_no_introduction(cluster: tuple[Machine, Machine,
     ):
         with pytest.raises(Malformed, match=why):
             one.identities.news(wrong)
-    with pytest.raises(Malformed, match="without a memory"):
+    with pytest.raises(Malformed, match="without an incarnation id"):
         Introduction.read(evolve(told, known={"n2": Identity(())}).packed())
     for packed in (b"\x90", b"\x80", b"\x81\xa4name\x01", b""):
         with pytest.raises(Malformed):

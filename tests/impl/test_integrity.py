@@ -97,8 +97,8 @@ HARM = {
     "the count": (remove("node.db-writes"), "node.db-writes is missing"),
     "the database": (remove("node.db"), "node.db is gone"),
     "all but the count": (remove("node.db", "node.db-wal"), "node.db is gone"),
-    "an older database": (put_back("node.db"), "do not fit together"),
-    "an older log": (put_back("node.db-wal"), "lacks the last writes|do not fit together"),
+    "an older database": (put_back("node.db"), "do not match"),
+    "an older log": (put_back("node.db-wal"), "lacks the last writes|do not match"),
     "an older database and log": (put_back("node.db", "node.db-wal"), "lacks the last writes"),
     "an older database alone": (put_back_alone, "node.db-writes is missing"),
     "an older database without a log": (looked_at_then_restored, "lacks the last writes"),
@@ -277,7 +277,7 @@ def test_a_log_that_cannot_be_put_into_the_database_is_told(disk: SQLiteDisk) ->
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (longest, hard))
     try:
-        with pytest.raises(DiskError, match=r"no file may grow|does not work"):
+        with pytest.raises(DiskError, match=r"file size limit|I/O error"):
             write_new(disk, 20)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))

@@ -227,7 +227,7 @@ def test_a_long_message_is_no_silence_and_not_repeated_at_once(
 
 def test_a_node_that_has_lost_its_disk_is_not_heard(secured: dict[str, Security]) -> None:
     """It hears why, and the other one says the same."""
-    why = "n2 has lost its memory: quorate cluster replace n2"
+    why = "n2 has lost its data: quorate cluster replace n2"
     disk: dict[str, Any] = {}
 
     async def talk(theirs: dict[str, Any]) -> tuple[Listener, Listener]:

@@ -87,7 +87,7 @@ def statuses(folder: Path) -> dict[str, dict[str, Any]]:
 @pytest.mark.slow
 def test_a_node_whose_disk_was_replaced_is_refused(folder: Path) -> None:
     """By a node that has missed the write, too.  With the old disk the node comes back."""
-    cluster, why = settings.read(folder), "n2 has lost its memory: quorate cluster replace n2"
+    cluster, why = settings.read(folder), "n2 has lost its data: quorate cluster replace n2"
     shutil.copytree(folder / "n2", folder / "as-made")
     local.start(folder, cluster, ["n1", "n2"])
     assert "unguarded: n3 has not been seen yet" in run("cluster", "status", cluster=folder)[1]
@@ -105,7 +105,7 @@ def test_a_node_whose_disk_was_replaced_is_refused(folder: Path) -> None:
             pass
         assert why in run("cluster", "status", cluster=folder)[1]
         local.stop(folder, ["n2"])
-        said = "n2: takes no part, since it has lost its memory: quorate cluster replace n2\n"
+        said = "n2: was refused, since it has lost its data: quorate cluster replace n2\n"
         assert run("cluster", "start", "n2", cluster=folder) == (1, said)
         assert all(why in (folder / name / local.LOG).read_text() for name in ("n2", "n3"))
         local.start(folder, cluster, ["n1"])

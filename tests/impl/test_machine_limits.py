@@ -43,9 +43,9 @@ def fails(number: int) -> Callable[..., Any]:
     [
         (errno.ENOSPC, "the disk is full. Make room"),
         (errno.EROFS, "the file system is read-only"),
-        (errno.EACCES, "this user lacks the permission"),
-        (errno.EDQUOT, "the quota of this user is used up"),
-        (errno.EIO, "the disk does not work"),
+        (errno.EACCES, "permission denied"),
+        (errno.EDQUOT, "disk quota is exceeded"),
+        (errno.EIO, "the disk reports an I/O error"),
     ],
 )
 def test_what_keeps_a_node_from_starting_is_no_fault_of_ours(

@@ -58,5 +58,5 @@ def test_a_node_remembers_whose_data_it_has(tmp_path: Path, monkeypatch: pytest.
     write_whole(folder / "n1" / BORN, "causal-store\nn1")
     for file in (folder / "n1").glob("node.db*"):
         file.unlink()
-    with pytest.raises(DiskError, match="what it has promised to others is lost"):
+    with pytest.raises(DiskError, match="acknowledged writes are lost"):
         lineage.check_data(folder / "n1", settings.read(folder))

@@ -108,8 +108,8 @@ SLIPS = {
     ("patients", "patience"): ("no setting `patients`; did you mean `patience`?", 5),
     ("[Timing]", "[timing]"): ("no setting `Timing`; did you mean `timing`?", 4),
     ("peer ", "peers "): ("no setting `peer`; did you mean `peers`?", 8),
-    ("7100", '"10.0.0.1:7100"'): ("7100 is no address: write host:port", 8),
-    ('"http://10.0.0.1:7200"', '"10.0.0.1:7200"'): ("is no address", 9),
+    ("7100", '"10.0.0.1:7100"'): ("7100 is not a valid address: write host:port", 8),
+    ('"http://10.0.0.1:7200"', '"10.0.0.1:7200"'): ("is not a valid address", 9),
     ('"true"', "true"): ("neither true nor false", 2),
     ("[0.5, 1.0", "[0.5, 1.0]"): ("Unclosed array", 7),
 }

@@ -14,6 +14,7 @@ from inspect import signature
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 from weakref import ref
 
 import pytest
@@ -21,6 +22,8 @@ import uvicorn
 import uvloop
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
 
+from checker.lang.errors import CallError
+from impl.cluster import files, settings
 from impl.cluster.creation import make
 from impl.cluster.files import AUTHORITY
 from impl.http import application as web
@@ -137,7 +140,7 @@ def test_an_idle_connection_is_closed_after_its_answer(monkeypatch: pytest.Monke
         (connection,) = server._connections
         # Shortened only now, so that the timeout cannot beat the request.
         monkeypatch.setattr("impl.http.connection.SILENCE_S", 0.01)
-        connection._looks.cancel()
+        connection._idle_timer.cancel()
         connection._look()
         async with asyncio.timeout(60):
             while server._connections:
@@ -396,3 +399,28 @@ async def greeted(known: Any) -> None:
         reader, writer = known
         writer.write(POST + b"Content-Length: 0\r\n\r\n")
         assert b"200" in await asyncio.wait_for(reader.readuntil(b"\n0\n"), 60)
+
+
+def test_an_error_does_not_overtake_the_previous_response() -> None:
+    """Otherwise a pipelining client would take the error for the outcome of a request that was done."""
+
+    async def scenario() -> bytes:
+        transport, http = Mock(), Mock()
+        transport.is_closing = lambda: transport.close.called
+        client = connection.Connection(http, set(), Mock())
+        client.connection_made(transport)
+        client.data_received(POST + b"\r\n")
+        http.connection_made.call_args.args[0].write(b"done\n")
+        client.answered()
+        client.data_received(b"\0")
+        return b"".join(call.args[0] for call in transport.write.call_args_list)
+
+    assert asyncio.run(scenario()).startswith(b"done\nHTTP/1.1 400")
+
+
+def test_a_node_does_not_start_with_an_empty_token(tmp_path: Path) -> None:
+    """The header `Authorization: Bearer` would match it."""
+    make(tmp_path / "cluster", ["n1"], "store")
+    (tmp_path / "cluster" / files.TOKEN).write_text(" \n")
+    with pytest.raises(CallError, match="is empty"):
+        files.check(tmp_path / "cluster", settings.read(tmp_path / "cluster"), "n1")

@@ -43,9 +43,9 @@ def test_nodes_may_have_addresses_with_colons(tmp_path: Path) -> None:
 WRONG = {
     'journal = "false"': "neither true nor false",
     "timing = { patience = [0.05, 0.05] }": "less than two heartbeats",
-    "timing = { heartbeat = [2, 1] }": "no range",
-    "logs = { log = -1 }": "no number of megabytes",
-    "logs = { files = true }": "no number of megabytes",
+    "timing = { heartbeat = [2, 1] }": "not a valid range",
+    "logs = { log = -1 }": "not a valid number of megabytes",
+    "logs = { files = true }": "not a valid number of megabytes",
     "logs = { size = 1 }": "there is no setting `size`",
 }
 
@@ -105,7 +105,7 @@ def test_nodes_of_one_machine_have_ports_of_their_own(tmp_path: Path) -> None:
         ("--node a=x --nodes 3", "--nodes and --node do not go together"),
         ("--node a=10.0.0.1:7100", "without a port"),
         ("--node token=x", "No node can be called `token`"),
-        ("--node a", "is no host"),
+        ("--node a", "is not a valid host"),
         ("--nodes 1 --service failover", "one node alone cannot run `failover`"),
     ],
 )

@@ -60,12 +60,12 @@ CASES: dict[str, tuple[Callable[[Path], Security | None], str, str | None]] = {
     "signed elsewhere": (
         lambda folder: secured(folder, "theirs", "n2", LONG),
         "signed by `theirs`, which is not the authority of this cluster",
-        "ends the connection at once.  Its log says why",
+        "ends the connection at once. Its log says why",
     ),
     "another node": (
         lambda folder: secured(folder, "ours", "n3", LONG),
         "another node is there: n3",
-        "ends the connection at once.  Its log says why",
+        "ends the connection at once. Its log says why",
     ),
     "without TLS": (lambda folder: Security(None, None), "ends the connection|without TLS", None),
     "not running": (lambda folder: None, "nothing listens there", None),
@@ -119,7 +119,7 @@ def test_a_clock_that_is_wrong_is_named() -> None:
     """A certificate cannot be of tomorrow."""
     now = datetime.now(UTC)
     shown = ShownCertificate("n2", "ours", now + timedelta(days=2), now + timedelta(days=4))
-    assert "The clock of this machine is wrong" in shown.doubt("its", "n2")
+    assert "The clock is wrong on this machine" in shown.doubt("its", "n2")
 
 
 def test_something_new_is_told() -> None:

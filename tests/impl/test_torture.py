@@ -151,7 +151,7 @@ def test_a_cluster_that_does_not_recover_is_judged_and_does_not_pass(
     done = CliRunner().invoke(group, ["torture", "--folder", str(folder), "--seconds", "600", "--members"])
     assert done.exit_code == 3, done.output
     assert "no member was changed" in done.output
-    for words in ("0 of 600 s: 0 strikes", "is linearizable", f"did not recover from `kills n2`: {why}"):
+    for words in ("0 of 600 s: 0 faults", "is linearizable", f"did not recover from `kills n2`: {why}"):
         assert words in done.output
     assert (folder / "strikes.txt").read_text() == "kills n2\n"
 

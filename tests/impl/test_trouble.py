@@ -77,7 +77,7 @@ def test_certificates_that_are_none_are_named(tmp_path: Path) -> None:
     make(tmp_path / "cluster", ["n1"], "store")
     (tmp_path / "cluster" / "n1" / "node.pem").write_text("nothing")
     code, text = run("cluster", "start", cluster=tmp_path / "cluster")
-    assert (code, "are no certificate and its key" in text) == (2, True), text
+    assert (code, "are not a matching certificate and key" in text) == (2, True), text
     (tmp_path / "cluster" / "authority.pem").write_text("nothing")
     code, text = run("kv", "get", "a", cluster=tmp_path / "cluster")
     assert (code, "authority.pem` holds no certificate" in text) == (2, True), text
