@@ -28,7 +28,7 @@ FORGOTTEN = Link(None, None)
 
 
 class Table(Generic[K, V]):
-    """An immutable map.  Setting a key to None removes the key."""
+    """An immutable map. Setting a key to None removes the key."""
 
     __slots__ = ("_latest", "_origin", "content")
 

@@ -61,9 +61,8 @@ class Assembly:
     heartbeat: Any = None  # the heartbeat timer; heartbeats are also sent during a disk write
     noted: Codec | None = None  # codec for journals, if different from `codec`
     brief: Codec | None = None  # codec for state digests, if different from `codec`
-    for_released: Callable[[Any], Any] = lambda message: (
-        message
-    )  # downgrades a message for a peer that runs an earlier version
+    # Downgrades a message for a peer that runs an earlier version.
+    for_released: Callable[[Any], Any] = lambda message: message
     leave: Callable[[Host], Coroutine[Any, Any, None]] | None = None  # shutdown hook
     forgets: bool = False  # True if no state must be durable, so a node may lose its disk
     runs: type[Any] | None = None  # the most general protocol supported, if not the default
