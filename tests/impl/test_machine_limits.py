@@ -98,7 +98,7 @@ def test_a_database_that_another_program_has_open_is_not_used(tmp_path: Path) ->
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as other:
         assert other.stdout
         assert other.stdout.readline()
-        with pytest.raises(DiskError, match=r"another process uses .*, `sqlite3` perhaps"):
+        with pytest.raises(DiskError, match=r"another process uses .*, perhaps `sqlite3`"):
             SQLiteDisk(tmp_path)
         other.communicate()
     again = SQLiteDisk(tmp_path)

@@ -192,7 +192,7 @@ def test_a_damaged_record_is_noticed(tmp_path: Path) -> None:
     disk.write({"state//log/000000000000": b"what was promised"})
     disk.close()
     change(tmp_path, "update record set value = cast('what was promisee' as blob)")
-    with pytest.raises(DiskError, match=r"'state//log/000000000000' in .* is damaged"):
+    with pytest.raises(DiskError, match=r"'state//log/000000000000' in .* is corrupt"):
         SQLiteDisk(tmp_path).load()
 
 
