@@ -56,7 +56,7 @@ def command() -> None:
 def init(
     ctx: click.Context, folder: Path, count: int, places: tuple[str, ...], service: str, source: str | None
 ) -> None:
-    """Create a cluster: settings, certificates and a client token."""
+    """Create a cluster, with its certificates and token."""
     from impl.cluster.creation import make
     from impl.services.registry import check_service
 
