@@ -124,7 +124,7 @@ def test_what_cannot_be_done_is_refused_with_the_reason(tmp_path: Path) -> None:
         assert members(folder) == before
         run(folder, "remove n3")
         run(folder, "remove n2")
-        assert "n1 is the last one" in run(folder, "remove n1", code=1)
+        assert "n1 is the last voter" in run(folder, "remove n1", code=1)
         assert members(folder) == {"n1": True}
 
 
