@@ -1,4 +1,4 @@
-"""The arrows of the house: who imports whom, read from the source, and no others."""
+"""The dependencies between packages, read from the source."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import ast
 import subprocess
 import sys
 from functools import cache
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 import pytest
@@ -13,55 +14,44 @@ import pytest
 ROOT = Path(__file__).resolve().parent.parent
 
 ALLOWED = {
-    # The ground floor: what a spec imports.
     "checker.lang": {"annotationlib", "attrs", "typing_extensions"},
+    "checker.frontend": {"checker.lang", "attrs"},
+    "checker.display": {"checker.lang", "attrs"},
+    "checker.diagnostics": {"checker.lang"},
     "specs": {"checker.lang"},
-    # The real world.  What a node does is the spec's: `impl.node` has nothing but the language.
     "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "attrs", "cattrs", "cryptography", "httptools", "httpx", "immutables", "msgpack",
              "prometheus_client", "psutil", "starlette", "structlog", "tomli_w", "uvicorn", "uvloop"},
     "impl.node": {"checker.lang", "attrs"},
     "checker.files": {"checker.lang"},
     "checker.installation": {"checker.library.imports"},
-    # A transition system, which CPython makes of a declared model, and searches that do not know who made it.
     "checker.explore": {"checker.installation", "checker.lang", "attrs", "psutil", "ray"},
-    # The typed IR, what makes it of a declared model, and what runs it.
-    "checker.compiler": {"checker.explore.system", "checker.lang", "attrs"},
+    "checker.compiler": {"checker.lang", "attrs"},
     "checker.compiler.ir": {"checker.lang", "attrs"},
-    # Verdicts and traces as data.
-    "checker.result": {"checker.explore.exploration", "checker.explore.system", "checker.lang", "attrs"},
-    # Temporal properties of fair behaviours, and a model's steps as steps of an abstract one.
+    "checker.result": {"checker.explore.reference.system", "checker.explore.exploration", "checker.explore.system", "checker.lang", "attrs"},
     "checker.temporal": {"checker.compiler", "checker.explore", "checker.result", "checker.lang", "attrs", "networkx"},
     "checker.native": {"checker.compiler", "checker.explore", "checker.result", "checker.temporal", "checker.lang",
                        "checker.installation", "attrs", "psutil", "ray"},
-    # What clients saw of a system, judged without any spec of it.
-    "checker.history": {"checker.files", "checker.lang", "attrs", "networkx", "psutil"},
+    "checker.history": {"checker.explore.budget", "checker.files", "checker.lang", "attrs", "networkx", "psutil"},
     "checker.library": {"specs", "checker.result.codec", "checker.lang", "attrs"},
     "checker.lint": {"checker.lang", "attrs"},
-    # The stages put together, for one model.
     "checker.checking": {"checker.compiler", "checker.explore", "checker.library.finding", "checker.library.manifest", "checker.lint", "checker.native",
                          "checker.result", "checker.temporal", "checker.lang", "attrs"},
-    # The IR as formulas, which no solver has seen yet; solvers; and proofs, with lemmas guessed from what an engine reaches.
     "checker.proofs": {"checker.checking", "checker.compiler", "checker.explore", "checker.native", "checker.result",
                        "checker.installation", "checker.temporal", "checker.lang", "attrs", "psutil", "z3", "cvc5"},
     "checker.proofs.symbolic": {"checker.compiler.ir", "checker.lang", "attrs"},
     "checker.proofs.solvers": {"checker.installation", "checker.proofs.symbolic.circuit", "checker.lang", "attrs", "z3", "cvc5"},
     "checker.api": {"checker.checking", "checker.explore", "checker.lint", "checker.proofs", "checker.result",
                     "checker.temporal", "checker.lang", "attrs"},
-    # Logs of running systems and saved traces, held against specs; what comes out is data.
     "checker.traces": {"checker.checking", "checker.explore", "checker.files", "checker.library", "checker.result",
                        "checker.temporal", "checker.lang", "attrs"},
-    # Reports are functions of a result, of a replay, or of what judging logs and histories has come to.
     "checker.report": {"checker.result", "checker.traces.replay", "checker.traces.outcome", "checker.history.judgement",
                        "checker.history.operations", "checker.history.wording", "checker.lang", "attrs", "networkx", "rich"},
     "checker.surveys": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",
                         "checker.installation", "checker.temporal", "checker.lang", "attrs", "ray"},
-    # What a change to a protocol does.
     "checker.changes": {"checker.api", "checker.checking", "checker.compiler", "checker.explore", "checker.files", "checker.library",
                         "checker.native", "checker.result", "checker.surveys", "checker.temporal", "checker.lang", "attrs"},
-    # A page on which a reader takes the steps of a model; the server is the only module that needs one.
     "checker.browser": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",
                         "checker.report", "checker.traces", "checker.lang", "attrs", "ipywidgets", "starlette", "uvicorn"},
-    # Questions for students; the judge of an answer asks the checker.
     "checker.exercises": {"checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files", "checker.library",
                           "checker.report", "checker.result", "checker.surveys", "checker.traces", "checker.lang", "attrs"},
     "checker.testing": {"checker.api", "checker.checking.choice", "checker.explore", "checker.result", "checker.report",
@@ -69,11 +59,14 @@ ALLOWED = {
 }  # fmt: skip
 """Each package or module, and what it may import beside itself and the standard library."""
 
-ROOF = "checker.cli"
+SHARED = {"checker.frontend", "checker.display", "checker.diagnostics"}
+"""The packages that any other package of `checker` may import, apart from the language and the IR."""
+
+CLI = "checker.cli"
 """The one package that may import everything, and that nothing imports."""
 
-ENTRANCES = {"checker.__main__", "checker.quorate"}
-"""Modules that do nothing but open the roof."""
+ENTRY_POINTS = {"checker.__main__", "checker.quorate"}
+"""Modules that only start the command line."""
 
 WORLD = {
     "asyncio", "datetime", "io", "os", "pathlib", "random", "secrets", "shutil", "signal", "socket", "sqlite3",
@@ -131,29 +124,36 @@ def is_library(name: str) -> bool:
 @pytest.mark.slow
 @pytest.mark.parametrize("package", ALLOWED)
 def test_a_package_imports_what_the_design_allows(package: str) -> None:
-    """An import that the table does not have is an arrow that the design does not have."""
+    is_base = package in {"checker.lang", "checker.compiler.ir", *SHARED} or not within(package, "checker")
+    permitted = {package, *ALLOWED[package], *(() if is_base else SHARED)}
     wrong = [
         f"{name} imports {imported}"
         for name, path in MODULES.items()
         if within(name, package)
         for imported in sorted(imports(path))
-        if not is_library(imported)
-        and not any(within(imported, allowed) for allowed in {package, *ALLOWED[package]})
+        if not is_library(imported) and not any(within(imported, allowed) for allowed in permitted)
     ]
     assert wrong == []
 
 
 @pytest.mark.slow
-def test_nothing_imports_the_roof() -> None:
+def test_nothing_imports_the_command_line() -> None:
     """The command line imports the rest, never the other way round."""
     wrong = [
         f"{name} imports {imported}"
         for name, path in MODULES.items()
-        if not within(name, ROOF) and name not in ENTRANCES
+        if not within(name, CLI) and name not in ENTRY_POINTS
         for imported in imports(path, for_types=True)
-        if within(imported, ROOF)
+        if within(imported, CLI)
     ]
     assert wrong == []
+
+
+@pytest.mark.slow
+def test_there_are_no_import_cycles() -> None:
+    """Imports inside functions and imports for type checkers count too."""
+    graph = {name: imports(path, for_types=True) - {name} for name, path in MODULES.items()}
+    TopologicalSorter(graph).prepare()  # raises CycleError
 
 
 def test_a_search_knows_no_backend_and_no_report() -> None:
@@ -227,9 +227,11 @@ def test_importing_the_language_or_a_spec_loads_nothing_heavy() -> None:
     ours = {name for name in loaded if within(name, "checker")}
     imports = {
         "checker",
+        "checker.display",
+        "checker.display.notebook",
         "checker.library",
         "checker.library.imports",
-    }  # which finds the others, and needs only Python
+    }  # these need only the standard library
     assert [name for name in ours - imports if not within(name, "checker.lang")] == []
 
 
@@ -249,7 +251,7 @@ def test_the_command_line_answers_before_it_loads_the_engines() -> None:
 
 
 def test_the_table_forgets_nothing() -> None:
-    """A new package of `checker` needs a row, so that its arrows are decided."""
+    """A new package of `checker` needs a row, so that its dependencies are a decision."""
     there = {".".join(name.split(".")[:2]) for name in MODULES if within(name, "checker")}
     decided = {package for package in ALLOWED if within(package, "checker") and package.count(".") == 1}
-    assert there - {"checker", ROOF, *ENTRANCES} == decided
+    assert there - {"checker", CLI, *ENTRY_POINTS} == decided

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import ssl
 import time
 from collections.abc import Mapping
@@ -32,18 +31,14 @@ EARLIER = "this node runs an earlier version, which does not know the request: u
 class Unanswered(Exception):
     """A request got no response. `done` is False if it had no effect, and None if the outcome is unknown.
 
-    `runs` describes how many nodes are reachable.
+    `runs` describes how many nodes are reachable, and `all_run` is True if all are.
     """
 
-    def __init__(self, why: str, *, done: bool | None = None, runs: str = "") -> None:
+    def __init__(self, why: str, *, done: bool | None = None, runs: str = "", all_run: bool = False) -> None:
         super().__init__(f"{runs}; {why}" if runs else why)
         self.done = done
         self.runs = runs
-
-    @property
-    def all_run(self) -> bool:
-        """True if every node is reachable."""
-        return re.fullmatch(r"(\d+) of \1 nodes run", self.runs) is not None
+        self.all_run = all_run
 
 
 class Client:
@@ -185,7 +180,7 @@ class Client:
             time.sleep(0.02)
         had_no_effect = method == "GET" or not maybe_done  # a read has no effect
         last = "" if self.node else "the last one that was asked: "
-        raise Unanswered(f"{last}{why}", done=False if had_no_effect else None, runs=self.who_runs())
+        raise self._unanswered(f"{last}{why}", done=False if had_no_effect else None)
 
     def stream(self, url: str, silent_s: float) -> AbstractContextManager[httpx.Response]:
         """Open a streaming response that times out after `silent_s` seconds without data."""
@@ -213,7 +208,7 @@ class Client:
             if 2 * len(responses) > len(self.urls):
                 break
             if time.monotonic() > deadline or self._nobody_runs(refused):
-                raise Unanswered("most of them have to answer", done=False, runs=self.who_runs())
+                raise self._unanswered("most of them have to answer", done=False)
             time.sleep(0.05)
             if self.follow_folder():
                 refused.clear()
@@ -243,9 +238,19 @@ class Client:
         names = (name for name, url in self.urls.items() if httpx.URL(url).netloc == leader)
         return f"ask {next(names, leader.decode())}"
 
+    def _unanswered(self, why: str, *, done: bool | None) -> Unanswered:
+        statuses = self._poll_nodes()
+        all_run = not self.node and all(row["role"] != SILENT for row in statuses.values())
+        return Unanswered(why, done=done, runs=self._describe(statuses), all_run=all_run)
+
+    def _poll_nodes(self) -> dict[str, dict[str, Any]]:
+        return {name: self.status(name) for name in ([self.node] if self.node else self.urls)}
+
     def who_runs(self) -> str:
         """Describe how many nodes are reachable, and whose certificates are rejected."""
-        statuses = {name: self.status(name) for name in ([self.node] if self.node else self.urls)}
+        return self._describe(self._poll_nodes())
+
+    def _describe(self, statuses: dict[str, dict[str, Any]]) -> str:
         reachable = sum(row["role"] != SILENT for row in statuses.values())
         tls_errors = {name: row["why"] for name, row in statuses.items() if "why" in row}
         if not tls_errors and self.node:

@@ -1,4 +1,4 @@
-"""The page about the architecture says what the source says: which rooms there are, and which may import which."""
+"""docs/architecture.md agrees with the source on which packages exist and what each may import."""
 
 import re
 import runpy
@@ -11,18 +11,18 @@ ROWS = dict(re.findall(r"^\| `(\w+)` \| .* \| (.*?) ?\|$", PAGE, re.MULTILINE))
 """Of each row of three columns, the first and the last."""
 
 
-def room(name: str) -> str:
-    """Of a module of the checker, the room that it lies in."""
+def package_of(name: str) -> str:
+    """Return the package of `checker` that contains a module."""
     return name.split(".")[1]
 
 
 def test_the_page_has_the_imports_that_are_allowed() -> None:
-    """A row for each room, with the rooms that it may import besides the language."""
+    """A row for each package, with the packages that it may import besides the language."""
     allowed: dict[str, set[str]] = {}
     for package, imported in ALLOWED.items():
         if package.startswith("checker."):
-            found = {room(name) for name in imported if name.startswith("checker.")}
-            allowed.setdefault(room(package), set()).update(found - {"lang", room(package)})
+            found = {package_of(name) for name in imported if name.startswith("checker.")}
+            allowed.setdefault(package_of(package), set()).update(found - {"lang", package_of(package)})
     shown = {name: set(re.findall(r"`(\w+)`", imports)) for name, imports in ROWS.items() if name != "cli"}
     assert shown == allowed
 
@@ -38,4 +38,4 @@ def test_the_page_names_every_folder_and_no_other() -> None:
     named = set(re.findall(r"`(\w+)`", PAGE))
     assert folders - named == set()
     of_tables = set(re.findall(r"^\| `(\w+)` \|", PAGE, re.MULTILINE))
-    assert of_tables - folders == {"api", "docs", "specs", "tests"}
+    assert of_tables - folders == {"api", "diagnostics", "docs", "specs", "tests"}

@@ -90,7 +90,7 @@ def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
         lost.unlink()
     start(new, "n1", "n2")
     code, told = run("cluster", "start", "--cluster", str(new))
-    assert (code, "what it has promised to others is lost" in " ".join(told.split())) == (2, True)
+    assert (code, "acknowledged writes are lost" in " ".join(told.split())) == (2, True)
     with StoreClient(new) as client:
         client._session, client._serial = session, serial - 1
         assert client.acquire("lock", "ann", 600_000).json()["token"] == token  # the same request again

@@ -84,9 +84,7 @@ def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
             assert "votes. 5 nodes, 3 are a majority" in run(folder, "add n5")
             answers()
             told = run(folder, "remove n1")
-            assert told.startswith(
-                "n1: removed. 4 nodes, 3 are a majority The data of the old node are still in"
-            )
+            assert told.startswith("n1: removed. 4 nodes, 3 are a majority The old node's data is still in")
             assert "/n1. Delete that folder" in told
             assert "n3: removed. 3 nodes, 2 are a majority" in run(folder, "remove n3")
             answers()
@@ -231,9 +229,9 @@ def test_a_client_does_not_follow_another_cluster_in_its_folder(tmp_path: Path) 
 @pytest.mark.parametrize(("runs", "is_lost"), [("3 of 3 nodes run", False), ("2 of 3 nodes run", True)])
 def test_a_change_speaks_of_lost_nodes_only_if_some_are_silent(tmp_path, monkeypatch, runs, is_lost) -> None:
     def unanswered(*_, **__):
-        raise Unanswered("no answer in time", runs=runs)
+        raise Unanswered("no answer in time", runs=runs, all_run=not is_lost)
 
     make(tmp_path / "cluster", ["n1", "n2", "n3"], "store")
     monkeypatch.setattr(Operator, "persist", unanswered)
     said = run(tmp_path / "cluster", "remove n3", 3)
-    assert ("goes on from here" in said, "--from-folder" in said) == (True, is_lost)
+    assert ("same command to resume" in said, "--from-folder" in said) == (True, is_lost)

@@ -142,7 +142,7 @@ def test_counters_and_locks_have_names_of_the_same_kind(store: StoreClient, name
 def test_what_can_be_no_name_is_refused(store: StoreClient, name: str) -> None:
     """By the client, who knows why."""
     for ask in (store.get, store.list, lambda name: store.put(name, b""), lambda name: store.add(name, 1)):
-        with pytest.raises(CallError, match=r"is no text|is too long"):
+        with pytest.raises(CallError, match=r"is not valid Unicode|is too long"):
             ask(name)
 
 

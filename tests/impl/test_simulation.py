@@ -158,7 +158,7 @@ def test_a_rule_that_raises_for_the_operator_is_a_failure_of_the_node() -> None:
     what = schedule(store, 1, NONE, 4)
     run = play(store, evolve(what, work=(*what.work, Change(0, 0))))
     assert run.failed is not None
-    assert run.failed.endswith("fails by itself: IndexError: no such entry")
+    assert run.failed.endswith("raised an exception: IndexError: no such entry")
 
 
 @frozen
