@@ -36,6 +36,8 @@ class ComparisonRequest:
     """The constants of the old version, unless `constants` applies to both."""
     lemmas: Collection[str] = ()
     """Lemmas with these names are compared along with the default properties."""
+    workers: int | None = None
+    """The number of threads for each native search; None for one per processor."""
 
 
 @define
@@ -68,13 +70,12 @@ class Searching:
         last search was as slow as this one will be.
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
-        large = large and options.get("engine") != "python"
-        workers = processors() if large else None
+        workers = self.asked.workers or (processors() if large else None)
         with quickly(self.most < LARGE):
             found = check(
                 model,
                 timeout_s=self.left(),
-                workers=workers,
+                workers=None if options.get("engine") == "python" else workers,
                 progress=self.asked.progress,
                 stopped=self.asked.stopped,
                 **options,

@@ -13,31 +13,48 @@ from typing import Any
 
 import click
 
-COMMANDS = {
-    "list": "checker.cli.listing",
-    "show": "checker.cli.show",
-    "check": "checker.cli.check",
-    "simulate": "checker.cli.simulate",
-    "explore": "checker.cli.explore",
-    "exercise": "checker.cli.exercise",
-    "assumptions": "checker.cli.assumptions",
-    "compare": "checker.cli.compare",
-    "diff": "checker.cli.diff",
-    "mutate": "checker.cli.mutate",
-    "prove": "checker.cli.prove",
-    "replay": "checker.cli.replay",
-    "validate": "checker.cli.validate",
-    "compile": "checker.cli.compile",
-    "cluster": "checker.cli.cluster",
-    "kv": "checker.cli.store:kv",
-    "counter": "checker.cli.store:counter",
-    "lock": "checker.cli.store:lock",
-    "transfer": "checker.cli.transfer",
+SECTIONS = {
+    "Inspect specs": {
+        "list": "checker.cli.listing",
+        "show": "checker.cli.show",
+        "explore": "checker.cli.explore",
+        "compile": "checker.cli.compile",
+        "exercise": "checker.cli.exercise",
+    },
+    "Check a spec": {
+        "check": "checker.cli.check",
+        "simulate": "checker.cli.simulate",
+        "prove": "checker.cli.prove",
+        "replay": "checker.cli.replay",
+    },
+    "Compare versions and variants": {
+        "diff": "checker.cli.diff",
+        "matrix": "checker.cli.matrix",
+        "assumptions": "checker.cli.assumptions",
+        "mutate": "checker.cli.mutate",
+    },
+    "Check what a real system did": {
+        "validate": "checker.cli.validate",
+        "history": "checker.cli.history",
+    },
+    "Run and use a cluster": {
+        "cluster": "checker.cli.cluster",
+        "kv": "checker.cli.store:kv",
+        "counter": "checker.cli.store:counter",
+        "lock": "checker.cli.store:lock",
+        "transfer": "checker.cli.transfer",
+    },
+}
+"""The commands under each heading of --help, as `module[:attribute]`. The attribute defaults to `command`."""
+
+COMMANDS = {name: target for section in SECTIONS.values() for name, target in section.items()}
+
+ALIASES = {
+    "compare": "checker.cli.matrix",
     "sim": "checker.cli.simulate_cluster",
     "torture": "checker.cli.torture",
-    "history": "checker.cli.history",
 }
-"""The module of each command, which it is called `command` in if nothing else is said."""
+"""Former command names. They keep working, but help and suggestions omit them."""
 
 OPERATE = ("cluster", "kv", "counter", "lock", "transfer")
 """The commands that act on running nodes."""
@@ -64,18 +81,26 @@ class Roof(click.Group):
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         """The command of a name, or None."""
-        if cmd_name not in COMMANDS:
-            return None
-        module, _, name = COMMANDS[cmd_name].partition(":")
-        found: click.Command = getattr(import_module(module), name or "command")
-        return found
+        target = (COMMANDS | ALIASES).get(cmd_name)
+        return None if target is None else _import_command(target)
+
+    def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """List the commands in sections, with their descriptions aligned across sections."""
+        column = max(map(len, COMMANDS))
+        for heading, commands in SECTIONS.items():
+            rows = [
+                (name.ljust(column), _import_command(target).get_short_help_str(formatter.width))
+                for name, target in commands.items()
+            ]
+            with formatter.section(heading):
+                formatter.write_dl(rows)
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """The command that the arguments begin with; for an unknown one, the nearest."""
         name = args[0]
-        if name not in COMMANDS and not name.startswith("-"):
+        if name not in COMMANDS | ALIASES and not name.startswith("-"):
             from checker.lang.errors import nearest
 
             raise click.UsageError(f"there is no command `{name}`: {nearest(name, COMMANDS)}", ctx)
@@ -106,6 +131,12 @@ class Roof(click.Group):
             ctx.exit(_tell(error))
 
 
+def _import_command(target: str) -> click.Command:
+    module, _, attribute = target.partition(":")
+    command: click.Command = getattr(import_module(module), attribute or "command")
+    return command
+
+
 def _tell(error: Exception) -> int:
     """Print an error to standard error; the exit code."""
     from checker.cli.extras import missing
@@ -113,6 +144,7 @@ def _tell(error: Exception) -> int:
     from checker.lang.errors import InternalError, QuorateError
     from checker.lang.escaping import escape_lines
     from checker.report.errors import render_error
+    from checker.report.verdict_line import format_verdict_line
 
     error = missing(error) or error
     if isinstance(error, QuorateError):
@@ -120,7 +152,10 @@ def _tell(error: Exception) -> int:
         click.echo(
             render_error(error, colour=colour, width=width_of(sys.stderr)), err=True, nl=False, color=colour
         )
-        return EXIT_UNKNOWN if error.problem.code == "run/unfinished" else 2
+        if error.problem.code != "run/unfinished":
+            return 2
+        click.echo(format_verdict_line(EXIT_UNKNOWN, "stopped before there was a result"), err=True)
+        return EXIT_UNKNOWN
     import traceback
 
     ours = error if isinstance(error, InternalError) else InternalError(f"{type(error).__name__}: {error}")

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 @options.constants
 @options.properties
 @options.timeout
+@options.workers
 @options.report
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
@@ -57,6 +58,7 @@ def run(
     constants: tuple[str, ...],
     properties: tuple[str, ...],
     timeout: float | None,
+    workers: int | None,
     form: str,
     output: str | None,
     reports: tuple[tuple[str, str], ...],
@@ -80,7 +82,14 @@ def run(
     differences: list[Difference] = []
     with watching() as watch:
         request = ComparisonRequest(
-            constants, list(properties) or None, rolling, timeout, watch.sink, watch.stopped, assumptions
+            constants=constants,
+            properties=list(properties) or None,
+            rolling=rolling,
+            timeout_s=timeout,
+            progress=watch.sink,
+            stopped=watch.stopped,
+            assumptions=assumptions,
+            workers=workers,
         )
         if len(versions) == 1 and is_revision(versions[0]):
             pairs, gaps = _changed_specs(versions[0], request)

@@ -49,10 +49,13 @@ def run(*, name: str | None, answer: str | None, hint: bool, solution: bool, sta
         Destination().echo(exercise_text(exercise, hint=hint, solution=solution, **look))
         return 0
     from checker.exercises.judge import judge
+    from checker.report.verdict_line import format_verdict_line
 
     judgement = judge(exercise, answer)
-    Destination().echo(judgement_text(judgement, **look))
-    return 0 if judgement.right else 1
+    code, outcome = (0, "right") if judgement.right else (1, "not yet right")
+    verdict = format_verdict_line(code, f"the answer to {exercise.id} is {outcome}")
+    Destination().echo(f"{judgement_text(judgement, **look)}\n{verdict}\n")
+    return code
 
 
 def _begin(exercise: Exercise, file: Path) -> None:

@@ -20,12 +20,13 @@ PORT = 8410
 @click.command("explore", cls=Command, short_help="Take the steps of a spec yourself, in the browser.")
 @click.argument("spec", required=False)
 @options.constants
-@click.option(
-    "--trace",
+@options.option_with_alias(
+    "--load-trace",
     "trace_file",
+    alias="--trace",
     type=click.Path(dir_okay=False),
     metavar="FILE",
-    help="Begin with the run that `quorate check --trace FILE` wrote.",
+    help="Open the trace that `quorate check --save-trace FILE` wrote.",
 )
 @click.option(
     "--property",

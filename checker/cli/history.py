@@ -20,6 +20,14 @@ OBJECTS = [
 ]  # fmt: skip
 
 
+class ConsistencyChoice(click.Choice[str]):
+    """Accepts `serializable` and `serialisable`. Help shows the former; the API and JSON use the latter."""
+
+    def normalize_choice(self, choice: str, ctx: click.Context | None) -> str:
+        """Return the spelling in which choices are compared and displayed."""
+        return super().normalize_choice(choice, ctx).replace("serialisable", "serializable")
+
+
 @click.group("history", short_help="Check the consistency of a history of client operations.")
 def command() -> None:
     """Judge histories: the calls of clients, and the answers.
@@ -46,9 +54,11 @@ def command() -> None:
     "check", cls=Command, short_help="Check whether a correct system could produce this history."
 )
 @click.argument("file", type=click.Path(dir_okay=False, allow_dash=True))
-@click.option(
-    "--model",
-    type=click.Choice(MODELS),
+@options.option_with_alias(
+    "--consistency",
+    "model",
+    alias="--model",
+    type=ConsistencyChoice(MODELS),
     default="linearizable",
     show_default=True,
     help="The consistency model.",
@@ -147,13 +157,13 @@ def run(
             notation=history.notation,
         )
     name = Path(file).name
+    if picture is not None:
+        _draw(found, name, picture)
     stream = reports()
     if form == "json":
         Destination().echo(render_json(found, name))
     else:
         Destination().echo(render(found, name, width=width_of(stream), colour=wants_colour(stream)))
-    if picture is not None:
-        _draw(found, name, picture)
     return found.exit_code
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from collections.abc import Iterator, Sequence
+from itertools import groupby
+from typing import TYPE_CHECKING
 
 import click
 
@@ -13,35 +15,74 @@ if TYPE_CHECKING:
     from checker.report.text import Section
 
 
-@click.command("list", cls=Command, short_help="The specs of the library.")
+@click.command("list", cls=Command, short_help="List the protocols in the library.")
 @click.argument("words", nargs=-1, metavar="[WORD]...")
-def command(words: tuple[str, ...]) -> None:
-    """List the specs with their families, constants and properties, and their broken variants.
+@click.option(
+    "--verbose", is_flag=True, help="Show the constants, properties and variants of every protocol."
+)
+def command(words: tuple[str, ...], verbose: bool) -> None:
+    """List the protocols in the library, one per line.
 
-    WORDs filter the list: `quorate list sketch`, or `quorate list locks`.  Each WORD has to begin a word in the name, the
-    family or the description of a spec.  A spec that matches is shown with all its variants.  If only variants match, only
-    those are shown.  If nothing matches, the exit code is 2.
+    WORDs filter the list and show details: `quorate list paxos`, or `quorate list locks`. Each WORD must be the start of a
+    word in a spec's name, family or description. A matching protocol is shown with all its variants. If only variants
+    match, only those are shown. If nothing matches, the exit code is 2.
     """
     from checker.cli.output import Destination
     from checker.cli.streams import wants_colour, width_of
     from checker.library.finding import library
     from checker.library.search import matches, nothing_fits
-    from checker.report.text import render_sections
 
     entries, broken = library()
-    found = matches(entries, words)
-    if words and not found:
+    selected = matches(entries, words)
+    if words and not selected:
         raise broken[0].error if broken else nothing_fits(entries, words)
+    selected.sort(key=lambda match: match.entry.family)
+    render = _render_details if verbose or any(words) else _render_overview
     stream = reports()
-    look: dict[str, Any] = {"width": width_of(stream), "colour": wants_colour(stream)}
-    texts = []
-    for family in sorted({match.entry.family for match in found}):
-        sections = [_section(match) for match in found if match.entry.family == family]
-        title = f"family {family.replace('_', ' ')}" if family else "others"
-        texts.append(render_sections(title, "", sections, **look))
-    Destination().echo("\n".join(texts))
+    Destination().echo(render(selected, width_of(stream), wants_colour(stream)))
     if broken:
         raise broken[0].error
+
+
+def _group_by_family(protocols: Sequence[Match]) -> Iterator[tuple[str, Iterator[Match]]]:
+    """Yield each family's heading and protocols. The input is sorted by family."""
+    for family, members in groupby(protocols, lambda match: match.entry.family):
+        yield f"family {family.replace('_', ' ')}" if family else "others", members
+
+
+def _render_overview(protocols: Sequence[Match], width: int, colour: bool) -> str:
+    """Format one line per protocol, with its description shortened to fit."""
+    from textwrap import shorten
+
+    from checker.lang.errors import counted
+    from checker.library.search import description
+    from checker.report.text import render_lines
+    from checker.report.trace import line, wrapped
+
+    column = max((len(match.entry.id) for match in protocols), default=0)
+    lines = []
+    for heading, members in _group_by_family(protocols):
+        lines.append(line(heading, "bold"))
+        for match in members:
+            name = f"  {match.entry.id:<{column}}  "
+            room = max(width - len(name), 1)
+            lines.append(line(name + shorten(description(match.entry), room, placeholder="…")))
+    variants = {variant.id for match in protocols for variant in match.variants}
+    footer = (
+        f"{counted(len(protocols), 'protocol')} with {counted(len(variants), 'variant')}. "
+        "For details, run `quorate list WORD` or `quorate list --verbose`."
+    )
+    return render_lines([*lines, line(), *wrapped(footer, width, hang=0)], width=width, colour=colour)
+
+
+def _render_details(protocols: Sequence[Match], width: int, colour: bool) -> str:
+    """Format one section per protocol, with its constants, properties and variants."""
+    from checker.report.text import render_sections
+
+    return "\n".join(
+        render_sections(heading, "", map(_section, members), width=width, colour=colour)
+        for heading, members in _group_by_family(protocols)
+    )
 
 
 def _section(match: Match) -> Section:

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 @click.option("--output", type=click.Path(dir_okay=False), metavar="FILE", help="Write the diagram to FILE.")
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
-    """Follow the trace in TRACE, a file of `check --trace` or `--format json` or one in ITF, through SPEC.
+    """Follow the trace in TRACE, a file of `check --save-trace` or `--format json` or one in ITF, through SPEC.
 
     Constants are those of the file, unless -c gives others. Exit code 0: the trace is a behaviour
     of the spec; 1: it is not.
@@ -70,24 +70,21 @@ def run(
     model = instantiate_recorded(cls, recorded.constants, constants)
     declaration = declare(model)
     found = replay(declaration, recorded)
+    shown = (
+        run_of(declaration, found, recorded.property) if show and form == "text" and found.behaviour else None
+    )
     stream = reports()
-    told = render(found, width=width_of(stream), colour=wants_colour(stream))
-    if form != "text":
+    report = render(found, shown, width=width_of(stream), colour=wants_colour(stream))
+    if form == "text":
+        Destination().echo(report)
+    else:
         drawing = _drawn(declaration, found, recorded.property, form)
         if output is None:
             Destination().echo(drawing)
         else:
             write_file(output, drawing)
-        click.echo(told, err=True, nl=False)
-        return 0 if found.divergence is None else 1
-    Destination().echo(told)
-    if show and found.behaviour:
-        from checker.report.behaviour import trace_lines
-        from checker.report.text import render_lines
-
-        steps = trace_lines(run_of(declaration, found, recorded.property), width_of(stream), brief=True)
-        Destination().echo("\n" + render_lines(steps, width=width_of(stream), colour=wants_colour(stream)))
-    return 0 if found.divergence is None else 1
+        click.echo(report, err=True, nl=False)
+    return 0 if found else 1
 
 
 def run_of(declaration: Declaration, found: Replay, name: str | None) -> Trace:
@@ -126,7 +123,7 @@ def read_file(file: str, name: str | None) -> Recorded:
     from checker.traces.pieces import located
     from checker.traces.recorded import parse, read_trace
 
-    instead = "Give a file that `quorate check --trace FILE.json` wrote."
+    instead = "Give a file that `quorate check --save-trace FILE.json` wrote."
     try:
         text = read_text(file, "replay/no-file", instead)
     except CallError as error:

@@ -38,9 +38,10 @@ if TYPE_CHECKING:
 @options.timeout
 @options.memory
 @options.plain_form
-@click.option(
-    "--trace",
+@options.option_with_alias(
+    "--save-trace",
     "trace_file",
+    alias="--trace",
     type=click.Path(dir_okay=False),
     metavar="FILE",
     help="Write the behaviour that explains the log, or as much of it as possible, for `quorate replay`.",
@@ -92,18 +93,16 @@ def run(
     destination.prepare()
     cls = find(spec)
     if mapping is not None and (trace_file or constants or skip is not None or shiviz):
-        raise click.UsageError("a mapping says all there is: leave out --trace, --shiviz, --skip and -c")
+        raise click.UsageError("--from cannot be combined with --save-trace, --shiviz, --skip or -c")
     if mapping is None and any(map(is_journal, logs)):
         if form == "json" or trace_file or constants or skip is not None:
-            raise click.UsageError(
-                "journals of nodes say all there is: leave out --format, --trace, --skip and -c"
-            )
+            raise click.UsageError("--format, --save-trace, --skip and -c do not apply to node journals")
         with listening() as watch:
             text, code = read_in_time(lambda: _explain_journals(cls, logs, shiviz), timeout, watch)
-        destination.echo(text + "\n")
+        destination.echo(text)
         return code
     if shiviz is not None:
-        raise click.UsageError("--shiviz goes with the journals of nodes, which tell who sent what")
+        raise click.UsageError("--shiviz requires node journals, which record each message's sender")
     with watching() as watch:
         meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)
         read = read_in_time(
@@ -113,13 +112,13 @@ def run(
             found = validate(ValidationRequest(cls, read, constants, skip, meter))
         else:
             found = judge_mapped(mapping_for(cls, mapping), read, meter)
+    if trace_file is not None:
+        _write(found, trace_file)
     stream = reports()
     if form == "json":
         destination.echo(render_json(found))
     else:
         destination.echo(render(found, width=width_of(stream), colour=wants_colour(stream)))
-    if trace_file is not None:
-        _write(found, trace_file)
     return found.exit_code
 
 
@@ -129,13 +128,19 @@ def _explain_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str | 
 
     from checker.cli.journals import explain, write_shiviz
     from checker.cli.report_files import check_writable
+    from checker.report.verdict_line import format_verdict_line
 
     journals = [Path(log) for log in logs]
     if shiviz is not None:
         check_writable("--shiviz", shiviz)
         steps = write_shiviz(journals, cls, shiviz)
         click.echo(f"{steps:,} steps are in {shiviz}", err=True)
-    return explain(journals, cls)
+    text, code = explain(journals, cls)
+    if code == 0:
+        evidence, *details = text.splitlines()  # a summary, then any gaps in the journals
+    else:
+        evidence, details = "what the nodes did is not a behaviour of their protocol", [text]
+    return "\n".join([*details, format_verdict_line(code, evidence), ""]), code
 
 
 def _write(found: Validation, file: str) -> None:

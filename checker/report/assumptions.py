@@ -9,12 +9,14 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 
+from checker.lang.errors import counted
 from checker.lang.show import show
 from checker.report.as_json import dump
-from checker.report.cells import as_plain, fails, legend_of, marked, shown_by, warning_lines
+from checker.report.cells import as_plain, describe_pass, fails, legend_of, marked, shown_by, warning_lines
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.limits import stop_code
 from checker.report.trace import Line, line, wrapped
+from checker.report.verdict_line import format_verdict_line
 from checker.result.assumptions import Audit, WithoutOne
 from checker.result.codec import encode_plain
 
@@ -49,7 +51,24 @@ def render(audit: Audit, *, given: Sequence[str] = (), width: int = WIDTH, colou
         lacking = "" if failing is audit.as_it_is else f" --without {quote(failing.name)}"
         told = f"{shown_by(cell)}: quorate check {audit.spec}{made}{lacking} --property {cell.property}"
         parts += [Text(), lines_of([line(told)])]
-    return to_text(parts, width, colour)
+    verdict = format_verdict_line(audit.exit_code, _summarise(audit))
+    return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
+
+
+def _summarise(audit: Audit) -> str:
+    """Return the evidence for the verdict line, which is about the model with all its assumptions."""
+    baseline = audit.as_it_is
+    if violated := [cell.property for cell in baseline.cells if fails(cell)]:
+        return f"violated even with all assumptions: {', '.join(violated)}"
+    if not baseline.holds:
+        reason = baseline.error or baseline.stopped or "see the table"
+        return f"not every property was decided with all assumptions: {reason}"
+    needed = sum(row.violated for row in audit.rows)
+    undecided = sum(not row.violated and not row.holds for row in audit.rows)
+    evidence = describe_pass(baseline.cells, baseline.doubts)
+    if audit.rows:
+        evidence += f"; {needed} of {counted(len(audit.rows), 'assumption')} needed"
+    return evidence + (f", {undecided} undecided" if undecided else "")
 
 
 def _assumptions(audit: Audit) -> RenderableType:

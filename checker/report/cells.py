@@ -12,7 +12,7 @@ from checker.result.result import Evidence
 
 LEGEND = (
     "✓ holds   (✓) holds within bounds that were reached   ✗5 fails after 5 steps   "
-    "✗∞ fails by what goes on, or stops, for ever   ? not decided"
+    "✗∞ liveness violation   ? not decided"
 )
 
 
@@ -28,7 +28,7 @@ def legend_of(marks: Iterable[Text]) -> str:
     there = [mark.plain for mark in marks]
     rare = {
         f"{NEVER} never happens": NEVER in there,
-        f"✓{DOUBTED} holds, and a warning puts that in doubt": any(mark.endswith(DOUBTED) for mark in there),
+        f"✓{DOUBTED} holds, with a warning": any(mark.endswith(DOUBTED) for mark in there),
     }
     return "   ".join([LEGEND, *(words for words, used in rare.items() if used)])
 
@@ -51,6 +51,15 @@ def warning_lines(columns: Iterable[tuple[str, Sequence[str]]], width: int) -> l
         for text, of in names.items()
         for each in wrapped(f"{', '.join(of)}: warning: {text}", width, 0, "bold yellow")
     ]
+
+
+def describe_pass(cells: Sequence[Cell], warnings: Sequence[str]) -> str:
+    """Summarise cells that all hold, mentioning reached bounds and warnings."""
+    count = len({cell.property for cell in cells})
+    text = "1 property holds" if count == 1 else f"{count} properties hold"
+    if any(cell.verdict.evidence is Evidence.WITHIN_BOUNDS for cell in cells):
+        text += " within bounds"
+    return f"{text}, with warnings" if warnings else text
 
 
 def shown_by(cell: Cell) -> str:

@@ -9,12 +9,14 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 
+from checker.lang.errors import counted
 from checker.lang.show import show
 from checker.report.as_json import dump
-from checker.report.cells import as_plain, fails, legend_of, marked, shown_by, warning_lines
+from checker.report.cells import as_plain, describe_pass, fails, legend_of, marked, shown_by, warning_lines
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.limits import stop_code
 from checker.report.trace import line, wrapped
+from checker.report.verdict_line import format_verdict_line
 from checker.result.codec import encode_plain
 from checker.result.comparison import Compared, Comparison
 
@@ -24,7 +26,12 @@ SCHEMA = "quorate.comparison/1"
 
 
 def render(
-    comparison: Comparison, *, given: Sequence[str] = (), width: int = WIDTH, colour: bool = False
+    comparison: Comparison,
+    exit_code: int,
+    *,
+    given: Sequence[str] = (),
+    width: int = WIDTH,
+    colour: bool = False,
 ) -> str:
     """The models, numbered, then each property against each of them; a dot where a model lacks it.
 
@@ -53,7 +60,23 @@ def render(
         made = "".join(f" -c {quote(text)}" for text in given if _has(model, text))
         told = f"{shown_by(cell)}: quorate check {model.spec}{made} --property {cell.property}"
         parts += [Text(), lines_of([line(told)])]
-    return to_text(parts, width, colour)
+    verdict = format_verdict_line(exit_code, _summarise(comparison, exit_code))
+    return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
+
+
+def _summarise(comparison: Comparison, exit_code: int) -> str:
+    """Return the evidence for the verdict line."""
+    models = comparison.models
+    specs = counted(len(models), "spec")
+    if failing := sum(model.violated for model in models):
+        return f"a property is violated in {failing} of {specs}"
+    if undecided := sum(not model.holds for model in models):
+        return f"no violation was found, but a property is undecided in {undecided} of {specs}"
+    cells = [cell for model in models for cell in model.cells]
+    evidence = f"{specs} checked: {describe_pass(cells, comparison.warnings)}"
+    if exit_code != comparison.exit_code:
+        return f"{evidence}; --strict rejects warnings, and --strict-bounds rejects reached bounds"
+    return evidence
 
 
 def _has(model: Compared, assignment: str) -> bool:

@@ -6,10 +6,12 @@ from collections.abc import Iterator, Sequence
 
 from attrs import frozen
 
+from checker.lang.errors import counted
 from checker.report import difference
 from checker.report.as_json import dump
 from checker.report.difference_data import difference_data
 from checker.report.findings import WIDTH, Finding, Level, Report, place
+from checker.report.verdict_line import format_verdict_line
 from checker.result.difference import LOSSES, ComparedProperty, Difference
 
 
@@ -36,11 +38,26 @@ class DifferenceReport(Report):
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
         """The comparisons one below the other."""
         parts = [difference.render(one, width=width, colour=colour) for one in self.differences]
-        if self.left_out or not parts:
-            parts.append(
-                "".join(f"not compared: {one}\n" for one in self.left_out) or "no spec has changed\n"
-            )
-        return "\n".join(parts)
+        if self.left_out:
+            parts.append("".join(f"not compared: {one}\n" for one in self.left_out))
+        return "\n".join([*parts, format_verdict_line(self.exit_code, self._summarise()) + "\n"])
+
+    def _summarise(self) -> str:
+        """Return the evidence for the verdict line."""
+        if len(self.differences) == 1:
+            parts = [_summarise_difference(self.differences[0])]
+        elif self.differences:
+            codes = [one.exit_code for one in self.differences]
+            parts = [
+                f"{len(codes)} specs compared, {codes.count(1)} with losses, {codes.count(3)} inconclusive"
+            ]
+        else:
+            parts = []
+        if self.left_out:
+            parts.append(f"{counted(len(self.left_out), 'change')} not compared")
+        if self.exit_code == 2:
+            parts.append("a spec has an error")
+        return "; ".join(parts) or "no spec has changed"
 
     def json(self) -> str:
         """One comparison as an object; several in a list."""
@@ -55,6 +72,21 @@ class DifferenceReport(Report):
                 "left_out": self.left_out,
             }
         )
+
+
+def _summarise_difference(found: Difference) -> str:
+    """Summarise one comparison: what is lost, or else what is uncertain or still fails."""
+    properties = counted(len(found.properties), "property")
+    if found.lost:
+        return f"the new version breaks {len(found.lost)} of {properties}: {', '.join(prop.name for prop in found.lost)}"
+    if found.unsafe_together:
+        return "a cluster that mixes both versions violates a property"
+    if found.open:
+        return f"no loss was found, but {found.open[0]}"
+    failing = ", ".join(prop.name for prop in found.still_failing)
+    return f"{properties} compared, none lost" + (
+        f"; violated in both versions: {failing}" if failing else ""
+    )
 
 
 def _findings(found: Difference) -> Iterator[Finding]:

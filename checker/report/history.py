@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from math import isfinite
 from typing import Any
 
-from checker.history.judgement import Judgement, Prefix, Verdict, Violation
+from checker.history.judgement import WORDS, Judgement, Prefix, Verdict, Violation
 from checker.history.operations import Operation, Outcome
 from checker.history.wording import in_order, label, named, text, written_as
 from checker.lang.errors import counted
@@ -23,6 +23,7 @@ from checker.report.as_json import dump
 from checker.report.escaped import render_escaped
 from checker.report.timeline import Bar, Role, timeline
 from checker.report.trace import Line, line
+from checker.report.verdict_line import format_verdict_line
 
 SCHEMA = "quorate.history/1"
 
@@ -51,7 +52,6 @@ def _wrapped(words: str, width: int, indent: int = 0, style: str = "", hang: int
 
 def _lines(judgement: Judgement, name: str, width: int) -> list[Line]:
     lines = [Line(((name, "bold"), (f"  {_size(judgement)}", "")))]
-    lines += _wrapped(judgement.words, width, 0, STYLES[judgement.verdict])
     if judgement.violation is not None:
         lines += _violation(judgement.violation, judgement.object, width)
     if judgement.notes:
@@ -59,7 +59,21 @@ def _lines(judgement: Judgement, name: str, width: int) -> list[Line]:
             line(),
             *(each for note in judgement.notes for each in _wrapped(f"note: {note}", width, 0, "yellow")),
         ]
-    return lines
+    if len(lines) > 1:
+        lines.append(line())
+    verdict = format_verdict_line(judgement.exit_code, escape(_summarise(judgement)))
+    return [*lines, line(verdict, STYLES[judgement.verdict])]
+
+
+def _summarise(judgement: Judgement) -> str:
+    """Return the evidence for the verdict line."""
+    consistent = WORDS[judgement.model]
+    operations = counted(len(judgement.operations), "operation")
+    if judgement.verdict is Verdict.UNKNOWN:
+        return f"it is not known whether the history is {consistent}: {judgement.unknown}"
+    if judgement.verdict is Verdict.HOLDS:
+        return f"the history of {operations} is {consistent}"
+    return f"the history of {operations} is not {consistent}"
 
 
 def _size(judgement: Judgement) -> str:
@@ -70,7 +84,7 @@ def _size(judgement: Judgement) -> str:
     parts += [f"{pending:,} of them without an answer"] if pending else []
     parts += [f"{failed:,} failed"] if failed else []
     on = f" on {judgement.keys:,} keys" if judgement.keys > 1 else ""
-    taken = "taken for" if judgement.inferred else "as"
+    taken = "inferred to be" if judgement.inferred else "as"
     thing = judgement.object if judgement.object.endswith("s") else f"a {judgement.object}"
     processes = len({each.process for each in there})
     return (
@@ -101,16 +115,14 @@ def _freedom(found: Violation, *, drawn: bool) -> str:
     parts = []
     if len(found.operations) > 1:
         parts.append(
-            "None of them can be left out: that was tried."
+            "This set is minimal: each operation was checked to be necessary."
             if found.minimal
-            else "There may be fewer: not every smaller part was tried to the end."
+            else "This set may not be minimal: some subsets were not fully checked."
         )
     if drawn:
-        parts.append("What is drawn with dots may have taken effect at any time after its call, or never.")
+        parts.append("Dotted operations may have taken effect at any time after their call, or never.")
     elif len(found.helpers) > MOST_HELPERS:
-        parts.append(
-            f"{counted(len(found.helpers), 'other')} that could have helped do not, whenever they took effect."
-        )
+        parts.append(f"No order of the {len(found.helpers):,} other relevant operations explains the result.")
     return " ".join(parts)
 
 

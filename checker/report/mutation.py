@@ -16,6 +16,7 @@ from checker.report.as_json import dump
 from checker.report.findings import WIDTH, Finding, Report, place
 from checker.report.layout import lines_of, to_text
 from checker.report.trace import Line, line, wrapped
+from checker.report.verdict_line import format_verdict_line
 from checker.result.codec import encode_plain
 from checker.result.mutation import SURVIVES, Fate, Mutation, Tried, told
 
@@ -65,7 +66,7 @@ class MutationReport(Report):
 
 def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False) -> str:
     """The mutants by what became of them; those that survive stand last, with their places."""
-    head = wrapped(f"{mutation.spec}: {_outcome(mutation)}", width, 0, "bold")
+    head = wrapped(mutation.spec, width, 0, "bold")
     parts = [lines_of([*head, *(each for one in _scope(mutation) for each in wrapped(one, width))])]
     for title, chosen in _groups(mutation):
         if chosen:
@@ -74,8 +75,9 @@ def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False) -> s
             parts += [Text(), lines_of(lines)]
     if mutation.stale:
         said = [each for one in mutation.stale for each in wrapped(one, width, 2, "yellow")]
-        parts += [Text(), lines_of([line("entries of the baseline that accept nothing", "bold"), *said])]
-    return to_text(parts, width, colour)
+        parts += [Text(), lines_of([line("baseline entries that match no mutant", "bold"), *said])]
+    verdict = format_verdict_line(mutation.exit_code, _outcome(mutation))
+    return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
 
 
 def summary(mutation: Mutation) -> str:
@@ -84,6 +86,8 @@ def summary(mutation: Mutation) -> str:
 
 
 def _outcome(mutation: Mutation) -> str:
+    if not mutation.total and mutation.unchanged:
+        return "nothing that can be mutated has changed since the revision"
     if not mutation.total:
         return "there is nothing to change, so nothing was tested"
     of_steps = mutation.about == "steps"
@@ -107,23 +111,23 @@ def _outcome(mutation: Mutation) -> str:
 def _elsewhere(mutation: Mutation) -> str:
     """Where inherited methods are judged, as a further part of a sentence."""
     methods = [f"{one.methods} in {one.spec}" for one in mutation.elsewhere]
-    return f"; methods judged elsewhere: {', '.join(methods)}" if methods else ""
+    return f"; methods tested elsewhere: {', '.join(methods)}" if methods else ""
 
 
 def _scope(mutation: Mutation) -> Iterator[str]:
     """With which constants, and which methods were changed and which were not, where a spec shares some with others."""
     for number, size in enumerate(mutation.sizes):
         constants = " ".join(f"{name}={show(value)}" for name, value in size) or "no constants"
-        yield f"then with {constants}, where nothing had noticed" if number else f"searched with {constants}"
+        yield f"then with {constants}, for mutants that survived" if number else f"searched with {constants}"
     if not mutation.elsewhere:
         return
     what, option = ("methods", "") if mutation.about == "steps" else ("properties", " --weaker")
     shared = ", ".join(f"{one.methods} in {one.spec}" for one in mutation.elsewhere)
     most = max(mutation.elsewhere, key=lambda one: one.methods)
     if mutation.total:
-        yield f"changed: the {what} that are judged in {mutation.spec}"
-    yield f"not changed: {what} that are judged in other specs, {shared}"
-    yield f"`quorate mutate {most.spec}{option}` judges those of {most.spec}; --inherited changes all of them here too"
+        yield f"changed: the {what} that are tested in {mutation.spec}"
+    yield f"not changed: {what} that are tested in other specs, {shared}"
+    yield f"`quorate mutate {most.spec}{option}` tests those of {most.spec}; --inherited changes all of them here too"
 
 
 def _groups(mutation: Mutation) -> Iterator[tuple[str, list[Tried]]]:

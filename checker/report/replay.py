@@ -2,30 +2,47 @@
 
 from __future__ import annotations
 
+from checker.lang.errors import counted
+from checker.lang.escaping import escape
+from checker.report.behaviour import trace_lines
 from checker.report.escaped import render_escaped
 from checker.report.trace import Line, change_lines, line, wrapped
-from checker.traces.replay import Replay
+from checker.report.verdict_line import format_verdict_line
+from checker.result.trace import Trace
+from checker.traces.replay import Divergence, Replay
 
 
-def render(replay: Replay, *, width: int = 100, colour: bool = False) -> str:
-    """The report of a replay."""
-    return render_escaped(_report(replay, width), width=width, colour=colour)
+def render(replay: Replay, shown: Trace | None = None, *, width: int = 100, colour: bool = False) -> str:
+    """Format a replay. If `shown` is given, its steps are listed before the verdict."""
+    if replay.divergence is None:
+        lines = [
+            *_loop(replay, width),
+            *(each for text in replay.conclusion for each in wrapped(text, width)),
+        ]
+    else:
+        lines = _format_divergence(replay.divergence, width)
+    if shown is not None:
+        lines += [line()] * bool(lines) + [*trace_lines(shown, width, brief=True)]
+    if shown is not None or replay.divergence is not None:
+        lines.append(line())
+    return render_escaped([*lines, _format_verdict(replay)], width=width, colour=colour)
 
 
-def _report(replay: Replay, width: int) -> list[Line]:
-    steps = f"{replay.steps} step{'s' * (replay.steps != 1)}"
-    divergence = replay.divergence
-    if divergence is None:
-        lines = [line(f"the trace is a behaviour of {replay.model}: {steps} replayed", "green")]
-        lines += _loop(replay, width)
-        return lines + [each for text in replay.conclusion for each in wrapped(text, width)]
-    where = "at the start" if divergence.step == 0 else f"at step {divergence.step}"
-    head = f"the trace is no behaviour of {replay.model}: it diverges {where} of {steps}"
-    lines = wrapped(head, width, 0, "bold red")
-    if divergence.step > 0:
-        followed = f"{replay.followed} step{'s' * (replay.followed != 1)}"
-        lines.append(line(f"followed so far: the initial state and {followed}"))
-    lines += [line(), *wrapped(divergence.what, width, 0, "bold")]
+def _format_verdict(replay: Replay) -> Line:
+    model = escape(replay.model)
+    if replay.divergence is None:
+        evidence = f"the trace is a behaviour of {model}: {counted(replay.steps, 'step')} replayed"
+        return line(format_verdict_line(0, evidence), "green")
+    step = replay.divergence.step
+    where = f"at step {step} of {replay.steps}" if step else "in the initial state"
+    return line(
+        format_verdict_line(1, f"the trace is not a behaviour of {model}: it diverges {where}"), "bold red"
+    )
+
+
+def _format_divergence(divergence: Divergence, width: int) -> list[Line]:
+    """Explain why the spec rejects a step, and list the steps that it allows instead."""
+    lines = wrapped(divergence.what, width, 0, "bold")
     for text in divergence.why:
         lines += wrapped(text, width, 2, hang=4)
     lines += change_lines(divergence.differences, width, 4)
@@ -43,8 +60,8 @@ def _loop(replay: Replay, width: int) -> list[Line]:
     if replay.loop is None:
         return []
     if not replay.round:
-        return wrapped(f"it stops in state {replay.loop}, for ever", width)
-    lines = wrapped(f"the loop begins in state {replay.loop}, and goes on for ever", width)
+        return wrapped(f"it stays in state {replay.loop} forever", width)
+    lines = wrapped(f"the loop begins in state {replay.loop} and repeats forever", width)
     for number, step in enumerate(replay.round, start=replay.loop + 1):
         lines += wrapped(f"{number:>4}  {step}", width, 0, hang=8)
     return lines

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+from itertools import dropwhile
 from typing import Any
 
+from checker.lang.escaping import escape
 from checker.lang.show import show
 from checker.report.as_json import change_data, dump
 from checker.report.escaped import render_escaped
 from checker.report.trace import Line, change_lines, line, named_lines, wrapped
+from checker.report.verdict_line import format_verdict_line
 from checker.result.codec import encode_plain
 from checker.traces.outcome import Broken, Refusal, Validation
 
 SCHEMA = "quorate.validation/1"
+
+STYLES = {0: "green", 1: "bold red", 3: "bold yellow"}
+"""The style of the verdict line for each exit code."""
 
 MAX_UNLOGGED = 12
 """So many steps are listed that no line speaks of."""
@@ -22,7 +28,7 @@ MAX_TEXT = 200
 
 def render(found: Validation, *, width: int = 100, colour: bool = False) -> str:
     """The report as text."""
-    lines = [*_head(found, width), *_unlogged(found, width)]
+    lines = _unlogged(found, width)
     if found.broken is not None:
         lines += _broken(found.broken, width)
     for refusal in found.refusals:
@@ -32,7 +38,10 @@ def render(found: Validation, *, width: int = 100, colour: bool = False) -> str:
         lines += wrapped(f"a bound was reached: {bound}, first by {step}", width, 0, "yellow")
     for note in found.notes:
         lines += wrapped(note, width)
-    return render_escaped(lines, width=width, colour=colour)
+    if lines:
+        lines = [*dropwhile(lambda each: not each.text, lines), line()]
+    verdict = format_verdict_line(found.exit_code, escape(_summarise(found)))
+    return render_escaped([*lines, line(verdict, STYLES[found.exit_code])], width=width, colour=colour)
 
 
 def _count(number: int, what: str) -> str:
@@ -49,37 +58,30 @@ def _number_of_steps(found: Validation) -> int:
     return 0 if found.trace is None else len(found.trace.steps) - 1
 
 
-def _head(found: Validation, width: int) -> list[Line]:
-    """The verdict in a sentence."""
+def _summarise(found: Validation) -> str:
+    """Return the evidence for the verdict line."""
     if found.verdict == "explained":
-        text = f"{found.spec} explains the log: {_count(found.lines, 'line')}, by {_steps(found)}"
-        return wrapped(text, width, 0, "green")
+        return f"{found.spec} explains the log: {_count(found.lines, 'line')}, by {_steps(found)}"
     if found.verdict == "violated":
-        text = f"{found.spec} explains the log only by violating a property"
+        name = "a property" if found.broken is None else found.broken.name
         if found.broken is not None and not found.broken.sure:
-            text = f"{found.spec} explains the log by a behaviour that violates a property"
-        return wrapped(text, width, 0, "bold red")
-    far = f"explained so far: {found.explained} of {_count(found.lines, 'line')}, by {_steps(found)}"
+            return f"{found.spec} explains the log by a behaviour that violates {name}"
+        return f"{found.spec} explains the log only by violating {name}"
+    progress = f"{found.explained} of {_count(found.lines, 'line')} explained, by {_steps(found)}"
     if found.verdict == "unknown":
-        why = found.stopped or "a bound was reached, and beyond it there may be an explanation"
-        head = wrapped(
-            f"it is not known whether {found.spec} explains the log: {why}", width, 0, "bold yellow"
-        )
-    else:
-        head = wrapped(f"{found.spec} does not explain the log{_leaving(found.skip)}", width, 0, "bold red")
-    return [*head, *wrapped(far, width)]
-
-
-def _leaving(skip: int) -> str:
-    """What the log was allowed to leave out."""
-    return f", though {_count(skip, 'step')} may be missing before each line" if skip else ""
+        reason = found.stopped or "a bound was reached, and an explanation may lie beyond it"
+        return f"it is not known whether {found.spec} explains the log: {reason}; {progress}"
+    allowance = (
+        f", even with up to {_count(found.skip, 'step')} missing before each line" if found.skip else ""
+    )
+    return f"{found.spec} does not explain the log{allowance}: {progress}"
 
 
 def _unlogged(found: Validation, width: int) -> list[Line]:
     """The steps that were filled in."""
     if not found.unlogged:
         return []
-    lines = [line("steps that no line speaks of")]
+    lines = [line("steps missing from the log")]
     for number, step in found.unlogged[:MAX_UNLOGGED]:
         lines += wrapped(f"{number:>4}  {step}", width, 0, hang=8)
     more = len(found.unlogged) - MAX_UNLOGGED
@@ -94,7 +96,7 @@ def _broken(broken: Broken, width: int) -> list[Line]:
     for text in broken.why:
         lines += wrapped(text, width, 4, hang=4)
     if not broken.sure:
-        lines += wrapped("whether another behaviour explains the log without that is not known", width)
+        lines += wrapped("another behaviour may explain the log without this violation", width)
     return lines
 
 
@@ -107,10 +109,10 @@ def _refusal(refusal: Refusal, width: int) -> list[Line]:
         lines += wrapped(text, width, 4, hang=4)
     lines += change_lines(refusal.differences, width, 6)
     if refusal.others:
-        lines += wrapped(f"what does lead to it: {', '.join(refusal.others)}", width, 4)
+        lines += wrapped(f"steps that do lead to this state: {', '.join(refusal.others)}", width, 4)
     if refusal.missing:
         steps = ", ".join(refusal.missing)
-        text = f"if it is only that a line is missing: after {steps} it would be explained"
+        text = f"lines may be missing: this one would be explained after {steps}"
         lines += wrapped(f"{text} (--skip {len(refusal.missing)})", width, 2)
     return lines
 
@@ -119,11 +121,11 @@ def _there(found: Validation, width: int) -> list[Line]:
     """The state in which the explained part ends, and what the spec can do there."""
     lines: list[Line] = []
     if found.state:
-        others = f" (it may also have been one of {found.others} others)" if found.others else ""
-        lines += [line(), *wrapped(f"what matters of the state there{others}", width, 0, "bold")]
+        others = f" (other possible states: {found.others})" if found.others else ""
+        lines += [line(), *wrapped(f"relevant state at that point{others}", width, 0, "bold")]
         lines += named_lines(found.state, width, 2)
     if found.refusals and found.trace is not None:
-        lines += [line(), line("enabled there" if found.available else "no action is enabled there", "bold")]
+        lines += [line(), line("enabled actions" if found.available else "no action is enabled", "bold")]
     for step in found.available:
         lines += wrapped(step, width, 2)
     return lines

@@ -50,7 +50,7 @@ class Judging:
                 "history",
                 "check",
                 file,
-                "--model",
+                "--consistency",
                 self.model,
                 "--format",
                 "json",

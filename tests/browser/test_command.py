@@ -42,11 +42,11 @@ def test_a_counterexample_is_saved_as_a_page_that_needs_nothing_else(tmp_path: P
 @pytest.mark.parametrize("suffix", [".json", ".itf.json"])
 def test_a_saved_trace_is_shown_with_its_constants(tmp_path: Path, suffix: str) -> None:
     trace, page = tmp_path / f"trace{suffix}", tmp_path / "page.html"
-    assert quorate("check", LETTERS, "-c", "readers=3", "--trace", trace).exit_code == 1
+    assert quorate("check", LETTERS, "-c", "readers=3", "--save-trace", trace).exit_code == 1
     done = quorate(
         "explore",
         LETTERS,
-        "--trace",
+        "--load-trace",
         trace,
         *(["-c", "readers=3"] if "itf" in suffix else []),
         "--save",

@@ -39,7 +39,7 @@ def test_a_spec_without_steps_of_its_own_says_who_judges_them(tmp_path: Path) ->
     )
     found = mutate(MutationRequest(str(file), at_once=1))
     assert (found.total, found.exit_code, [one.spec for one in found.elsewhere]) == (0, 3, ["voting"])
-    assert "so nothing was tested; methods judged elsewhere: " in summary(found)
+    assert "so nothing was tested; methods tested elsewhere: " in summary(found)
     assert summary(found).endswith(" in voting")
 
 
@@ -49,7 +49,7 @@ def test_a_report_says_where_methods_are_judged() -> None:
     found = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1))
     (said,) = found.elsewhere
     assert isinstance(said, Elsewhere)
-    assert summary(found).endswith(f"; methods judged elsewhere: {said.methods} in {said.spec}")
+    assert summary(found).endswith(f"; methods tested elsewhere: {said.methods} in {said.spec}")
     every = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1, inherited=True))
     assert every.elsewhere == ()
     assert every.total > found.total

@@ -20,7 +20,7 @@ from tests.library.scenarios import HEADER, HERE, SCENARIOS, link, model, spec, 
 
 pytestmark = pytest.mark.slow
 
-UNCHANGED = (0, "no spec has changed\n")
+UNCHANGED = (0, "PASS: no spec has changed\n")
 CONFIGURABLE = spec(fields="limit: int = 2", limit="self.limit")
 
 

@@ -81,7 +81,7 @@ FLAGS = [
     ("check zzzzzz", "There are: "),
     ("sim nosuch", "`two-phase-bank`"),
     ("sim stor", "Did you mean `store`?"),
-    ("sim failure-detector", "quorate sim heartbeat-nodes"),
+    ("sim failure-detector", "quorate cluster simulate heartbeat-nodes"),
     ("check two-phase-commit -c rms=0", "integers from 1"),
     ("simulate counter.py --behaviours 0", "--behaviours"),
     ("simulate counter.py --show --format json", "--show"),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
@@ -18,20 +19,22 @@ STALE = FILES / "stale-read.register.not-linearizable.sequential.jsonl"
 
 
 def test_exit_codes_say_what_became_of_it(quorate, tmp_path) -> None:
-    assert quorate("history", "check", STALE, "--model", "sequential").exit_code == 0
+    assert quorate("history", "check", STALE, "--consistency", "sequential").exit_code == 0
     assert quorate("history", "check", STALE).exit_code == 1
     assert quorate("history", "check", STALE, "--object", "lock").exit_code == 2
     assert quorate("history", "check", tmp_path / "none.jsonl").exit_code == 2
-    assert quorate("history", "check", STALE, "--model", "best").exit_code == 2
+    assert quorate("history", "check", STALE, "--consistency", "best").exit_code == 2
     assert quorate("history", "check", STALE, "--initial", "{").exit_code == 2
 
 
 def test_who_asks_for_a_model_that_is_not_judged_is_told_which_are(quorate) -> None:
     skew = FILES / "write-skew.transactions.not-linearizable.not-serialisable.jsonl"
-    done = quorate("history", "check", skew, "--model", "causal")
+    done = quorate("history", "check", skew, "--consistency", "causal")
     assert done.exit_code == 2
     assert "causal consistency is not judged for these transactions" in done.stderr
-    assert "--model linearizable, sequential, serialisable or strict-serialisable." in done.stderr
+    assert re.search(
+        "linearizable, sequential, seriali[sz]able or strict-seriali[sz]able", " ".join(done.stderr.split())
+    )
 
 
 @pytest.mark.slow
@@ -47,7 +50,10 @@ def test_what_ran_out_is_said_and_nothing_is_claimed(quorate, tmp_path) -> None:
     (tmp_path / "hard.jsonl").write_text("".join(json.dumps(event) + "\n" for event in events))
     done = quorate("history", "check", tmp_path / "hard.jsonl", "--timeout", 0.3)
     assert done.exit_code == 3
-    assert "unknown: the time budget of 0.3 s ran out" in done.stdout
+    assert (
+        "INCONCLUSIVE: it is not known whether the history is linearizable: the time budget of 0.3 s ran out"
+        in done.stdout
+    )
 
 
 def test_a_history_without_answers_says_nothing(quorate, tmp_path) -> None:

@@ -21,10 +21,17 @@ def words(output: str) -> str:
 @pytest.mark.slow
 def test_every_spec_of_the_library_is_listed(quorate: Any) -> None:
     """Also the variants of variants."""
-    text = words(quorate("list").stdout)
+    text = words(quorate("list", "--verbose").stdout)
     missing = [entry.id for entry in library()[0] if entry.variant_of and f" {entry.id}: " not in text]
     assert missing == []
     assert " paxos-sketch-picks-again: Broken: " in text
+
+
+def test_the_overview_has_one_line_per_protocol(quorate: Any) -> None:
+    lines = quorate("list").stdout.splitlines()
+    listed = [line.split()[0] for line in lines if line.startswith("  ")]
+    assert sorted(listed) == sorted(entry.id for entry in library()[0] if entry.variant_of is None)
+    assert max(map(len, lines)) <= 100
 
 
 def test_a_word_finds_variants_and_says_whose_they_are(quorate: Any) -> None:
@@ -41,7 +48,7 @@ def test_a_word_finds_variants_and_says_whose_they_are(quorate: Any) -> None:
 @pytest.mark.slow
 def test_a_family_is_shown_as_in_the_whole_list(quorate: Any) -> None:
     """To the letter."""
-    everything, locks = quorate("list").stdout, quorate("list", "locks").stdout
+    everything, locks = quorate("list", "--verbose").stdout, quorate("list", "locks").stdout
     assert locks.startswith("family locks\n")
     assert locks.rstrip() in everything
     assert "family transactions" not in locks

@@ -74,13 +74,14 @@ def test_the_report_ends_with_what_survives() -> None:
     """And says what was not tried."""
     found = Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 3, stopped="interrupted", seconds=2.2)
     assert render(found) == (
-        "turns: 3 mutants, 1 noticed, 1 survives, 1 not tried; 2 s (interrupted)\n\n"
+        "turns\n\n"
         "noticed (1)\n"
         "  turns.py:3 Turns.enter: `a > b` → `a >= b`\n"
         "      noticed by never_two\n\n"
         "nothing notices (1)\n"
         "  raft.py:3 Turns.enter: `a > b` → `False`\n"
-        "      nothing notices, and there are as many states\n"
+        "      nothing notices, and there are as many states\n\n"
+        "INCONCLUSIVE: 3 mutants, 1 noticed, 1 survives, 1 not tried; 2 s (interrupted)\n"
     )
     assert json.loads(render_json(found))["schema"] == "quorate.mutation/1"
 
@@ -90,12 +91,12 @@ def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> 
     elsewhere = (Elsewhere("raft", 24), Elsewhere("raft-reads", 3))
     found = Mutation("layer", "steps", ((("nodes", 2),), (("nodes", 3),)), (NOTICED,), 1, elsewhere=elsewhere)
     assert render(found).partition("\n\n")[0] == (
-        "layer: 1 mutant, 1 noticed, 0 survive; 0 s\n"
+        "layer\n"
         "searched with nodes=2\n"
-        "then with nodes=3, where nothing had noticed\n"
-        "changed: the methods that are judged in layer\n"
-        "not changed: methods that are judged in other specs, 24 in raft, 3 in raft-reads\n"
-        "`quorate mutate raft` judges those of raft; --inherited changes all of them here too"
+        "then with nodes=3, for mutants that survived\n"
+        "changed: the methods that are tested in layer\n"
+        "not changed: methods that are tested in other specs, 24 in raft, 3 in raft-reads\n"
+        "`quorate mutate raft` tests those of raft; --inherited changes all of them here too"
     )
 
 

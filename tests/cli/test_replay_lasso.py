@@ -41,7 +41,7 @@ def test_a_lasso_is_replayed_and_its_loop_shown_again(quorate, lock, recorded, g
 def test_the_loop_that_is_shown_has_the_recorded_steps(quorate, lock, recorded):
     data = data_of(recorded)
     lines = quorate("replay", lock, recorded).stdout.splitlines()
-    begins = lines.index(f"the loop begins in state {data['loop']}, and goes on for ever")
+    begins = lines.index(f"the loop begins in state {data['loop']} and repeats forever")
     actions = [step["action"] for step in data["steps"]][data["loop"] + 1 :]
     shown = [line.split()[1].partition("(")[0] for line in lines[begins + 1 : begins + 1 + len(actions)]]
     assert shown == actions
@@ -59,16 +59,16 @@ def test_a_lasso_that_no_longer_refutes_its_property_says_so(quorate, lock, reco
     """A behaviour in which nobody ever asks: nobody waits in vain."""
     edited(recorded, lambda data: data.update(steps=data["steps"][:1], loop=0))
     assert quorate("replay", lock, recorded).stdout == (
-        "the trace is a behaviour of Lock: 0 steps replayed\n"
-        "it stops in state 0, for ever\n"
+        "it stays in state 0 forever\n"
         "`served` is true of this behaviour\n"
+        "PASS: the trace is a behaviour of Lock: 0 steps replayed\n"
     )
 
 
 def test_a_lasso_that_stops_where_fairness_asks_for_more_is_not_fair(quorate, lock, recorded):
     edited(recorded, lambda data: data.update(steps=data["steps"][:2], loop=1))
     result = quorate("replay", lock, recorded)
-    assert "it stops in state 1, for ever" in result.stdout
+    assert "it stays in state 1 forever" in result.stdout
     assert "it breaks weak fairness of grant(c" in result.stdout
 
 
@@ -141,7 +141,7 @@ def test_a_result_keeps_its_lasso(quorate, lock, tmp_path):
     """A whole result is replayed like a trace file."""
     file = tmp_path / "result.json"
     quorate("check", lock, "--format", "json", "--output", file)
-    assert "goes on for ever" in quorate("replay", lock, file, "--property", "served").stdout
+    assert "repeats forever" in quorate("replay", lock, file, "--property", "served").stdout
 
 
 # -- lassos of refinements ------------------------------------------------------------------------
@@ -187,14 +187,14 @@ def test_a_lasso_that_keeps_abstract_fairness_is_true(quorate, specs, tmp_path):
         data["loop"] = len(states) - 1
 
     result = replayed(quorate, specs, tmp_path, "IdleBattery", "IdleBattery", lit)
-    assert result.stdout.splitlines()[-1] == "`as_light` is true of this behaviour"
+    assert result.stdout.splitlines()[-2] == "`as_light` is true of this behaviour"
 
 
 def test_of_the_steps_alone_a_lasso_is_no_counterexample(quorate, specs, tmp_path):
     result = replayed(
         quorate, specs, tmp_path, "Battery", "Battery", lambda data: data.update(property="as_light.steps")
     )
-    assert result.stdout.splitlines()[-1] == "`as_light.steps` is true of this behaviour"
+    assert result.stdout.splitlines()[-2] == "`as_light.steps` is true of this behaviour"
 
 
 @pytest.mark.parametrize(
@@ -218,4 +218,4 @@ def test_a_lasso_whose_steps_are_none_of_the_abstract_model_is_false_there(
         data["loop"] = 2
 
     result = replayed(quorate, specs, tmp_path, "Battery", model, charged)
-    assert result.stdout.splitlines()[-1] == told
+    assert result.stdout.splitlines()[-2] == told

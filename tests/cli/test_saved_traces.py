@@ -57,7 +57,7 @@ def test_a_trace_that_was_saved_again_is_still_followed(quorate, traces, tmp_pat
     file = tmp_path / name
     file.write_bytes(SAVED[form](traces[name]))
     found = quorate("replay", SPEC, file)
-    assert "steps replayed\n`no_disagreement` is false in the last state" in found.stdout, found.output
+    assert "`no_disagreement` is false in the last state\nPASS: " in found.stdout, found.output
 
 
 def before(data):
@@ -90,7 +90,7 @@ def test_itf_of_before_and_of_others_is_followed(quorate, traces, tmp_path, chan
     file = tmp_path / "trace.itf.json"
     file.write_text(json.dumps(change(json.loads(traces["trace.itf.json"]))))
     found = quorate("replay", SPEC, file, "-c", "rms=2")
-    assert found.stdout.startswith("the trace is a behaviour of"), found.output
+    assert "PASS: the trace is a behaviour of" in found.stdout, found.output
     assert ("`no_disagreement` is false" in found.stdout) is concluded
 
 
@@ -116,7 +116,7 @@ def test_a_lasso_of_others_need_not_repeat_the_state_at_which_it_begins(quorate,
         file = tmp_path / "lasso.itf.json"
         file.write_text(json.dumps({"vars": ["on"], "states": shown, "loop": 0}))
         told = quorate("replay", spec, file).stdout
-        assert "the loop begins in state 0, and goes on for ever\n   1  turns()\n   2  turns()\n" in told
+        assert "the loop begins in state 0 and repeats forever\n   1  turns()\n   2  turns()\n" in told
 
 
 LOOKS = {

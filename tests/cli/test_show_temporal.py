@@ -86,6 +86,6 @@ def test_a_model_without_them_shows_none_of_these_sections(quorate, specs):
 
 @pytest.mark.slow
 def test_the_list_names_refinements_among_the_properties(quorate):
-    words = " ".join(quorate("list").stdout.split())
+    words = " ".join(quorate("list", "--verbose").stdout.split())
     assert "refinement as_consensus" in words
     assert "refinement as_voting" in words

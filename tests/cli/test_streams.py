@@ -41,7 +41,7 @@ def test_what_a_spec_prints_is_not_in_a_replay(quorate, talkative, tmp_path):
     trace = tmp_path / "trace.json"
     quorate("check", talkative, "-c", "jump=5", "--trace", trace)
     result = quorate("replay", talkative, trace)
-    assert result.stdout.startswith("the trace is a behaviour of Counter")
+    assert "PASS: the trace is a behaviour of Counter" in result.stdout
     assert "ing\n" not in result.stdout
     assert "importing\n" in result.stderr
 

@@ -12,6 +12,7 @@ from checker import check
 from checker.cli.app import group
 from checker.lang.errors import CallError
 from checker.library.finding import find, with_variants
+from checker.report.verdict_line import VERDICTS
 from checker.result.comparison import Comparison
 from checker.surveys.budgeted import Limits
 from checker.surveys.comparison import compare
@@ -93,7 +94,7 @@ ROUNDS = "tests/cli/specs/rounds.py"
 
 def ran(*arguments: str) -> tuple[int, str]:
     """The command: its exit code, and what it prints without line breaks."""
-    done = CliRunner().invoke(group, ["compare", *arguments], prog_name="quorate")
+    done = CliRunner().invoke(group, ["matrix", *arguments], prog_name="quorate")
     return done.exit_code, " ".join((done.stdout + done.stderr).split())
 
 
@@ -105,7 +106,7 @@ def test_a_green_cell_with_a_warning_behind_it_is_marked() -> None:
     assert "2: warning: never taken: `breaks`. What they would do" in text
     assert "3: warning: never taken: `breaks`, within the bounds" in text
     assert "is_full" not in text
-    assert "✓! holds, and a warning puts that in doubt" in text
+    assert "✓! holds, with a warning" in text
 
 
 def test_a_sometimes_that_one_model_never_reaches_has_a_row_and_counts() -> None:
@@ -131,8 +132,10 @@ def test_a_sometimes_that_one_model_never_reaches_has_a_row_and_counts() -> None
 def test_strict_options_count_warnings_and_bounds(models: list[str], option: str, code: int) -> None:
     """Only 0 becomes 3, also in JSON."""
     named = [f"{ROUNDS}:{model}" for model in ("Rounds", *models)]
-    assert ran(*named, option)[0] == code
-    told = json.loads(CliRunner().invoke(group, ["compare", *named, option, "--format", "json"]).stdout)
+    exit_code, text = ran(*named, option)
+    assert exit_code == code
+    assert f" {VERDICTS[code]}: " in text
+    told = json.loads(CliRunner().invoke(group, ["matrix", *named, option, "--format", "json"]).stdout)
     assert told["exit_code"] == code
 
 
@@ -152,12 +155,12 @@ def test_constants_are_given_to_each_model_that_has_them() -> None:
 def test_the_command() -> None:
     """Text with marks, JSON with verdicts, and the exit code of the worst."""
     run = CliRunner().invoke
-    text = run(group, ["compare", "transaction-commit"])
+    text = run(group, ["matrix", "transaction-commit"])
     assert text.exit_code == 1
     assert "no_disagreement" in text.stdout
     assert "✗3" in text.stdout
     assert "quorate check transaction-commit-without-looking --property no_disagreement" in text.stdout
-    told = json.loads(run(group, ["compare", "consensus", "voting", "--format", "json"]).stdout)
+    told = json.loads(run(group, ["matrix", "consensus", "voting", "--format", "json"]).stdout)
     assert told["schema"] == "quorate.comparison/1"
     assert told["exit_code"] == 0
     assert [model["spec"] for model in told["models"]] == ["consensus", "voting"]

@@ -83,7 +83,9 @@ def validate(tmp_path: Path) -> Callable[[bytes], Result]:
 @pytest.mark.parametrize("form", FORMS)
 def test_the_same_log_is_explained_in_every_form(validate: Callable[[bytes], Result], form: str) -> None:
     found = validate(FORMS[form](LINES))
-    assert found.stdout.startswith("two-phase-commit explains the log: 5 lines, by 5 steps\n"), found.output
+    assert found.stdout.endswith("PASS: two-phase-commit explains the log: 5 lines, by 5 steps\n"), (
+        found.output
+    )
     assert found.exit_code == 0
 
 

@@ -28,9 +28,9 @@ def test_a_copy_of_a_mapping_is_named_by_its_file(validate: Validate, tmp_path: 
     mine.write_text(COPY.read_text())
     for named in (str(mine), f"{mine}:EtcdNode"):
         found = validate("raft", "--from", named, TRACE)
-        assert (found.exit_code, found.output.splitlines()[0]) == (
+        assert (found.exit_code, found.output.splitlines()[-1]) == (
             0,
-            "raft explains the log: 1091 lines, by 455 steps",
+            "PASS: raft explains the log: 1091 lines, by 455 steps",
         )
 
 

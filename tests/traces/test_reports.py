@@ -49,7 +49,7 @@ def without(number: int) -> str:
 
 def test_a_log_of_the_protocol_is_explained(validate: Validate) -> None:
     found = validate("two-phase-commit", COMMITS)
-    assert found.stdout == "two-phase-commit explains the log: 6 lines, by 6 steps\n"
+    assert found.stdout == "PASS: two-phase-commit explains the log: 6 lines, by 6 steps\n"
     assert found.exit_code == 0
 
 
@@ -74,11 +74,11 @@ def test_an_altered_log_stops_where_it_was_altered(validate: Validate, golden: A
 
 def test_a_step_that_is_missing_is_named_and_can_be_filled_in(validate: Validate) -> None:
     assert (
-        "after rm_prepares(rm2) it would be explained (--skip 1)"
+        "this one would be explained after rm_prepares(rm2) (--skip 1)"
         in validate("two-phase-commit", without(3)).stdout
     )
     found = validate("two-phase-commit", without(3), options="--skip 1")
-    assert "steps that no line speaks of\n   3  rm_prepares(rm2)\n" in found.stdout
+    assert "steps missing from the log\n   3  rm_prepares(rm2)\n" in found.stdout
     assert found.exit_code == 0
 
 
@@ -108,10 +108,12 @@ def test_several_logs_interleave_in_any_way_unless_times_order_them(validate: Va
 def test_the_behaviour_that_was_found_can_be_replayed(validate: Validate) -> None:
     """Also as much of it as there is."""
     for text, steps in ((COMMITS, 6), (ALTERED["state"], 4)):
-        told = validate("two-phase-commit", text, options="--trace found.json").stderr
+        told = validate("two-phase-commit", text, options="--save-trace found.json").stderr
         assert "lines is in found.json" in told
         replayed = CliRunner().invoke(group, ["replay", "two-phase-commit", "found.json"])
-        assert replayed.stdout == f"the trace is a behaviour of TwoPhaseCommit: {steps} steps replayed\n"
+        assert (
+            replayed.stdout == f"PASS: the trace is a behaviour of TwoPhaseCommit: {steps} steps replayed\n"
+        )
 
 
 def test_a_violated_property_is_told_though_the_log_is_explained(validate: Validate, golden: Any) -> None:

@@ -97,7 +97,7 @@ def test_the_command_of_a_cell_finds_its_counterexample() -> None:
     """With the constants of the table, on one line that a shell understands."""
     table = ("tagged-counter", "-c", "rounds = 2", "--property", "no_increment_is_lost", "--engine", "python")
     _, text = run("assumptions", *table)
-    command = shlex.split(text.rpartition("a counterexample: quorate ")[2])
+    command = shlex.split(text.rpartition("a counterexample: quorate ")[2].splitlines()[0])
     assert command[:4] == ["check", "tagged-counter", "-c", "rounds = 2"]
     code, text = run(*command, "--engine", "python")
     assert (code, "rounds=2" in text, "violated: no_increment_is_lost" in text) == (1, True, True), text
@@ -109,7 +109,10 @@ def test_what_fails_as_it_is_needs_nothing_left_out() -> None:
     broken = ("two-phase-commit-sites-lose-patience", "-c", "sites=2")
     code, text = run("assumptions", *broken, "--property", "ac1_one_decision")
     assert code == 1
-    assert text.endswith(f"a counterexample: quorate check {' '.join(broken)} --property ac1_one_decision\n")
+    assert text.endswith(
+        f"a counterexample: quorate check {' '.join(broken)} --property ac1_one_decision\n\n"
+        "FAIL: violated even with all assumptions: ac1_one_decision\n"
+    )
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""`quorate compare`: the properties of several specs side by side."""
+"""`quorate matrix`: the properties of several specs side by side."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from checker.lang.model import Model
 
 
-@click.command("compare", cls=Command, short_help="Show which property holds in which of several specs.")
+@click.command("matrix", cls=Command, short_help="Show which property holds in which of several specs.")
 @click.argument("specs", metavar="SPEC...", nargs=-1, required=True)
 @click.option(
     "-c",
@@ -56,7 +56,7 @@ def run(
     form: str,
 ) -> int:
     """Compare as the options say; the exit code, which is 1 if anything is violated."""
-    from checker.cli.output import Destination, stricter
+    from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
     from checker.library.finding import find, with_variants
@@ -77,13 +77,11 @@ def run(
     code = exit_code(found, strict=strict, strict_bounds=strict_bounds)
     stream = reports()
     text = (
-        render(found, given=constants, width=width_of(stream), colour=wants_colour(stream))
+        render(found, code, given=constants, width=width_of(stream), colour=wants_colour(stream))
         if form == "text"
         else render_json(found, code)
     )
     Destination().echo(text)
-    if code != found.exit_code:
-        click.echo(stricter(code), err=True)
     return code
 
 

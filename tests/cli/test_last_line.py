@@ -1,0 +1,77 @@
+"""A checking command's text report ends with one verdict line, which agrees with the exit code."""
+
+from __future__ import annotations
+
+import json
+import shlex
+from pathlib import Path
+
+import pytest
+
+from checker.report.verdict_line import VERDICTS
+
+HISTORIES = Path(__file__).parents[1] / "history" / "files"
+PREPARES = {"action": "rm_prepares", "arguments": {"rm": "rm1"}}
+FILES = {
+    "good.jsonl": json.dumps(PREPARES),
+    "bad.jsonl": f"{json.dumps(PREPARES)}\n{json.dumps(PREPARES)}",
+    "pending.jsonl": '{"process": 0, "type": "invoke", "f": "write", "value": 1}',
+    "stale.jsonl": (HISTORIES / "stale-read.register.not-linearizable.sequential.jsonl").read_text(),
+}
+SMALL = "-c rms=2 --engine python"
+
+
+@pytest.fixture(autouse=True)
+def inputs(tmp_path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    for name, text in FILES.items():
+        Path(name).write_text(text + "\n")
+
+
+def assert_verdict(result, code: int) -> None:
+    """Check both streams together, so that a later message on standard error is caught too."""
+    lines = result.output.splitlines()
+    verdicts = [line for line in lines if line.partition(": ")[0] in VERDICTS.values()]
+    assert result.exit_code == code, result.output
+    assert verdicts == lines[-1:]
+    assert result.stdout.splitlines()[-1].startswith(f"{VERDICTS[code]}: ")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("command", "code"),
+    [
+        ("history check stale.jsonl --consistency sequential", 0),
+        ("history check stale.jsonl --picture stale.svg", 1),
+        ("history check pending.jsonl", 3),
+        ("validate two-phase-commit good.jsonl --save-trace trace.json", 0),
+        ("validate two-phase-commit bad.jsonl", 1),
+        (f"matrix transaction-commit two-phase-commit {SMALL}", 0),
+        (f"matrix transaction-commit {SMALL}", 1),
+        (f"matrix transaction-commit two-phase-commit {SMALL} --max-states 2", 3),
+        (f"assumptions transaction-commit {SMALL}", 0),
+        (f"assumptions transaction-commit-aborts-late {SMALL}", 1),
+        (f"assumptions transaction-commit {SMALL} --max-states 2", 3),
+        ("diff transaction-commit transaction-commit -c rms=2", 0),
+        ("diff transaction-commit-aborts-late -c rms=2", 1),
+        ("diff transaction-commit-aborts-late -c rms=1", 3),
+    ],
+)
+def test_text_ends_with_the_verdict_and_json_does_not(quorate, command: str, code: int) -> None:
+    assert_verdict(quorate(*shlex.split(command)), code)
+    assert json.loads(quorate(*shlex.split(command), "--format", "json").stdout)["exit_code"] == code
+
+
+@pytest.mark.slow
+def test_replay_shows_the_steps_before_the_verdict(quorate) -> None:
+    broken = "transaction-commit-aborts-late"
+    quorate("check", broken, "-c", "rms=2", "--save-trace", "trace.json")
+    assert_verdict(quorate("replay", broken, "trace.json", "--show"), 0)
+    assert_verdict(quorate("replay", "transaction-commit", "trace.json", "--show"), 1)
+    assert "PASS" not in quorate("replay", broken, "trace.json", "--format", "mermaid").stdout
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("answer", "code"), [("{rm2}", 0), ("{rm1}", 1)])
+def test_an_exercise_answer_gets_a_verdict(quorate, answer: str, code: int) -> None:
+    assert_verdict(quorate("exercise", "what-the-manager-knows", answer), code)
