@@ -61,28 +61,28 @@ from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
 
 MOST = 300_000
-"""States of the old version that are searched for all its properties, or twice those of the new one if that is more."""
+"""State limit for checking all properties of the old version, unless twice the new version's count is larger."""
 
 REPEATED = 1
-"""After a violation, so many times the states of the old version are searched for further ones."""
+"""After a violation, the search for further ones may visit this multiple of the old version's state count."""
 
 LEAST = 50_000
-"""States that this search may see however few the old version has."""
+"""Minimum state limit of the search for further violations, however small the old version is."""
 
 UNREDUCED = 10
 """An old definition may be checked without symmetry, so its search gets this multiple of the reduced states."""
 
 
 def compare_versions(old: Version, new: Version, asked: ComparisonRequest) -> Difference:
-    """What changes from one version to another.
+    """Compare two versions of a model.
 
-    Raises SpecError for a mistake in a version, and CallError for one in what is asked.
+    Raises SpecError for an error in either version, and CallError for an invalid request.
     """
     return _Comparison(old, new, asked).difference()
 
 
 class _Comparison:
-    """One comparison, with what it has found out so far."""
+    """The state of one comparison in progress."""
 
     def __init__(self, old: Version, new: Version, asked: ComparisonRequest) -> None:
         self.asked = asked
@@ -108,11 +108,11 @@ class _Comparison:
             )
 
     def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:
-        """The old version with the free bounds of the new one, some of which a search has raised."""
+        """Instantiate the old version with the new version's free bounds, overridden by `raised`."""
         return with_bounds(self.original.model, self.new_model, self.free, raised)
 
     def difference(self) -> Difference:
-        """Everything that a report needs."""
+        """Run the comparison and return its result."""
         same = same_steps(*self.declared) and (
             self.larger is None or same_steps(self.larger.old, self.larger.new)
         )
@@ -177,7 +177,7 @@ class _Comparison:
     # -- properties --
 
     def _matches(self) -> dict[str, Match]:
-        """How each old property compares with the new one of its name."""
+        """Compare the definition of each old property with the new one of the same name."""
         with_own_bounds = PropertyMatcher(self.original, self.declared[1])
         has_own_bounds = self.original.model != self.old_model
         matchers = [self.matcher] if self.larger is None else [self.matcher, self.larger]
@@ -203,7 +203,7 @@ class _Comparison:
         )
 
     def _properties(self, new: Result) -> tuple[ComparedProperty, ...]:
-        """Each property in both versions, given the first search of the new one."""
+        """Decide each property in both versions, given the first search of the new version."""
         constants = dict(new.constants)
         results = {one.name: one for one in new.properties}
         budget = (
@@ -254,15 +254,15 @@ class _Comparison:
             )
             yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
 
-    def _with_old_definitions_at(self, larger: WithLarger, found: Difference) -> Difference:
+    def _with_old_definitions_at(self, larger: WithLarger, diff: Difference) -> Difference:
         """Check the old definitions that hold so far at larger bounds, at which the new ones were checked."""
         names = [
             one.name
-            for one in found.properties
+            for one in diff.properties
             if one.old_on_new is not None and one.old_on_new.holds and one.old_on_new.kind != "sometimes"
         ]
         if not names:
-            return found
+            return diff
         given, own = constants_of(self.new_model), constants_of(self.original.model)
         constants = given | dict(larger.constants)
         # A property may read a bound, so the old version's own value grows by the same amount.
@@ -275,7 +275,7 @@ class _Comparison:
             original = declare(attrs.evolve(self.original.model, **shifted))  # type: ignore[misc]
             old = declare(self._old_with(constants))
         except (CallError, ValueError):
-            return found  # the old version refuses these bounds, so it claims nothing there
+            return diff  # the old version refuses these bounds, so it claims nothing there
         matcher = PropertyMatcher(old, declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
         finished, states = larger.outcome == "holds", larger.states or 1
         budget = max(MOST, UNREDUCED * states) if finished else states
@@ -288,31 +288,31 @@ class _Comparison:
             )
             if one.name in failing or (finished and one.name in verdicts and not verdicts[one.name].holds)
             else one
-            for one in found.properties
+            for one in diff.properties
         )
         return attrs.evolve(
-            found, properties=properties, constants=tuple(constants.items()) if failing else found.constants
+            diff, properties=properties, constants=tuple(constants.items()) if failing else diff.constants
         )
 
-    def _with_larger_bounds(self, found: Difference) -> tuple[Difference, tuple[WithLarger, ...]]:
+    def _with_larger_bounds(self, diff: Difference) -> tuple[Difference, tuple[WithLarger, ...]]:
         """Try larger bounds for the properties that hold: a property that still fails ended the first search early."""
-        names = [one.name for one in found.properties if one.new is not None and one.new.holds]
+        names = [one.name for one in diff.properties if one.new is not None and one.new.holds]
         if not names or not any(True for _ in larger_models(self.new_model, self.free)):
-            return found, ()
+            return diff, ()
         new = self.searching.check(self.new_model, properties=names, larger_bounds=self.free)
         failing = {one.name: one for one in new.violated}
         before = self._as_deep(failing, dict(new.constants))
         properties = tuple(
             _compare(one.name, before.get(one.name), failing[one.name]) if one.name in failing else one
-            for one in found.properties
+            for one in diff.properties
         )
         if failing:
-            found = attrs.evolve(found, properties=properties, constants=new.constants)
-        return found, new.larger_bounds
+            diff = attrs.evolve(diff, properties=properties, constants=new.constants)
+        return diff, new.larger_bounds
 
-    def _exposed(self, found: Difference) -> tuple[str, ...]:
+    def _exposed(self, diff: Difference) -> tuple[str, ...]:
         """The properties that fail in both versions, but are not known to fail within the old version's own bounds."""
-        names = [one.name for one in found.still_failing]
+        names = [one.name for one in diff.still_failing]
         own = self.searching.check(self.original.model, properties=names, keep_going=True, max_states=MOST)
         violated = {one.name for one in own.violated}
         return tuple(name for name in names if name not in violated)
@@ -325,9 +325,11 @@ class _Comparison:
     def _as_deep(
         self, new: Mapping[str, PropertyResult], constants: dict[str, Any]
     ) -> dict[str, PropertyResult]:
-        """What the new version violates, asked of the old one with the same bounds and to the same depth.
+        """Check the properties that the new version violates on the old one, with the same bounds and to the
+        same depth.
 
-        That is needed where larger bounds have shown the violation, or the old version was not searched to its end.
+        This is needed if the violation appeared only with larger bounds, or if the search of the old version
+        did not finish.
         """
         failing = {
             one.name: len(one.trace.steps)
@@ -348,12 +350,12 @@ class _Comparison:
             }
         if bounded:
             depth = max(failing[name] for name in bounded) + 1  # a deadlock needs the next level
-            found = self.searching.check(model, properties=bounded, keep_going=True, max_depth=depth)
-            results |= {one.name: one for one in found.properties}
+            result = self.searching.check(model, properties=bounded, keep_going=True, max_depth=depth)
+            results |= {one.name: one for one in result.properties}
         return results
 
     def _known(self, version: int) -> list[str] | None:
-        """Those of the properties that are asked for which a version has; None for all."""
+        """Return the requested properties that a version (0 old, 1 new) declares, or None for the default set."""
         if self.asked.properties is None:
             lemmas = [one.name for one in self.declared[version].lemmas if one.name in self.asked.lemmas]
             return [*_by_default(self.declared[version]), *lemmas] if lemmas else None
@@ -361,24 +363,20 @@ class _Comparison:
         return [name for name in self.asked.properties if name in known] or [*self.asked.properties]
 
     def _further(self, first: Result, states: int, constants: Mapping[str, Any]) -> dict[str, PropertyResult]:
-        """What becomes of the properties that the first violation left open."""
+        """Check the properties that were left undecided when the first violation ended the search."""
         decided = {one.name for one in first.properties if one.verdict.evidence is not Evidence.UNKNOWN}
-        open_ = [one for one in self._known(1) or _by_default(self.declared[1]) if one not in decided]
-        if not open_:
+        undecided = [one for one in self._known(1) or _by_default(self.declared[1]) if one not in decided]
+        if not undecided:
             return {}
         model = attrs.evolve(self.new_model, **constants)  # type: ignore[misc]
-        found = self.searching.check(model, properties=open_, keep_going=True, max_states=states)
-        return {one.name: one for one in found.properties}
+        result = self.searching.check(model, properties=undecided, keep_going=True, max_states=states)
+        return {one.name: one for one in result.properties}
 
-    def _with_evidence(self, found: Difference) -> Difference:
+    def _with_evidence(self, diff: Difference) -> Difference:
         """Look for a property that tests the change: one that observes it, or else one that needs each changed condition."""
-        holding = [one for one in found.properties if one.new is not None and one.new.holds]
-        if (
-            not found.undecided
-            and not found.still_failing
-            and (found.differs or found.behaviours is not None)
-        ):
-            only_removes_steps = found.only_new is None and found.behaviours is None
+        holding = [one for one in diff.properties if one.new is not None and one.new.holds]
+        if not diff.undecided and not diff.still_failing and (diff.differs or diff.behaviours is not None):
+            only_removes_steps = diff.only_new is None and diff.behaviours is None
             names = [
                 one.name
                 for one in holding
@@ -387,70 +385,72 @@ class _Comparison:
                 and (one.new.kind != "sometimes" or only_removes_steps)  # type: ignore[union-attr]
             ]
             same_classes = self.declared[0].state == self.declared[1].state
-            sides = [one for one in (found.only_new, found.only_old) if same_classes and one and one.steps]
+            sides = [one for one in (diff.only_new, diff.only_old) if same_classes and one and one.steps]
             if all(one.old is None or one.old.holds for one in holding):
                 shared = [one.trace.steps[-2].state for one in sides]
                 observing = observers(*self.declared, names, shared, self.searching.is_over)
-                found = attrs.evolve(found, observed_by=observing)
-        if found.observed_by or not found.differs:
-            return found
+                diff = attrs.evolve(diff, observed_by=observing)
+        if diff.observed_by or not diff.differs:
+            return diff
         conditions = untested_conditions(
             self.old.cls, self.new_model, [one.name for one in holding], self.searching.check
         )
         return attrs.evolve(
-            found, unnoticed=conditions.unnoticed, tested=conditions.tested, untested=conditions.open
+            diff, unnoticed=conditions.unnoticed, tested=conditions.tested, untested=conditions.open
         )
 
-    def _needs(self, found: Difference) -> Difference:
-        """A difference with the assumptions that only the new version needs."""
-        both = [one.name for one in found.properties if one.old is not None and one.new is not None]
+    def _needs(self, diff: Difference) -> Difference:
+        """Add the assumptions that only the new version needs to the result."""
+        both = [one.name for one in diff.properties if one.old is not None and one.new is not None]
         names = [name for name in both if name != DEADLOCK]
         needs, decided = newly_needed(
             self.old_model, self.new_model, names, self.asked.progress, self.asked.stopped
         )
-        return attrs.evolve(found, needs=needs, needs_decided=decided)
+        return attrs.evolve(diff, needs=needs, needs_decided=decided)
 
     # -- old and new nodes in one cluster --
 
-    def _unmixed(self, found: Difference) -> str | None:
-        """Why there is no cluster with nodes of both versions; None where there is one."""
-        if found.same_steps:
+    def _unmixed(self, diff: Difference) -> str | None:
+        """Return the reason why the two versions cannot run in one cluster, or None if they can."""
+        if diff.same_steps:
             return None
         if len({type_arguments(one.cls, NodeProtocol)[S] for one in (self.old, self.new)}) > 1:
             return "the nodes of the versions have different states"
-        if found.other_constants:
-            names = ", ".join(name for name, _, _ in found.other_constants)
+        if diff.other_constants:
+            names = ", ".join(name for name, _, _ in diff.other_constants)
             return f"the constants of the protocol differ ({names}), and a cluster has one set of constants"
         return unmixed(self.old.cls, self.new.cls, self.same)
 
     def _rolling(self, kept: Sequence[str]) -> Rolling:
         return Rolling(self.old.cls, self.new.cls, self.new_model, tuple(kept), self.searching, self.same)
 
-    def _rolled(self, found: Difference) -> Difference:
-        """A difference with what becomes of properties that both versions have, while nodes are upgraded."""
+    def _rolled(self, diff: Difference) -> Difference:
+        """Check the safety properties that both versions satisfy during a rolling upgrade, and add the
+        outcome to the result.
+        """
         kept = [
             one.name
-            for one in found.properties
+            for one in diff.properties
             if one.outcome in ("kept", "vacuous")
             and one.new is not None
             and one.new.kind in ("always", "step")
         ]
         if not kept:
-            return found
-        if (why := self._unmixed(found)) is not None:
-            return attrs.evolve(found, mixture=Mixture((), None, why))
+            return diff
+        if (why := self._unmixed(diff)) is not None:
+            return attrs.evolve(diff, mixture=Mixture((), None, why))
         rolling = self._rolling(kept)
         mixture = rolling.mixture()
         broken = mixture.refuted
         if broken is None:
-            return attrs.evolve(found, mixture=mixture)
+            return attrs.evolve(diff, mixture=mixture)
         properties = tuple(
-            attrs.evolve(one, mixed=broken) if one.name == broken.name else one for one in found.properties
+            attrs.evolve(one, mixed=broken) if one.name == broken.name else one for one in diff.properties
         )
         if broken.name == UNDERSTOOD:
             properties = (*properties, ComparedProperty(UNDERSTOOD, "kept", None, None, broken))
-        order = rolling.order(_released(found.methods), broken)
-        return attrs.evolve(found, mixture=mixture, properties=properties, order=order)
+        order = rolling.order(_released(diff.methods), broken)
+        return attrs.evolve(diff, mixture=mixture, properties=properties, order=order)
 
 
 def _compare(
@@ -460,7 +460,7 @@ def _compare(
 
 
 def _released(methods: Sequence[ChangedMethod]) -> list[str]:
-    """The methods that can be released one by one: those that both versions have."""
+    """Return the methods that can be released separately: the changed ones that both versions have."""
     return [one.name for one in methods if one.where == "changed" and "." not in one.name]
 
 
@@ -468,17 +468,17 @@ def _released(methods: Sequence[ChangedMethod]) -> list[str]:
 
 
 def _title(version: Version, other: Version) -> str:
-    """The id of a version, or what the user wrote where both have one id."""
-    mine, theirs = identify(version.cls), identify(other.cls)
-    return version.given if mine == theirs else mine
+    """Return a version's id, or the user's spelling if both versions have the same id."""
+    own_id, other_id = identify(version.cls), identify(other.cls)
+    return version.given if own_id == other_id else own_id
 
 
 def _says_untested(result: Result, name: str) -> bool:
-    """Whether a result warns that a property holds because nothing tests it."""
+    """True if the result warns that a property holds vacuously."""
     return any(one.code is WarningCode.VACUOUS_PROPERTY and one.name == name for one in result.warnings)
 
 
 def _by_default(declaration: Declaration) -> list[str]:
-    """The properties that a check looks at if none is named."""
+    """Return the names of the properties that are checked by default."""
     groups = declaration.properties, declaration.temporal, declaration.refinements
     return [*(one.name for group in groups for one in group), DEADLOCK]

@@ -18,12 +18,14 @@ from checker.native.flags import quickly
 from checker.result.result import Result
 
 LARGE = 1_000_000
-"""From so many states on a search gains by code that took longer to compile: several threads search, and one compiles."""
+"""From this many states on, a fully optimised build repays its longer compile time."""
 
 
 @frozen
 class ComparisonRequest:
-    """What a user wants to know: constants, properties, time, whether nodes are upgraded one by one, and which assumptions are new."""
+    """The options of `quorate diff`. `rolling` adds mixed clusters; `assumptions` looks for newly needed
+    assumptions.
+    """
 
     constants: Sequence[str] = ()
     properties: Sequence[str] | None = None
@@ -42,17 +44,17 @@ class ComparisonRequest:
 
 @define
 class Searching:
-    """Searches within what is left of the time."""
+    """Runs the searches of one comparison within a shared time budget."""
 
     asked: ComparisonRequest
     began: float = field(factory=time.monotonic)
     most: int = 0
-    """The states of the largest search until now: what comes next is about as large."""
+    """The state count of the largest search so far, as an estimate for the next one."""
     engine: str = ""
-    """What the last search has used."""
+    """The engine that the last search used."""
 
     def left(self) -> float | None:
-        """Seconds that are left; None without a limit."""
+        """Return the remaining seconds, or None if there is no time limit."""
         limit = self.asked.timeout_s
         return None if limit is None else max(0.01, limit - (time.monotonic() - self.began))
 
@@ -64,15 +66,15 @@ class Searching:
         )
 
     def check(self, model: Model[Any] | Declaration, *, alike: bool = False, **options: Any) -> Result:
-        """Check a model within what is left.
+        """Check a model within the remaining time.
 
-        Once a search was too large for the reference engine, the next ones do not begin with it.  `alike` says that the
-        last search was as slow as this one will be.
+        Once a search has been too large for the reference engine, later ones start on the native engine. Pass
+        `alike` if this search will be as slow as the last one.
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
         workers = self.asked.workers or (processors() if large else None)
         with quickly(self.most < LARGE):
-            found = check(
+            result = check(
                 model,
                 timeout_s=self.left(),
                 workers=None if options.get("engine") == "python" else workers,
@@ -80,7 +82,7 @@ class Searching:
                 stopped=self.asked.stopped,
                 **options,
             )
-        self.engine = found.engine
-        if found.states is not None:
-            self.most = max(self.most, found.states.distinct)
-        return found
+        self.engine = result.engine
+        if result.states is not None:
+            self.most = max(self.most, result.states.distinct)
+        return result

@@ -1,4 +1,4 @@
-"""The command line: the top layer, which alone may import every other package, and imports them lazily."""
+"""The command line. This top layer may import any other package, and does so lazily."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import sys
 
 
 def main() -> None:
-    """The entry point of `quorate`: Ctrl-C ends it with a message, also while its own modules are imported."""
+    """Run `quorate`. Ctrl-C exits with a message instead of a traceback, even during the initial imports."""
     try:
         from checker.cli.app import main as run
     except KeyboardInterrupt:

@@ -1,8 +1,7 @@
-"""The command `quorate`: names of commands to the modules that hold them.
+"""The `quorate` command group: finds subcommands, and turns exceptions into exit codes.
 
-The rule it keeps: nothing heavy is imported before a command runs, so that `--help` answers at
-once.  It knows what becomes of errors: a mistake in the spec or the call, or a package that is missing, is told and ends with 2,
-a fault of ours says so and ends with 70.
+Nothing heavy is imported until a command runs, so `--help` is fast. An error in the spec or the arguments, or
+a missing package, exits with 2. A bug in Quorate exits with 70.
 """
 
 from __future__ import annotations
@@ -57,30 +56,30 @@ ALIASES = {
 """Former command names. They keep working, but help and suggestions omit them."""
 
 OPERATE = ("cluster", "kv", "counter", "lock", "transfer")
-"""The commands that act on running nodes."""
+"""Commands that act on a running cluster, so an interrupted one may already have taken effect."""
 
 EXIT_UNKNOWN = 3
-"""The exit code of a run that found out nothing."""
+"""The exit code for an inconclusive result."""
 
 EXIT_UNREAD = 141
-"""The exit code where the reader of a report is gone, as `head` soon is: that of a program ended by SIGPIPE."""
+"""The exit code when the reader of standard output, such as `head`, closes the pipe. It matches SIGPIPE."""
 
 EXIT_INTERNAL = 70
-"""The exit code of a fault of Quorate's own: EX_SOFTWARE of sysexits."""
+"""The exit code for a bug in Quorate: EX_SOFTWARE in sysexits.h."""
 
-EPILOG = """Exit codes: 0 every property holds, 1 something is violated, 2 the spec or the call is wrong,
+EPILOG = """Exit codes: 0 every property holds, 1 a property is violated, 2 error in the spec or the arguments,
 3 inconclusive, 70 an internal error."""
 
 
 class Roof(click.Group):
-    """A group that imports a command when it is first used."""
+    """A command group that imports each subcommand on first use."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        """The names of the commands, in the order of the help text."""
+        """Return the visible command names, in the order of --help."""
         return list(COMMANDS)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """The command of a name, or None."""
+        """Import the command with this name or alias; return None if there is none."""
         target = (COMMANDS | ALIASES).get(cmd_name)
         return None if target is None else _import_command(target)
 
@@ -98,7 +97,7 @@ class Roof(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """The command that the arguments begin with; for an unknown one, the nearest."""
+        """Resolve the command named by the first argument, suggesting a similar name if it is unknown."""
         name = args[0]
         if name not in COMMANDS | ALIASES and not name.startswith("-"):
             from checker.lang.errors import nearest
@@ -107,7 +106,7 @@ class Roof(click.Group):
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Run a command, and report its error."""
+        """Run a command, and turn any exception into a message and an exit code."""
         try:
             return super().invoke(ctx)
         except (click.ClickException, click.exceptions.Exit):
@@ -116,17 +115,17 @@ class Roof(click.Group):
             from checker.cli.streams import give_up
 
             give_up(sys.stdout)
-            ctx.exit(EXIT_UNREAD)  # 1 would say that something is violated
+            ctx.exit(EXIT_UNREAD)  # not 1, which means a violation
         except (KeyboardInterrupt, click.Abort) as error:
             if ctx.invoked_subcommand in OPERATE:
-                click.echo("interrupted: what the command had begun may have been done", err=True)
+                click.echo("interrupted: the operation may or may not have taken effect", err=True)
                 ctx.exit(EXIT_UNKNOWN)
             from checker.explore.reference.where_interrupted import stuck_at
 
-            place = stuck_at(error)
-            where = "" if place is None else f" {place}"
+            location = stuck_at(error)
+            where = "" if location is None else f" {location}"
             click.echo(f"interrupted{where} before anything was found out", err=True)
-            ctx.exit(EXIT_UNKNOWN)  # 1 would say that something is violated
+            ctx.exit(EXIT_UNKNOWN)  # not 1, which means a violation
         except Exception as error:
             ctx.exit(_tell(error))
 
@@ -138,7 +137,7 @@ def _import_command(target: str) -> click.Command:
 
 
 def _tell(error: Exception) -> int:
-    """Print an error to standard error; the exit code."""
+    """Print an error to standard error, and return its exit code."""
     from checker.cli.extras import missing
     from checker.cli.streams import wants_colour, width_of
     from checker.lang.errors import InternalError, QuorateError
@@ -158,9 +157,11 @@ def _tell(error: Exception) -> int:
         return EXIT_UNKNOWN
     import traceback
 
-    ours = error if isinstance(error, InternalError) else InternalError(f"{type(error).__name__}: {error}")
+    internal = (
+        error if isinstance(error, InternalError) else InternalError(f"{type(error).__name__}: {error}")
+    )
     stack = "".join(traceback.format_exception(error))
-    text = f"{stack}\nerror[internal]: {ours}\nPlease report it, with the spec and this command."
+    text = f"{stack}\nerror[internal]: {internal}\nPlease report it, with the spec and this command."
     click.echo(escape_lines(text), err=True)
     return EXIT_INTERNAL
 
@@ -175,18 +176,18 @@ def group() -> None:
 
 
 def main() -> None:
-    """The entry point of `quorate` and of `python -m checker`."""
+    """Run the command line. This is the entry point of `quorate` and `python -m checker`."""
     from checker.cli import streams
 
     streams.process.append(True)
     for stream in (sys.stdout, sys.stderr):
-        # Arrows and lanes are not worth a crash on a terminal that lacks them.
+        # Do not crash if the terminal cannot encode arrows and box-drawing characters.
         if hasattr(stream, "reconfigure"):
             stream.reconfigure(errors="replace")
     try:
         group(prog_name="quorate")
     except OSError as error:
-        # Only help texts come here; what a command meets is told by the group.
+        # Only writing --help can fail here; the group handles errors inside commands.
         from checker.cli.streams import give_up, unwritable
 
         give_up(sys.stdout)

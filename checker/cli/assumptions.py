@@ -22,11 +22,11 @@ from checker.cli.streams import Command
 @options.table_form
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
-    """Check SPEC with all its assumptions, and then without each of them.  Print a table of the verdicts.
+    """Check SPEC with all its assumptions, then without each one in turn, and print a table of verdicts.
 
-    The assumptions are the marked constants of the spec, its fairness, and the durable fields of a node.  To drop
-    a durable field, the check makes the field volatile and allows at least one crash.  --timeout applies to each check
-    separately.
+    The assumptions are the spec's marked constants, its fairness conditions, and the durable fields of its
+    nodes. To drop a durable field, the check makes it volatile and allows at least one crash. --timeout
+    applies to each check separately. The exit code is that of the check with all assumptions.
 
     `quorate check SPEC --without NAME` shows the counterexample for an assumption.
     """
@@ -45,7 +45,7 @@ def run(
     ray: str | None,
     form: str,
 ) -> int:
-    """Audit as the options say; the exit code is that of the model as it is."""
+    """Print the table, and return the exit code of the check with all assumptions."""
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
@@ -60,7 +60,7 @@ def run(
     model = instantiate(find(spec), constants)
     limits = Limits(max_states, timeout, engine, workers)
     with on_cluster(ray), watching() as watch:
-        found = audit(
+        table = audit(
             model,
             properties=list(properties) or None,
             limits=limits,
@@ -71,9 +71,9 @@ def run(
         )
     stream = reports()
     text = (
-        render(found, given=constants, width=width_of(stream), colour=wants_colour(stream))
+        render(table, given=constants, width=width_of(stream), colour=wants_colour(stream))
         if form == "text"
-        else render_json(found)
+        else render_json(table)
     )
     Destination().echo(text)
-    return found.exit_code
+    return table.exit_code

@@ -1,4 +1,4 @@
-"""`quorate compile`: what the native engine makes of a spec, to be read."""
+"""`quorate compile`: shows the IR, the C code and the state layout that the native engine generates."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def run(
     plain: bool,
     no_symmetry: bool,
 ) -> None:
-    """Compile as `quorate check` would, and show; the IR also has the lemmas, which it leaves out."""
+    """Compile as `quorate check` does, and print the result. Unlike a check, the IR also includes the lemmas."""
     from checker.cli.output import Destination
     from checker.compiler.compile_model import compile_model
     from checker.compiler.ir.passes.pipeline import optimised
@@ -52,7 +52,7 @@ def run(
     from checker.library.finding import find
 
     if plain and what != "ir":
-        raise click.UsageError("--plain goes with --show ir")
+        raise click.UsageError("--plain requires --show ir")
     declaration = declare(instantiate(find(spec), constants))
     program = compile_model(declaration if what == "ir" else declaration.without_lemmas())
     if not plain:
@@ -64,21 +64,21 @@ def run(
         from checker.native.generate import generated
 
         group = None if no_symmetry else group_of(declaration)[0]
-        made = generated(program, group.sorts if group else ())
-        text = made.text if what == "c" else summary(program.name, made)
+        code = generated(program, group.sorts if group else ())
+        text = code.text if what == "c" else summary(program.name, code)
     Destination().echo(text if text.endswith("\n") else f"{text}\n")
 
 
-def summary(name: str, made: Generated) -> str:
-    """How states are packed, the bounds that they have, and the library that was built."""
+def summary(name: str, code: Generated) -> str:
+    """Build the library, and describe its path, the size of a packed state and the state's bounds."""
     from checker.native import cache
     from checker.native.compiler import needed_compiler
 
-    packed = made.packed
-    library = cache.library(made.text, name, needed_compiler())
+    packed = code.packed
+    library = cache.library(code.text, name, needed_compiler())
     lines = [
         f"{name}: {packed.bits} bits a state, in {packed.words} word{'s' * (packed.words != 1)} of 64",
-        f"{len(made.text.splitlines()):,} lines of C, compiled to {library}",
+        f"{len(code.text.splitlines()):,} lines of C, compiled to {library}",
     ]
     if packed.bounds:
         lines += ["bounds that a step may leave:", *[f"  {bound}" for bound in packed.bounds]]

@@ -38,14 +38,14 @@ if TYPE_CHECKING:
 @options.report
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
-    """Compare two versions of a model: their steps, their properties, and clusters of both.
+    """Compare two versions of a model: their steps, their properties, and clusters that mix both.
 
-    OLD and NEW are ids of the library, path/to/file.py[:ClassName], or REVISION:path/to/file.py[:ClassName] for a file
-    as it was in a git revision.  NEW alone is compared with the model that it derives from.  A REVISION alone compares
-    every spec that has changed since.
+    OLD and NEW are library ids, path/to/file.py[:ClassName], or REVISION:path/to/file.py[:ClassName] for a
+    file in a git revision. NEW alone is compared with the model that it derives from. A REVISION alone
+    compares every spec that has changed since that revision.
 
-    Exit codes: 1 something is lost; 0 nothing is lost, and the comparison would have noticed a loss; 2 a version has
-    a mistake; 3 no loss was found, and the report says what was not decided or not tested.
+    Exit codes: 0 no property is lost, and a loss would have been detected; 1 a property is lost; 2 a version
+    has an error; 3 no loss was found, but the report lists something undecided or untested.
     """
     ctx.exit(run(**given))
 
@@ -63,7 +63,7 @@ def run(
     output: str | None,
     reports: tuple[tuple[str, str], ...],
 ) -> int:
-    """Compare as the options say; the exit code."""
+    """Compare the versions, write the report and return the exit code."""
     from attrs import evolve
 
     from checker.changes.diff import ComparisonRequest
@@ -117,7 +117,10 @@ def run(
 
 
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
-    """Compare two versions, or one with its origin.  The gaps say why that is impossible, or may have missed a loss."""
+    """Compare two versions, or one version with the model that it derives from.
+
+    The returned gaps explain why the comparison was impossible or may have missed a loss.
+    """
     from checker.changes.diff import compare_versions
     from checker.changes.revision_inputs import caveats
     from checker.changes.shared_patches import conflicting_patches
@@ -162,7 +165,7 @@ BUDGETS = ("timeout", "memory", "workers", "engine")
 
 
 def _listed(root: Path, files: Iterable[str], repository: Path, gaps: list[Gap]) -> list[Listed]:
-    """The entries of every `[tool.quorate]` in a tree.  A table with a mistake adds a gap."""
+    """Read the entries of every `[tool.quorate]` table in a tree. An invalid table is appended to `gaps`."""
     from checker.changes.since import Listed
     from checker.cli import check, project
     from checker.lang.errors import CallError, Location

@@ -1,4 +1,4 @@
-"""`quorate explore`: take the steps of a protocol on a page in the browser."""
+"""`quorate explore`: step through a protocol interactively in the browser."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ if TYPE_CHECKING:
     from checker.browser.explorer import Explorer
 
 PORT = 8410
-"""Where the page is if nothing else is said, so that links stay good; if another program is there, any free port."""
+"""The default port, fixed so that saved links keep working. If it is in use, any free port is taken."""
 
 
-@click.command("explore", cls=Command, short_help="Take the steps of a spec yourself, in the browser.")
+@click.command("explore", cls=Command, short_help="Step through a spec in the browser.")
 @click.argument("spec", required=False)
 @options.constants
 @options.option_with_alias(
@@ -32,34 +32,35 @@ PORT = 8410
     "--property",
     "name",
     metavar="NAME",
-    help="Begin with a run from a check: one that violates this property, or reaches this `sometimes`.",
+    help="Check this property and open its counterexample, or its witness if it is a `sometimes`.",
 )
 @click.option(
     "--save",
     type=click.Path(dir_okay=False),
     metavar="FILE",
-    help="Write the run to FILE as one page that needs no Quorate, and end.",
+    help="Write the trace to FILE as a standalone HTML page, and exit.",
 )
 @click.option(
     "--site",
     type=click.Path(file_okay=False, path_type=Path),
     metavar="DIR",
-    help="Write the explorer of the whole library to DIR as a web site that needs no Quorate, and end.",
+    help="Write the explorer for the whole library to DIR as a static web site, and exit.",
 )
 @click.option(
     "--pyodide",
     type=click.Path(file_okay=False, path_type=Path),
     metavar="DIR",
-    help="A copy of Pyodide, Python for browsers, which the site needs.",
+    help="With --site: a copy of Pyodide, which runs Python in the browser.",
 )
 @click.option(
     "--port", type=click.IntRange(0, 65535), metavar="N", help=f"Listen on port N. [default: {PORT}]"
 )
 @click.option("--no-open", is_flag=True, help="Do not open a browser.")
 def command(**given: Any) -> None:
-    """Show SPEC as a page on which you take its steps: messages, timers, requests, crashes.
+    """Open SPEC in the browser and choose its steps yourself: messages, timers, requests and crashes.
 
-    Lights show which properties hold, and why. The page is on this machine alone, and needs no network. Ctrl-C ends it.
+    Indicators show which properties hold, and why. The page is served only to this machine and works offline.
+    Press Ctrl-C to stop.
     """
     run(**given)
 
@@ -76,7 +77,7 @@ def run(
     port: int | None,
     no_open: bool,
 ) -> None:
-    """Serve the explorer until somebody ends it, or write a page."""
+    """Serve the explorer until interrupted, or export it as a page or a site."""
     from checker.browser.explorer import Explorer
     from checker.library.finding import find
 
@@ -87,7 +88,7 @@ def run(
         raise click.UsageError("Missing argument 'SPEC'.")
     explorer = Explorer(spec, find(spec), constants)
     link = _beginning(explorer, trace_file, name)
-    explorer.look({"run": link})  # a mistake in the spec belongs in the terminal
+    explorer.look({"run": link})  # report errors in the spec in the terminal, not on the page
     if save is not None:
         _save(explorer, link, save)
     else:
@@ -102,13 +103,13 @@ def _write_site(spec: str | None, folder: Path, pyodide: Path | None) -> None:
         raise click.UsageError("--site writes all protocols of the library: leave out SPEC.")
     write_site(folder, pyodide, files_of_course)
     click.echo(
-        f"The site is in {folder}. Copy it to any web server, or look at it here:\n"
+        f"The site is in {folder}. Copy it to any web server, or preview it with:\n"
         f"  python3 -m http.server --bind 127.0.0.1 --directory {folder}"
     )
 
 
 def _beginning(explorer: Explorer, trace_file: str | None, name: str | None) -> str:
-    """The link of the run that the options ask for."""
+    """Return the link to the trace that --load-trace or --property selects, or "" for none."""
     from checker.cli.replay import read_file
 
     if trace_file is not None:
@@ -136,13 +137,13 @@ def _serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> No
             webbrowser.open(address)
         server(explorer, listener).run(sockets=[listener])
     except KeyboardInterrupt:
-        pass  # which is how it ends
+        pass  # the normal way to stop
     finally:
         explorer.end()
 
 
 def _listening(port: int | None) -> Any:
-    """A socket at the port, or at any free one where nobody has asked for this one."""
+    """Open a listening socket. Without an explicit port, fall back to any free one if PORT is in use."""
     from checker.browser.server import listening
     from checker.lang.errors import CallError
 

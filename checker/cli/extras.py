@@ -9,7 +9,7 @@ from checker.lang.errors import CallError
 
 
 def missing(error: BaseException) -> CallError | None:
-    """The error to report if a package that Quorate declares is not installed; None for any other exception."""
+    """Return an error with installation advice if `error` is the failed import of a declared dependency, else None."""
     if not isinstance(error, ModuleNotFoundError) or error.name is None:
         return None
     module = error.name.partition(".")[0]
@@ -17,8 +17,8 @@ def missing(error: BaseException) -> CallError | None:
         return CallError(
             "call/no-system",
             "this part of Quorate does not run on Windows itself",
-            why=f"It needs `{module}`, which Python has on Linux and on a Mac only.",
-            instead="Run it in WSL, the Linux of Windows.",
+            why=f"It needs `{module}`, which Python provides only on Linux and macOS.",
+            instead="Run it in WSL, the Windows Subsystem for Linux.",
         )
     group = find_group(module)
     if group is None:
@@ -26,6 +26,6 @@ def missing(error: BaseException) -> CallError | None:
     return CallError(
         "call/no-package",
         f"this needs the package `{module}`, which is not installed",
-        why="Quorate installs by itself only what checking a spec needs.",
+        why="The default installation includes only the packages needed to check specs.",
         instead=install_advice(group),
     )

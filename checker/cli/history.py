@@ -1,4 +1,4 @@
-"""`quorate history`: judge what clients saw of a system."""
+"""`quorate history`: checks a history of client operations against a consistency model."""
 
 from __future__ import annotations
 
@@ -30,9 +30,9 @@ class ConsistencyChoice(click.Choice[str]):
 
 @click.group("history", short_help="Check the consistency of a history of client operations.")
 def command() -> None:
-    """Judge histories: the calls of clients, and the answers.
+    """Check histories: records of client calls and their responses.
 
-    A history is a file of events: JSON, the EDN or a log of Jepsen, or a table. To write one:
+    A history is a file of events: JSON, a Jepsen EDN history or log, or a table. For example:
 
     \b
       {"process": 0, "type": "invoke", "f": "write", "value": 1}
@@ -41,12 +41,12 @@ def command() -> None:
       {"process": 1, "type": "ok",     "f": "read",  "value": 1}
 
     \b
-    ok     it took effect between call and answer
-    fail   it never took effect
+    ok     the operation took effect between call and response
+    fail   the operation did not take effect
     info   unknown: it may take effect at any time, or never
 
-    With "key" each key is an object of its own. `quorate history check --help` has the models and objects;
-    docs/histories.md explains all of it.
+    If events have a "key", each key is a separate object. `quorate history check --help` lists the consistency
+    models and object types. See docs/histories.md for details.
     """
 
 
@@ -67,12 +67,12 @@ def command() -> None:
     "--object",
     "kind",
     type=click.Choice(OBJECTS),
-    help="What it is a history of. [default: what the operations make clear]",
+    help="The type of object. [default: inferred from the operations]",
 )
 @click.option(
     "--initial",
     metavar="JSON",
-    help="What each key begins with. [default: null, 0, or empty; a bank: whatever explains the reads]",
+    help="The initial value of each key. [default: null, 0 or empty; for a bank, whatever fits the reads]",
 )
 @click.option("--overdraft", is_flag=True, help="Let the accounts of a bank fall below zero.")
 @click.option(
@@ -81,31 +81,31 @@ def command() -> None:
     default=60.0,
     show_default=True,
     metavar="S",
-    help="Stop after so many seconds.",
+    help="Stop after S seconds.",
 )
 @options.memory
 @click.option(
     "--picture",
     type=click.Path(dir_okay=False),
     metavar="FILE",
-    help="Draw the operations as intervals, as SVG, or as a page if FILE ends in .html.",
+    help="Draw the operations on a timeline: as SVG, or as a web page if FILE ends in .html.",
 )
 @options.plain_form
 @click.pass_context
 def check(ctx: click.Context, /, **given: Any) -> None:
-    """Judge the history in FILE (- is standard input): whether a right system could have answered like this.
+    """Check whether a correct system could have produced the history in FILE (- for standard input).
 
     \b
-    linearizable         in one order that keeps to real time
-    sequential           in one order that keeps that of each process
-    causal               nobody sees less than what they know of
-    serialisable         in any one order
-    strict-serialisable  in one order that keeps to real time
+    linearizable         one total order that respects real time
+    sequential           one total order that respects each process's order
+    causal               every operation sees its causal past
+    serializable         transactions in any total order
+    strict-serializable  transactions in a total order that respects real time
 
     \b
     register      read, write
     cas-register  read, write, cas [old, new]
-    kv            get, put, cas [old, new], delete; each with a key, and with versions if you like
+    kv            get, put, cas [old, new], delete; each with a key, and optionally a version
     counter       read, add n, add-and-get n
     set           read (all members), add, remove
     queue         enqueue, dequeue (null: it was empty), drain (a list of all that was left)
@@ -116,7 +116,7 @@ def check(ctx: click.Context, /, **given: Any) -> None:
     store         as kv, and txn {"if": [{"key": "a", "value": 1}], "put": {"a": 2}, "delete": [], "get": ["b"]}
     transactions  txn [["r", key, null], ["w", key, v], ["append", key, v]]
 
-    Exit code 0: it is; 1: it is not; 2: the file or the call is wrong; 3: not known, and what ran out.
+    Exit codes: 0 consistent, 1 not consistent, 2 error in the file or the arguments, 3 inconclusive.
     """
     ctx.exit(run(**given))
 
@@ -133,7 +133,7 @@ def run(
     picture: str | None,
     form: str,
 ) -> int:
-    """Judge as the options say; the exit code."""
+    """Check the history, print the report and return the exit code."""
     from checker.cli.output import Destination
     from checker.cli.streams import wants_colour, width_of
     from checker.cli.watch import listening, read_in_time
@@ -142,15 +142,15 @@ def run(
 
     if picture is not None and not picture.endswith((".svg", ".html", ".htm")):
         raise click.UsageError(f"--picture {picture}: the name has to end in .svg or .html")
-    began = time.monotonic()
+    start = time.monotonic()
     Destination(picture=picture).prepare()
     with listening() as watch:
         history = read_in_time(lambda: read_history(file), timeout, watch)
-        found = judge(
+        result = judge(
             history.operations,
             model=model,
             object=kind,
-            budget=Budget(timeout, memory, began, watch.stopped),
+            budget=Budget(timeout, memory, start, watch.stopped),
             initial=_json(initial),
             overdraft=overdraft,
             notes=history.notes,
@@ -158,13 +158,13 @@ def run(
         )
     name = Path(file).name
     if picture is not None:
-        _draw(found, name, picture)
+        _draw(result, name, picture)
     stream = reports()
     if form == "json":
-        Destination().echo(render_json(found, name))
+        Destination().echo(render_json(result, name))
     else:
-        Destination().echo(render(found, name, width=width_of(stream), colour=wants_colour(stream)))
-    return found.exit_code
+        Destination().echo(render(result, name, width=width_of(stream), colour=wants_colour(stream)))
+    return result.exit_code
 
 
 def _json(text: str | None) -> Any:
@@ -183,15 +183,15 @@ def _json(text: str | None) -> Any:
             f"the initial value exceeds a limit: {error}"
             if isinstance(error, OverLimit)
             else f"`{text}` is not JSON",
-            instead="Write a text in quotes of its own: --initial '\"a\"'",
+            instead="A string needs its own quotes: --initial '\"a\"'",
             at=on_command_line(f"--initial {text}", len("--initial ")),
         ) from error
 
 
-def _draw(found: Judgement, name: str, picture: str) -> None:
+def _draw(result: Judgement, name: str, picture: str) -> None:
     from checker.cli.report_files import write_file
     from checker.report.picture import render, render_page
 
-    page = picture.endswith((".html", ".htm"))
-    write_file(picture, render_page(found, name) if page else render(found, name))
+    is_html = picture.endswith((".html", ".htm"))
+    write_file(picture, render_page(result, name) if is_html else render(result, name))
     click.echo(f"the picture is in {picture}", err=True)

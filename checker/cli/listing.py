@@ -86,7 +86,9 @@ def _render_details(protocols: Sequence[Match], width: int, colour: bool) -> str
 
 
 def _section(match: Match) -> Section:
-    """One spec: what it is, its constants and properties if words fit it, and its variants."""
+    """Describe a protocol and its variants. Constants and properties are included only if the protocol itself
+    matches.
+    """
     from checker.lang.declarations import declare
     from checker.lang.errors import QuorateError
     from checker.lang.show import show

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 def command(ctx: click.Context, /, **given: Any) -> None:
     """Check each SPEC, and print a table with a verdict for each property and spec.
 
-    A single SPEC is compared with its variants.  The table then shows which mistake violates which property.
+    A single SPEC is shown next to its variants, so the table shows which mistake violates which property.
     --timeout applies to each spec separately.
     """
     ctx.exit(run(**given))
@@ -55,7 +55,7 @@ def run(
     strict_bounds: bool,
     form: str,
 ) -> int:
-    """Compare as the options say; the exit code, which is 1 if anything is violated."""
+    """Print the table, and return the exit code: 1 if any spec violates a property."""
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
@@ -65,52 +65,55 @@ def run(
     from checker.surveys.budgeted import Limits
     from checker.surveys.comparison import compare
 
-    named = with_variants(specs[0]) if len(specs) == 1 else [(spec, find(spec)) for spec in specs]
+    classes = with_variants(specs[0]) if len(specs) == 1 else [(spec, find(spec)) for spec in specs]
     with watching() as watch:
-        found = compare(
-            models_with(constants, named),
+        comparison = compare(
+            models_with(constants, classes),
             properties=list(properties) or None,
             limits=Limits(max_states, timeout, engine, workers),
             progress=watch.sink,
             stopped=watch.stopped,
         )
-    code = exit_code(found, strict=strict, strict_bounds=strict_bounds)
+    code = exit_code(comparison, strict=strict, strict_bounds=strict_bounds)
     stream = reports()
     text = (
-        render(found, code, given=constants, width=width_of(stream), colour=wants_colour(stream))
+        render(comparison, code, given=constants, width=width_of(stream), colour=wants_colour(stream))
         if form == "text"
-        else render_json(found, code)
+        else render_json(comparison, code)
     )
     Destination().echo(text)
     return code
 
 
 def models_with(
-    assignments: Sequence[str], named: Sequence[tuple[str, type[Model[Any]]]]
+    assignments: Sequence[str], classes: Sequence[tuple[str, type[Model[Any]]]]
 ) -> list[tuple[str, Model[Any]]]:
-    """The models, each with those of the constants that it has; CallError for one that none of them has."""
+    """Instantiate each spec with the assigned constants that it declares.
+
+    Raises CallError for a constant that no spec declares.
+    """
     from checker.lang.errors import CallError, suggestion
     from checker.library.constants import instantiate, name_in
     from checker.library.finding import on_command_line
 
-    known = [{field.name for field in getattr(cls, "__attrs_attrs__", ())} for _, cls in named]
-    everywhere = set().union(*known)
+    declared = [{field.name for field in getattr(cls, "__attrs_attrs__", ())} for _, cls in classes]
+    all_names = set().union(*declared)
     for text in assignments:
         name = name_in(text)
-        if name and "=" in text and name not in everywhere:
+        if name and "=" in text and name not in all_names:
             raise CallError(
                 "constant/unknown",
                 f"none of these specs has a constant `{name}`",
-                instead=suggestion(name, everywhere),
+                instead=suggestion(name, all_names),
                 at=on_command_line(f"-c {text}", 3, 3 + len(name)),
             )
     return [
         (spec, instantiate(cls, [text for text in assignments if _concerns(text, names)]))
-        for (spec, cls), names in zip(named, known, strict=True)
+        for (spec, cls), names in zip(classes, declared, strict=True)
     ]
 
 
-def _concerns(assignment: str, known: set[str]) -> bool:
-    """Whether a model has to read an assignment: for a constant that it has, or one that is no assignment."""
+def _concerns(assignment: str, names: set[str]) -> bool:
+    """True if an assignment sets one of these constants, or is malformed and so must reach the parser."""
     name, equals, _ = assignment.partition("=")
-    return name.strip() in known or not equals or not name.strip()
+    return name.strip() in names or not equals or not name.strip()

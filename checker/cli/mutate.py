@@ -1,4 +1,4 @@
-"""`quorate mutate`: leaves out conditions of a protocol, and shows whether anything notices."""
+"""`quorate mutate`: mutation testing for specs. Makes small changes and shows which property notices each."""
 
 from __future__ import annotations
 
@@ -21,23 +21,23 @@ from checker.cli.streams import Command
 @click.option(
     "--weaker",
     is_flag=True,
-    help="Leave out parts of the properties instead of parts of the protocol. A part that never matters tests nothing.",
+    help="Drop clauses of the properties instead of mutating the protocol, to find clauses that never matter.",
 )
 @click.option(
     "--inherited",
     is_flag=True,
-    help="Also change methods that SPEC inherits from another spec, which is where they are judged.",
+    help="Also mutate inherited methods. By default they are tested only in the spec that they come from.",
 )
 @click.option(
     "--since",
     metavar="REVISION",
-    help="Change only lines that differ from this revision of the git repository.",
+    help="Mutate only lines that have changed since this git revision.",
 )
 @click.option(
     "--baseline",
     type=click.Path(dir_okay=False, exists=True),
     metavar="FILE",
-    help="A TOML file with the mutants that are accepted, and why. [default: that of the library for its specs]",
+    help="A TOML file of accepted mutants, each with a reason. [default: the library's baseline, for its specs]",
 )
 @click.option(
     "--times",
@@ -45,7 +45,7 @@ from checker.cli.streams import Command
     default=3,
     show_default=True,
     metavar="N",
-    help="Visit at most N times the states of the original for each mutant.",
+    help="For each mutant, visit at most N times as many states as the original has.",
 )
 @options.timeout
 @options.engine
@@ -53,18 +53,19 @@ from checker.cli.streams import Command
     "--jobs",
     type=click.IntRange(1, 64),
     metavar="N",
-    help="Search N mutants at a time. [default: the processors]",
+    help="Search N mutants at a time. [default: the number of processors]",
 )
 @options.ray
 @options.report
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
-    """Make small changes to the steps of SPEC, one at a time, and show which property notices each.
+    """Make small changes to the actions of SPEC, one at a time, and show which property notices each.
 
-    The changes leave out a condition, count half as a majority, move a comparison by one, drop a `min` or `max`, lose
-    a durable field in a crash, or use a term or ballot again.  --timeout applies to all of them together.
+    A mutant drops a condition, counts half as a majority, shifts a comparison by one, drops a `min` or `max`,
+    loses a durable field in a crash, or reuses a term or ballot. --timeout applies to all mutants together.
 
-    Exit codes: 0 every change is noticed or explained, 2 the spec or the call is wrong, 3 some change survives.
+    Exit codes: 0 every mutant is noticed or accepted, 2 error in the spec or the arguments, 3 a mutant
+    survives or is undecided.
     """
     ctx.exit(run(**given))
 
@@ -87,7 +88,7 @@ def run(
     output: str | None,
     reports: tuple[tuple[str, str], ...],
 ) -> int:
-    """Mutate as the options say; the exit code."""
+    """Check the mutants, write the report and return the exit code."""
     from checker.changes.mutation_run import MutationRequest, mutate
     from checker.changes.property_parts import weigh
     from checker.changes.survival import MutationLimits
@@ -99,7 +100,7 @@ def run(
     files = ReportFiles(form, output, reports)
     files.prepare()
     deadline = None if timeout is None else time.time() + timeout
-    asked = MutationRequest(
+    request = MutationRequest(
         spec=spec,
         constants=constants,
         properties=properties,
@@ -110,20 +111,20 @@ def run(
         inherited=inherited,
     )
     with on_cluster(ray), listening() as watch:
-        found = (weigh if weaker else mutate)(asked, _progress(), watch.stopped)
+        mutation = (weigh if weaker else mutate)(request, _progress(), watch.stopped)
     _clear()
-    files.write(MutationReport(found), f"{spec}: {summary(found)}")
-    return found.exit_code
+    files.write(MutationReport(mutation), f"{spec}: {summary(mutation)}")
+    return mutation.exit_code
 
 
 def _progress() -> Any:
-    """A line that says how far the run is, on a terminal only."""
+    """Return a callback that updates a progress line, or None if standard error is not a terminal."""
     if sys.stderr is None or not sys.stderr.isatty():
         return None
     survivors: list[Any] = []
 
-    def show(one: Any, number: int, total: int) -> None:
-        survivors.extend([one] if one.survives else [])
+    def show(mutant: Any, number: int, total: int) -> None:
+        survivors.extend([mutant] if mutant.survives else [])
         click.echo(f"\r{number} of {total}, {len(survivors)} survive", nl=False, err=True)
 
     return show

@@ -1,4 +1,4 @@
-"""Names as they are printed: any two of them look different, and each takes one line."""
+"""Quotes names for output, so that each fits on one line and different names never look alike."""
 
 from __future__ import annotations
 
@@ -7,21 +7,21 @@ import unicodedata
 
 
 def shown(name: str) -> str:
-    """A name as it is; in quotes, as JSON has it, if it could be taken for another one."""
+    """Return a name unchanged, or as a JSON string if it could be mistaken for another name."""
     composed = unicodedata.normalize("NFC", name) == name
     plain = composed and name.isprintable() and name == name.strip() and "  " not in name
     if plain and name and not name.startswith('"') and not any(map(_is_selector, name)):
         return name
-    return '"' + "".join(_escaped(letter, composed=composed) for letter in name) + '"'
+    return '"' + "".join(_escaped(char, composed=composed) for char in name) + '"'
 
 
-def _escaped(letter: str, *, composed: bool) -> str:
-    """A letter in quotes: itself, unless it cannot be seen, or only together with the one before."""
-    alone = composed or not (unicodedata.combining(letter) or unicodedata.normalize("NFC", letter) != letter)
-    seen = alone and letter.isprintable() and not _is_selector(letter)
-    return letter if seen and letter not in '"\\' else json.dumps(letter)[1:-1]
+def _escaped(char: str, *, composed: bool) -> str:
+    """Escape a character if it is invisible, or if it combines with the preceding one in a name that is not in NFC."""
+    standalone = composed or not (unicodedata.combining(char) or unicodedata.normalize("NFC", char) != char)
+    visible = standalone and char.isprintable() and not _is_selector(char)
+    return char if visible and char not in '"\\' else json.dumps(char)[1:-1]
 
 
-def _is_selector(letter: str) -> bool:
-    """Whether a letter only chooses how the one before looks."""
-    return "\ufe00" <= letter <= "\ufe0f" or "\U000e0100" <= letter <= "\U000e01ef"
+def _is_selector(char: str) -> bool:
+    """True for a Unicode variation selector, which only changes how the preceding character looks."""
+    return "\ufe00" <= char <= "\ufe0f" or "\U000e0100" <= char <= "\U000e01ef"

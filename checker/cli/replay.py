@@ -20,23 +20,26 @@ if TYPE_CHECKING:
 @options.spec
 @click.argument("trace", type=click.Path(dir_okay=False))
 @options.constants
-@click.option("--property", "name", metavar="NAME", help="Of a whole result, the trace of this property.")
-@click.option("--show", is_flag=True, help="Show the steps of the run, as far as SPEC follows it.")
+@click.option(
+    "--property", "name", metavar="NAME", help="If TRACE holds a whole result, replay this property's trace."
+)
+@click.option("--show", is_flag=True, help="Show the steps of the trace, up to where it diverges from SPEC.")
 @click.option(
     "--format",
     "form",
     type=click.Choice(["text", "mermaid", "svg"]),
     default="text",
     show_default=True,
-    help="`mermaid` and `svg` draw the run as a sequence diagram.",
+    help="`mermaid` and `svg` draw the trace as a sequence diagram.",
 )
 @click.option("--output", type=click.Path(dir_okay=False), metavar="FILE", help="Write the diagram to FILE.")
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
-    """Follow the trace in TRACE, a file of `check --save-trace` or `--format json` or one in ITF, through SPEC.
+    """Replay the file TRACE against SPEC, step by step.
 
-    Constants are those of the file, unless -c gives others. Exit code 0: the trace is a behaviour
-    of the spec; 1: it is not.
+    TRACE is written by `check --save-trace` or `--format json`, or is an ITF trace. Constants come from the
+    file unless -c overrides them. The exit code is 0 if the trace is a behaviour of the spec, and 1 if it is
+    not.
     """
     ctx.exit(run(**given))
 
@@ -51,7 +54,7 @@ def run(
     form: str,
     output: str | None,
 ) -> int:
-    """Replay as the options say; the exit code."""
+    """Replay the trace, print the report or diagram, and return the exit code."""
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable, write_file
     from checker.cli.streams import wants_colour, width_of
@@ -63,59 +66,61 @@ def run(
 
     if output is not None:
         if form == "text":
-            raise click.UsageError("--output goes with --format mermaid or svg")
+            raise click.UsageError("--output requires --format mermaid or svg")
         check_writable("--output", output)
     cls = find(spec)
     recorded = read_file(trace, name)
     model = instantiate_recorded(cls, recorded.constants, constants)
     declaration = declare(model)
-    found = replay(declaration, recorded)
+    result = replay(declaration, recorded)
     shown = (
-        run_of(declaration, found, recorded.property) if show and form == "text" and found.behaviour else None
+        run_of(declaration, result, recorded.property)
+        if show and form == "text" and result.behaviour
+        else None
     )
     stream = reports()
-    report = render(found, shown, width=width_of(stream), colour=wants_colour(stream))
+    report = render(result, shown, width=width_of(stream), colour=wants_colour(stream))
     if form == "text":
         Destination().echo(report)
     else:
-        drawing = _drawn(declaration, found, recorded.property, form)
+        drawing = _drawn(declaration, result, recorded.property, form)
         if output is None:
             Destination().echo(drawing)
         else:
             write_file(output, drawing)
         click.echo(report, err=True, nl=False)
-    return 0 if found else 1
+    return 0 if result else 1
 
 
-def run_of(declaration: Declaration, found: Replay, name: str | None) -> Trace:
-    """What was replayed as a trace, with the step that was decisive if its property is violated at the end."""
+def run_of(declaration: Declaration, result: Replay, name: str | None) -> Trace:
+    """Convert the replayed steps to a trace. If the invariant `name` fails at its end, mark the decisive step."""
     from attrs import evolve
 
     from checker.checking.decisive import decisive_step
     from checker.checking.drawn_trace import trace_of
     from checker.explore.reference.system import ReferenceSystem
 
-    trace = evolve(trace_of(declaration, found.behaviour, "behaviour"), loop=found.loop)
-    always = [prop.name for prop in declaration.properties if prop.kind == "always"]
-    if name not in always:
+    trace = evolve(trace_of(declaration, result.behaviour, "behaviour"), loop=result.loop)
+    invariants = [prop.name for prop in declaration.properties if prop.kind == "always"]
+    if name not in invariants:
         return trace
     (predicate,) = ReferenceSystem(declaration).predicates([name])
-    if predicate.holds(found.behaviour[-1].state):
+    if predicate.holds(result.behaviour[-1].state):
         return trace
-    return evolve(trace, decisive=decisive_step(declaration, found.behaviour, name))
+    return evolve(trace, decisive=decisive_step(declaration, result.behaviour, name))
 
 
-def _drawn(declaration: Declaration, found: Replay, name: str | None, form: str) -> str:
+def _drawn(declaration: Declaration, result: Replay, name: str | None, form: str) -> str:
     from checker.lang.model import identify
     from checker.report.sequence import Run, mermaid, picture
 
     title = identify(type(declaration.model)) + (f": {name}" if name else "")
-    drawn = Run(title, run_of(declaration, found, name))
-    return mermaid(drawn) if form == "mermaid" else picture(drawn)
+    diagram = Run(title, run_of(declaration, result, name))
+    return mermaid(diagram) if form == "mermaid" else picture(diagram)
 
 
 def read_file(file: str, name: str | None) -> Recorded:
-    """The trace in a file; of a whole result, the one of a property."""
+    """Read a saved trace. If the file holds a whole result, `name` selects the property whose trace is read."""
     from checker.files.limits import OverLimit
     from checker.files.text import read_text
     from checker.lang.errors import CallError, Location
@@ -146,15 +151,15 @@ def read_file(file: str, name: str | None) -> Recorded:
 
 
 def _why_not(text: str, error: Exception) -> str:
-    """What a file is that is not one JSON value."""
+    """Describe what a file that is not valid JSON appears to contain; "" if that is unclear."""
     from checker.files.kinds import kind_of_data, kind_of_text
     from checker.traces.recorded import parse
 
     if text.lstrip()[:1] not in ("{", "["):
         return f"It looks like {kind_of_text(text)}."
-    place = getattr(error, "pos", 0)
-    if place >= len(text.rstrip()):
-        return "The text ends there, so the file was cut, or never written to its end."
+    position = getattr(error, "pos", 0)
+    if position >= len(text.rstrip()):
+        return "The text ends there, so the file is truncated."
     if getattr(error, "msg", "") == "Extra data":
-        return f"It begins with {kind_of_data(parse(text[:place]))}, and more follows."
+        return f"It begins with {kind_of_data(parse(text[:position]))}, and more follows."
     return ""

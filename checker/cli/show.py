@@ -1,4 +1,4 @@
-"""`quorate show`: one spec's constants with bounds, state, actions, properties, fairness and lemmas."""
+"""`quorate show`: prints a spec's constants, state, actions, properties, fairness and lemmas."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def command(**given: Any) -> None:
 
 
 def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
-    """Show a spec, or draw its states."""
+    """Print a spec's declarations, or draw its state graph."""
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable
     from checker.cli.streams import wants_colour, width_of
@@ -61,24 +61,24 @@ def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
 
 
 def draw(declaration: Declaration, file: str) -> None:
-    """Write the picture of all states to a file; UsageError where there are too many."""
+    """Write the state graph to an SVG file. Raises UsageError if the model has too many states."""
     from checker.cli.report_files import write_file
     from checker.report.state_graph import render
     from checker.surveys.state_graph import MOST, state_graph
 
-    found = state_graph(declaration)
-    if found is None:
+    graph = state_graph(declaration)
+    if graph is None:
         constants = ", ".join(f"{constant.name}={constant.value}" for constant in declaration.constants)
         raise click.UsageError(
             f"--graph draws at most {MOST} states, and {declaration.name} has more with {constants}: "
             "choose smaller constants with -c"
         )
-    write_file(file, render(found))
-    click.echo(f"{len(found.nodes)} states and {len(found.steps)} steps are in {file}", err=True)
+    write_file(file, render(graph))
+    click.echo(f"{len(graph.nodes)} states and {len(graph.steps)} steps are in {file}", err=True)
 
 
 def sections(declaration: Declaration) -> list[Section]:
-    """What a model declares, section by section; empty ones are left out."""
+    """Group a model's declarations into sections, omitting empty ones."""
     from checker.lang.declarations import describe
     from checker.lang.show import show
     from checker.report.text import Section
@@ -98,7 +98,7 @@ def sections(declaration: Declaration) -> list[Section]:
         "explored within": [(p.name, p.doc) for p in declaration.boundary],
         "refines": [(_refinement(r), r.doc) for r in declaration.refinements],
     }
-    return [Section(title, tuple(found)) for title, found in rows.items() if found]
+    return [Section(title, tuple(entries)) for title, entries in rows.items() if entries]
 
 
 def _signature(declared: Action | Temporal) -> str:
@@ -106,7 +106,7 @@ def _signature(declared: Action | Temporal) -> str:
 
 
 def _fairness(declaration: Declaration) -> list[tuple[str, str]]:
-    """What every fair behaviour does: of each action, and as methods say."""
+    """Return a row for each fair action and each fairness method."""
     rows = []
     for action in declaration.actions:
         if action.fair is not None:
@@ -116,13 +116,13 @@ def _fairness(declaration: Declaration) -> list[tuple[str, str]]:
 
 
 def _refinement(refinement: Refinement) -> str:
-    """A refinement with the constants that it gives: `Voting(max_ballot = rounds - 1) by as_voting`."""
+    """Format a refinement with the constants that it sets: `Voting(max_ballot = rounds - 1) by as_voting`."""
     given = ", ".join(f"{name} = {text}" for name, text in refinement.given)
     return f"{refinement.abstract.__name__}{given and f'({given})'} by {refinement.name}"
 
 
 def _parameter(parameter: Parameter) -> str:
-    """A parameter with what it ranges over: `rm: RM`, `m in sent`, `q subset of nodes`."""
+    """Format a parameter with its domain: `rm: RM`, `m in sent`, `q subset of nodes`."""
     if parameter.over_type:
         return f"{parameter.name}: {parameter.type}"
     domain = parameter.field or f"{getattr(parameter.function, '__name__', '...')}()"

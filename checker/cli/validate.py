@@ -1,4 +1,4 @@
-"""`quorate validate`: whether a spec explains what a running system has logged."""
+"""`quorate validate`: checks that a running system's logs match a behaviour of a spec."""
 
 from __future__ import annotations
 
@@ -26,14 +26,13 @@ if TYPE_CHECKING:
     "--skip",
     type=click.IntRange(min=0),
     metavar="N",
-    help="So many steps may be missing from the logs before each line. [default: 0 if every line names an action]",
+    help="Allow up to N unlogged steps before each line. [default: 0 if every line names an action]",
 )
 @click.option(
     "--from",
     "mapping",
     metavar="NAME",
-    help="The logs are of another system: `etcd` for those of its Raft library, or a file of your own that says what the "
-    "lines mean.",
+    help="Translate another system's logs: `etcd` for its Raft library, or a Python file with your own mapping.",
 )
 @options.timeout
 @options.memory
@@ -50,15 +49,16 @@ if TYPE_CHECKING:
     "--shiviz",
     type=click.Path(dir_okay=False),
     metavar="FILE",
-    help="Write the steps of journals with vector clocks, for ShiViz to draw.",
+    help="Export node journals with vector clocks, for ShiViz.",
 )
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
-    """Look for a behaviour of SPEC that explains each LOG: lines of JSON that say something of each step.
+    """Search for a behaviour of SPEC that explains each LOG, a file of JSON lines that partly describe steps.
 
-    The journals of a cluster's nodes (docs/running.md) are logs, too. Several logs are of several processes, and
-    their lines may interleave in any way. Exit code 0: there is such a behaviour; 1: there is none, or it violates
-    a property; 3: not known.
+    The journals of a cluster's nodes (docs/running.md) are accepted too. Several logs are treated as separate
+    processes, whose lines may interleave in any order.
+
+    Exit codes: 0 such a behaviour exists; 1 none exists, or it violates a property; 3 inconclusive.
     """
     ctx.exit(run(**given))
 
@@ -76,7 +76,7 @@ def run(
     trace_file: str | None,
     shiviz: str | None,
 ) -> int:
-    """Validate as the options say; the exit code."""
+    """Validate the logs, print the report and return the exit code."""
     from checker.cli.journals import is_journal
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
@@ -105,25 +105,25 @@ def run(
         raise click.UsageError("--shiviz requires node journals, which record each message's sender")
     with watching() as watch:
         meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)
-        read = read_in_time(
+        parsed_logs = read_in_time(
             lambda: tuple(each for log in logs for each in by_container(read_log(log))), timeout, watch
         )
         if mapping is None:
-            found = validate(ValidationRequest(cls, read, constants, skip, meter))
+            result = validate(ValidationRequest(cls, parsed_logs, constants, skip, meter))
         else:
-            found = judge_mapped(mapping_for(cls, mapping), read, meter)
+            result = judge_mapped(mapping_for(cls, mapping), parsed_logs, meter)
     if trace_file is not None:
-        _write(found, trace_file)
+        _write(result, trace_file)
     stream = reports()
     if form == "json":
-        destination.echo(render_json(found))
+        destination.echo(render_json(result))
     else:
-        destination.echo(render(found, width=width_of(stream), colour=wants_colour(stream)))
-    return found.exit_code
+        destination.echo(render(result, width=width_of(stream), colour=wants_colour(stream)))
+    return result.exit_code
 
 
 def _explain_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str | None) -> tuple[str, int]:
-    """What is to be said of the journals of nodes, and the exit code; with a file for ShiViz, if one is named."""
+    """Validate node journals, and return the report and the exit code. Also write the ShiViz file, if one is named."""
     from pathlib import Path
 
     from checker.cli.journals import explain, write_shiviz
@@ -143,14 +143,16 @@ def _explain_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str | 
     return "\n".join([*details, format_verdict_line(code, evidence), ""]), code
 
 
-def _write(found: Validation, file: str) -> None:
-    """Write the behaviour that was found to a file."""
+def _write(result: Validation, file: str) -> None:
+    """Save the behaviour that explains the log, or the longest prefix of the log, as a trace file."""
     from checker.cli.report_files import write_file
     from checker.report.as_json import trace_file
 
-    if found.trace is None:
+    if result.trace is None:
         click.echo(f"no initial state fits the log, so {file} was not written", err=True)
         return
-    of = None if found.broken is None else found.broken.name
-    write_file(file, trace_file(found.spec, found.constants, of, found.trace))
-    click.echo(f"the behaviour that explains {found.explained} of {found.lines} lines is in {file}", err=True)
+    violated = None if result.broken is None else result.broken.name
+    write_file(file, trace_file(result.spec, result.constants, violated, result.trace))
+    click.echo(
+        f"the behaviour that explains {result.explained} of {result.lines} lines is in {file}", err=True
+    )

@@ -1,4 +1,4 @@
-"""The table of assumptions as text, and as JSON with the schema `quorate.assumptions/1`."""
+"""Formats the table of assumptions as text, and as JSON with the schema `quorate.assumptions/1`."""
 
 from __future__ import annotations
 
@@ -26,31 +26,32 @@ SCHEMA = "quorate.assumptions/1"
 
 
 def render(audit: Audit, *, given: Sequence[str] = (), width: int = WIDTH, colour: bool = False) -> str:
-    """The assumptions, numbered, then each property against each of them.
+    """Format a numbered list of assumptions, then a table of each property's verdict without each assumption.
 
-    `given` are the constants, each NAME=VALUE, with which a command makes the model.
+    `given` holds the user's NAME=VALUE constants, which are repeated in the suggested `quorate check`
+    command.
     """
     constants = "".join(f"  {name}={show(value)}" for name, value in audit.constants)
     head = wrapped(audit.spec + constants, width, 0, "bold", hang=len(audit.spec) + 2)
     parts: list[RenderableType] = [lines_of(head), Text(), _assumptions(audit)]
     if audit.waived:
-        told = "; ".join(f"{without} ({name})" for name, without in audit.waived)
-        parts += [lines_of(wrapped(f"not assumed in the first place: {told}", width, 0))]
+        waived = "; ".join(f"{without} ({name})" for name, without in audit.waived)
+        parts += [lines_of(wrapped(f"not assumed in the first place: {waived}", width, 0))]
     table, legend = _cells(audit)
     parts += [Text(), table, Text(), lines_of(wrapped(legend, width, 0, "dim"))]
-    remarks = [each for number, row in enumerate(audit.rows, 1) for each in _remarks(row, number, width)]
+    notes = [each for number, row in enumerate(audit.rows, 1) for each in _remarks(row, number, width)]
     columns = [("as is", audit.as_it_is), *((str(number), row) for number, row in enumerate(audit.rows, 1))]
-    doubts = warning_lines(((name, row.doubts) for name, row in columns), width)
-    remarks = [*_remarks(audit.as_it_is, 0, width), *remarks, *doubts]
-    if remarks:
-        parts += [Text(), lines_of(remarks)]
+    warnings = warning_lines(((name, row.doubts) for name, row in columns), width)
+    notes = [*_remarks(audit.as_it_is, 0, width), *notes, *warnings]
+    if notes:
+        parts += [Text(), lines_of(notes)]
     failing = next((row for row in (audit.as_it_is, *audit.rows) if any(map(fails, row.cells))), None)
     if failing is not None:
         cell = next(cell for cell in failing.cells if fails(cell))
-        made = "".join(f" -c {quote(text)}" for text in given)
-        lacking = "" if failing is audit.as_it_is else f" --without {quote(failing.name)}"
-        told = f"{shown_by(cell)}: quorate check {audit.spec}{made}{lacking} --property {cell.property}"
-        parts += [Text(), lines_of([line(told)])]
+        constant_options = "".join(f" -c {quote(text)}" for text in given)
+        without_option = "" if failing is audit.as_it_is else f" --without {quote(failing.name)}"
+        hint = f"{shown_by(cell)}: quorate check {audit.spec}{constant_options}{without_option} --property {cell.property}"
+        parts += [Text(), lines_of([line(hint)])]
     verdict = format_verdict_line(audit.exit_code, _summarise(audit))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
 
@@ -81,26 +82,26 @@ def _assumptions(audit: Audit) -> RenderableType:
 
 
 def _cells(audit: Audit) -> tuple[RenderableType, str]:
-    """The table, and what its marks mean."""
+    """Return the table of verdicts and its legend."""
     numbers = [(str(number), False) for number, _ in enumerate(audit.rows, 1)]
     table = table_of(("property", False), ("as is", False), *numbers, gap=2)
     marks = []
-    for place, (name, _) in enumerate(audit.properties):
-        row = [marked(row.cells[place], row.doubts) for row in (audit.as_it_is, *audit.rows)]
+    for index, (name, _) in enumerate(audit.properties):
+        row = [marked(row.cells[index], row.doubts) for row in (audit.as_it_is, *audit.rows)]
         table.add_row(Text(name), *row)
         marks += row
     return table, legend_of(marks)
 
 
 def _remarks(row: WithoutOne, number: int, width: int) -> list[Line]:
-    """What kept a model from being looked at as a whole."""
+    """Format the error or limit that kept a column's search from finishing, if any."""
     label = str(number) if number else "as is"
-    said = row.error or (f"stopped: {row.stopped}" if row.stopped else None)
-    return wrapped(f"{label}: {said}", width, 0, "yellow") if said else []
+    reason = row.error or (f"stopped: {row.stopped}" if row.stopped else None)
+    return wrapped(f"{label}: {reason}", width, 0, "yellow") if reason else []
 
 
 def render_json(audit: Audit) -> str:
-    """The table as JSON text."""
+    """Format the table of assumptions as JSON."""
     return dump(
         {
             "schema": SCHEMA,

@@ -1,7 +1,7 @@
-"""A behaviour and the abstract one that its refinement mapping gives, step by step.
+"""Formats a trace alongside the abstract trace that its refinement mapping produces.
 
-In two columns where the width allows it; otherwise each abstract step stands below its own, indented
-behind a bar.  What a step is to the abstract model the trace says; nothing of that is found out here.
+Wide terminals get two columns. Otherwise each abstract step is indented below its concrete step. The trace
+already records how the steps correspond; this module only lays them out.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ from checker.report.trace import START, Line, change_lines, line, parts_lines, s
 from checker.result.trace import Counterpart, Step, Trace
 
 TWO_COLUMNS = 120
-"""From this width on, both behaviours stand side by side."""
+"""Minimum width at which the two traces are shown side by side."""
 
 BAR = "│ "
 INDENT = 9
-"""Where the abstract step stands below its own."""
+"""Indentation of an abstract step that is shown below its concrete step."""
 
 
 def beside_lines(trace: Trace, number: int, width: int) -> list[Line]:
-    """One step of a trace, with the step of the abstract behaviour that it stands for."""
+    """Format one step of a trace together with the corresponding abstract step."""
     before = trace.steps[number - 1] if number else None
     step = trace.steps[number]
     if width < TWO_COLUMNS:
@@ -35,30 +35,30 @@ def beside_lines(trace: Trace, number: int, width: int) -> list[Line]:
 
 
 def _side_by_side(left: list[Line], right: list[Line], half: int) -> Iterator[Line]:
-    """Two columns with a bar between them; a line that is too long for its column has one to itself."""
+    """Join two columns with a bar. A line too long for the left column gets a row of its own."""
     while left or right:
         wide = bool(left) and len(left[0].text) >= half
-        one = left.pop(0) if left else line()
-        other = right.pop(0) if right and not wide else None
+        left_line = left.pop(0) if left else line()
+        right_line = right.pop(0) if right and not wide else None
         if wide:
-            yield one
+            yield left_line
             continue
-        gap = (" " * (half - len(one.text)), ""), (BAR if other else BAR.rstrip(), "dim")
-        yield Line((*one.pieces, *gap, *(other.pieces if other else ())))
+        gap = (" " * (half - len(left_line.text)), ""), (BAR if right_line else BAR.rstrip(), "dim")
+        yield Line((*left_line.pieces, *gap, *(right_line.pieces if right_line else ())))
 
 
 def _abstract(trace: Trace, number: int, width: int) -> list[Line]:
-    """What a step is to the abstract model."""
+    """Format the abstract counterpart of a step: an action, a stuttering step, or no valid step."""
     assert trace.beside is not None
-    of = trace.beside.model or "the abstract model"
+    model = trace.beside.model or "the abstract model"
     step, counterpart = trace.beside.steps[number], trace.beside.counterparts[number]
     if counterpart == "stutter":
-        return wrapped(f"{of}: stutters", width, 0, "dim")
+        return wrapped(f"{model}: stutters", width, 0, "dim")
     if counterpart == "none":
-        what = f"no step of {of} does this" if number else f"no initial state of {of}"
-        head = wrapped(what, width, 0, "bold red")
+        message = f"no step of {model} does this" if number else f"no initial state of {model}"
+        head = wrapped(message, width, 0, "bold red")
     else:
-        head = wrapped(f"{of}: {_named(step, counterpart)}", width, 0, "bold")
+        head = wrapped(f"{model}: {_named(step, counterpart)}", width, 0, "bold")
     if number == 0:
         return [*head, *parts_lines(step.state, width, 2)]
     return [*head, *change_lines(changes(trace.beside.steps[number - 1].state, step.state), width, 2)]

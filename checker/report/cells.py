@@ -1,4 +1,4 @@
-"""How tables show what became of a property."""
+"""The marks, legend and warnings shared by the tables of `quorate assumptions` and `quorate matrix`."""
 
 from __future__ import annotations
 
@@ -20,36 +20,36 @@ NEVER = "✗"
 """The mark of a `sometimes` that no reachable state satisfies."""
 
 DOUBTED = "!"
-"""What follows the mark of a property that holds in a model with warnings."""
+"""The suffix on the mark of a property that holds in a model with warnings."""
 
 
 def legend_of(marks: Iterable[Text]) -> str:
-    """What the marks mean; of rare ones only those that are there."""
-    there = [mark.plain for mark in marks]
+    """Return the legend for a table. Rare marks are explained only if they occur."""
+    symbols = [mark.plain for mark in marks]
     rare = {
-        f"{NEVER} never happens": NEVER in there,
-        f"✓{DOUBTED} holds, with a warning": any(mark.endswith(DOUBTED) for mark in there),
+        f"{NEVER} never happens": NEVER in symbols,
+        f"✓{DOUBTED} holds, with a warning": any(mark.endswith(DOUBTED) for mark in symbols),
     }
     return "   ".join([LEGEND, *(words for words, used in rare.items() if used)])
 
 
 def marked(cell: Cell, warnings: Sequence[str] = ()) -> Text:
-    """A cell as a mark with its colour; `warnings` are those of its model."""
+    """Return a cell's coloured mark. `warnings` are the warnings of the cell's model."""
     if cell.holds and warnings:
         return Text(_mark(cell) + DOUBTED, "yellow")
     return Text(_mark(cell), _style(cell))
 
 
 def warning_lines(columns: Iterable[tuple[str, Sequence[str]]], width: int) -> list[Line]:
-    """The warnings of some columns, each once, behind the names of its columns."""
+    """Format each distinct warning once, prefixed by the columns that it applies to."""
     names: dict[str, list[str]] = {}
     for name, warnings in columns:
         for text in warnings:
             names.setdefault(text, []).append(name)
     return [
         each
-        for text, of in names.items()
-        for each in wrapped(f"{', '.join(of)}: warning: {text}", width, 0, "bold yellow")
+        for text, labels in names.items()
+        for each in wrapped(f"{', '.join(labels)}: warning: {text}", width, 0, "bold yellow")
     ]
 
 
@@ -63,12 +63,12 @@ def describe_pass(cells: Sequence[Cell], warnings: Sequence[str]) -> str:
 
 
 def shown_by(cell: Cell) -> str:
-    """What the check of a property that fails shows."""
+    """Return the label for the suggested `quorate check` command of a violated property."""
     return "more on this" if _mark(cell) == NEVER else "a counterexample"
 
 
 def fails(cell: Cell) -> bool:
-    """Whether the property is violated."""
+    """True if the cell's property is violated."""
     return cell.verdict.evidence is Evidence.VIOLATED
 
 
@@ -91,5 +91,5 @@ def _style(cell: Cell) -> str:
 
 
 def as_plain(cell: Cell) -> dict[str, object]:
-    """A cell for JSON."""
+    """Convert a cell to JSON data."""
     return {"verdict": str(cell.verdict), "steps": cell.steps, "lasso": cell.lasso}

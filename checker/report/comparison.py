@@ -1,4 +1,4 @@
-"""The table of a comparison as text, and as JSON with the schema `quorate.comparison/1`."""
+"""Formats the table of `quorate matrix` as text, and as JSON with the schema `quorate.comparison/1`."""
 
 from __future__ import annotations
 
@@ -33,9 +33,10 @@ def render(
     width: int = WIDTH,
     colour: bool = False,
 ) -> str:
-    """The models, numbered, then each property against each of them; a dot where a model lacks it.
+    """Format a numbered list of models, then a table of verdicts. A dot marks a property that a model lacks.
 
-    `given` are the constants, each NAME=VALUE, with which a command makes those of the models that have them.
+    `exit_code` is the command's, after --strict and --strict-bounds. `given` holds the user's NAME=VALUE
+    constants, which are repeated in the suggested `quorate check` command.
     """
     parts: list[RenderableType] = []
     for number, model in enumerate(comparison.models, 1):
@@ -44,22 +45,22 @@ def render(
         parts += [lines_of(wrapped(model.words, width, 3, hang=0))]
     table, legend = _cells(comparison)
     parts += [Text(), table, Text(), lines_of(wrapped(legend, width, 0, "dim"))]
-    remarks = [
+    notes = [
         each
         for number, model in enumerate(comparison.models, 1)
-        if (said := _remark(model)) is not None
-        for each in wrapped(f"{number}: {said}", width, 0, "yellow")
+        if (reason := _remark(model)) is not None
+        for each in wrapped(f"{number}: {reason}", width, 0, "yellow")
     ]
     numbered = ((str(number), model.doubts) for number, model in enumerate(comparison.models, 1))
-    remarks += warning_lines(numbered, width)
-    if remarks:
-        parts += [Text(), lines_of(remarks)]
+    notes += warning_lines(numbered, width)
+    if notes:
+        parts += [Text(), lines_of(notes)]
     failing = next(((m, c) for m in comparison.models for c in m.cells if fails(c)), None)
     if failing is not None:
         model, cell = failing
-        made = "".join(f" -c {quote(text)}" for text in given if _has(model, text))
-        told = f"{shown_by(cell)}: quorate check {model.spec}{made} --property {cell.property}"
-        parts += [Text(), lines_of([line(told)])]
+        constant_options = "".join(f" -c {quote(text)}" for text in given if _has(model, text))
+        hint = f"{shown_by(cell)}: quorate check {model.spec}{constant_options} --property {cell.property}"
+        parts += [Text(), lines_of([line(hint)])]
     verdict = format_verdict_line(exit_code, _summarise(comparison, exit_code))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
 
@@ -80,12 +81,12 @@ def _summarise(comparison: Comparison, exit_code: int) -> str:
 
 
 def _has(model: Compared, assignment: str) -> bool:
-    """Whether a model has the constant that is given a value."""
+    """True if the model declares the constant that a NAME=VALUE assignment sets."""
     return assignment.partition("=")[0].strip() in dict(model.constants)
 
 
 def _cells(comparison: Comparison) -> tuple[RenderableType, str]:
-    """The table, and what its marks mean."""
+    """Return the table of verdicts and its legend."""
     numbers = [(str(number), False) for number, _ in enumerate(comparison.models, 1)]
     table = table_of(("property", False), *numbers, gap=2)
     marks = []
@@ -98,12 +99,12 @@ def _cells(comparison: Comparison) -> tuple[RenderableType, str]:
 
 
 def _remark(model: Compared) -> str | None:
-    """What kept a model from being looked at as a whole."""
+    """Return the error or limit that kept a model's search from finishing, if any."""
     return model.error or (f"stopped: {model.stopped}" if model.stopped else None)
 
 
 def render_json(comparison: Comparison, exit_code: int | None = None) -> str:
-    """The table as JSON text; `exit_code` is what the process ends with, where options make that stricter."""
+    """Format the table as JSON. `exit_code` overrides the comparison's own, for --strict and --strict-bounds."""
     return dump(
         {
             "schema": SCHEMA,

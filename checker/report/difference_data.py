@@ -1,4 +1,4 @@
-"""The comparison of two versions of a model as data, with the schema `quorate.difference/1`."""
+"""Converts the comparison of two versions of a model to JSON data, with the schema `quorate.difference/1`."""
 
 from __future__ import annotations
 
@@ -14,61 +14,61 @@ from checker.result.result import Evidence, PropertyResult
 SCHEMA = "quorate.difference/1"
 
 
-def difference_data(found: Difference) -> dict[str, Any]:
-    """The comparison as data for JSON."""
+def difference_data(diff: Difference) -> dict[str, Any]:
+    """Convert a comparison to JSON-compatible data."""
     return {
             "schema": SCHEMA,
-            "exit_code": found.exit_code,
-            "verdict": verdict(found),
-            "old": found.old,
-            "new": found.new,
-            "constants": {name: encode_plain(value) for name, value in found.constants},
-            "given_to_one": dict(found.given_to_one),
+            "exit_code": diff.exit_code,
+            "verdict": verdict(diff),
+            "old": diff.old,
+            "new": diff.new,
+            "constants": {name: encode_plain(value) for name, value in diff.constants},
+            "given_to_one": dict(diff.given_to_one),
             "methods": [
                 {"name": one.name, "change": one.where, "file": one.at and one.at.file, "line": one.at and one.at.line}
-                for one in found.methods
+                for one in diff.methods
             ],
-            "same_steps": found.same_steps,
-            "open": list(found.open),
-            "observed_by": list(found.observed_by),
-            "narrowed": list(found.narrowed),
-            "only_new": _side(found.only_new),
-            "only_old": _side(found.only_old),
-            "properties": [_property(one) for one in found.properties],
-            "mixture": None if found.mixture is None else {
-                "old_nodes": [show(node) for node in found.mixture.old_nodes],
-                "refuted": None if found.mixture.refuted is None else found.mixture.refuted.name,
-                "stopped": found.mixture.stopped,
-                "upgraded": found.mixture.upgraded,
+            "same_steps": diff.same_steps,
+            "open": list(diff.open),
+            "observed_by": list(diff.observed_by),
+            "narrowed": list(diff.narrowed),
+            "only_new": _side(diff.only_new),
+            "only_old": _side(diff.only_old),
+            "properties": [_property(one) for one in diff.properties],
+            "mixture": None if diff.mixture is None else {
+                "old_nodes": [show(node) for node in diff.mixture.old_nodes],
+                "refuted": None if diff.mixture.refuted is None else diff.mixture.refuted.name,
+                "stopped": diff.mixture.stopped,
+                "upgraded": diff.mixture.upgraded,
             },
-            "order": [list(one.methods) for one in found.order],
+            "order": [list(one.methods) for one in diff.order],
             "unnoticed": [
                 {"condition": one.condition, "method": one.method, "noticed_with": {name: encode_plain(value) for name, value in one.noticed_with}}
-                for one in found.unnoticed
+                for one in diff.unnoticed
             ],
-            "needs": None if found.needs is None else [
-                {"kind": one.kind, "name": one.name, "without": one.without, "properties": list(one.properties)} for one in found.needs
+            "needs": None if diff.needs is None else [
+                {"kind": one.kind, "name": one.name, "without": one.without, "properties": list(one.properties)} for one in diff.needs
             ],
-            "seconds": round(found.seconds, 3),
+            "seconds": round(diff.seconds, 3),
     }  # fmt: skip
 
 
-def _side(one: OneSided | None) -> dict[str, Any] | None:
-    if one is None:
+def _side(side: OneSided | None) -> dict[str, Any] | None:
+    if side is None:
         return None
-    last = one.trace.steps[-1]
+    last = side.trace.steps[-1]
     return {
         "step": call(last.action or "", last.arguments),
-        "why": list(one.why),
-        "trace": trace_data(one.trace),
+        "why": list(side.why),
+        "trace": trace_data(side.trace),
     }
 
 
-def _property(one: ComparedProperty) -> dict[str, Any]:
-    sides = {"old": one.old, "new": one.new, "mixed": one.mixed, "old_on_new": one.old_on_new}
+def _property(prop: ComparedProperty) -> dict[str, Any]:
+    sides = {"old": prop.old, "new": prop.new, "mixed": prop.mixed, "old_on_new": prop.old_on_new}
     return {
-        "name": one.name,
-        "outcome": one.outcome,
+        "name": prop.name,
+        "outcome": prop.outcome,
         **{name: None if side is None else _verdict(side) for name, side in sides.items()},
     }
 

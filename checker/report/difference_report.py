@@ -17,26 +17,26 @@ from checker.result.difference import LOSSES, ComparedProperty, Difference
 
 @frozen
 class DifferenceReport(Report):
-    """What became of each spec."""
+    """The comparisons that one `quorate diff` command made."""
 
     differences: tuple[Difference, ...]
     left_out: tuple[str, ...] = ()
-    """What could not be compared, and why."""
+    """A message for each spec that could not be compared, with the reason."""
 
     @property
     def exit_code(self) -> int:
-        """1 if something is lost, else 3 if something is open, else 0."""
+        """1 if a property is lost, otherwise 3 if anything is inconclusive or was not compared, otherwise 0."""
         codes = {one.exit_code for one in self.differences} | ({3} if self.left_out else set())
         return next((code for code in (1, 3) if code in codes), 0)
 
     @property
     def findings(self) -> Sequence[Finding]:
-        """What is lost, what is open, and what both versions keep."""
+        """A finding for each compared property, each caveat and each spec that was not compared."""
         missing = [Finding(one, "not compared", "warning", "not compared", one) for one in self.left_out]
         return [*(finding for one in self.differences for finding in _findings(one)), *missing]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
-        """The comparisons one below the other."""
+        """Format each comparison in turn, followed by the verdict line."""
         parts = [difference.render(one, width=width, colour=colour) for one in self.differences]
         if self.left_out:
             parts.append("".join(f"not compared: {one}\n" for one in self.left_out))
@@ -60,44 +60,44 @@ class DifferenceReport(Report):
         return "; ".join(parts) or "no spec has changed"
 
     def json(self) -> str:
-        """One comparison as an object; several in a list."""
-        found = [difference_data(one) for one in self.differences]
-        if len(found) == 1 and not self.left_out:
-            return dump(found[0])
+        """Format a single comparison as one JSON object, and any other number as an object with a list of them."""
+        encoded = [difference_data(one) for one in self.differences]
+        if len(encoded) == 1 and not self.left_out:
+            return dump(encoded[0])
         return dump(
             {
                 "schema": "quorate.differences/1",
                 "exit_code": self.exit_code,
-                "differences": found,
+                "differences": encoded,
                 "left_out": self.left_out,
             }
         )
 
 
-def _summarise_difference(found: Difference) -> str:
+def _summarise_difference(diff: Difference) -> str:
     """Summarise one comparison: what is lost, or else what is uncertain or still fails."""
-    properties = counted(len(found.properties), "property")
-    if found.lost:
-        return f"the new version breaks {len(found.lost)} of {properties}: {', '.join(prop.name for prop in found.lost)}"
-    if found.unsafe_together:
+    properties = counted(len(diff.properties), "property")
+    if diff.lost:
+        return f"the new version breaks {len(diff.lost)} of {properties}: {', '.join(prop.name for prop in diff.lost)}"
+    if diff.unsafe_together:
         return "a cluster that mixes both versions violates a property"
-    if found.open:
-        return f"no loss was found, but {found.open[0]}"
-    failing = ", ".join(prop.name for prop in found.still_failing)
+    if diff.open:
+        return f"no loss was found, but {diff.open[0]}"
+    failing = ", ".join(prop.name for prop in diff.still_failing)
     return f"{properties} compared, none lost" + (
         f"; violated in both versions: {failing}" if failing else ""
     )
 
 
-def _findings(found: Difference) -> Iterator[Finding]:
-    """A finding stands at the first method that the change touches: that is where a reviewer looks."""
-    subject = f"{found.old} -> {found.new}"
-    changed = next((one.at for one in found.methods if one.where != "removed"), None)
+def _findings(diff: Difference) -> Iterator[Finding]:
+    """Yield a comparison's findings, located at the first changed method because a reviewer looks there."""
+    subject = f"{diff.old} -> {diff.new}"
+    changed = next((condition.at for condition in diff.methods if condition.where != "removed"), None)
     file, line = place(changed)
-    said = difference.verdict(found)
-    for prop in found.properties:
+    headline = difference.verdict(diff)
+    for prop in diff.properties:
         level = _level(prop)
-        details = difference.render_run(prop, found) if level == "error" else ""
+        details = difference.render_run(prop, diff) if level == "error" else ""
         mixed = prop.mixed is not None
         message = "fails while nodes of both versions run" if mixed else difference.words_of(prop)
         yield Finding(
@@ -110,14 +110,22 @@ def _findings(found: Difference) -> Iterator[Finding]:
             line,
             details,
         )
-    for why in found.open:
+    for why in diff.open:
         yield Finding(subject, "open", "warning", "inconclusive", why, file, line)
-    for one in found.unnoticed:
-        at = place(one.at)
-        yield Finding(subject, "too small to tell", "warning", "untested", difference.unnoticed(one), *at)
-    if not found.properties:
+    for condition in diff.unnoticed:
+        at = place(condition.at)
         yield Finding(
-            subject, "difference", "pass" if found.exit_code == 0 else "warning", said, said, file, line
+            subject, "too small to tell", "warning", "untested", difference.unnoticed(condition), *at
+        )
+    if not diff.properties:
+        yield Finding(
+            subject,
+            "difference",
+            "pass" if diff.exit_code == 0 else "warning",
+            headline,
+            headline,
+            file,
+            line,
         )
 
 

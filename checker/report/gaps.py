@@ -34,7 +34,7 @@ MISTAKES = (GapReason.DOES_NOT_LOAD, GapReason.ERROR)
 
 
 def format_gap(gap: Gap) -> str:
-    """A gap on one line, whatever characters its paths contain."""
+    """Format a gap on one line, escaping unprintable characters in its paths."""
     text = f"{gap.spec} {MESSAGES[gap.reason].format(gap.detail)}"
     return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
 
@@ -47,12 +47,12 @@ class GapReport(DifferenceReport):
 
     @classmethod
     def of(cls, differences: Sequence[Difference], gaps: Sequence[Gap]) -> GapReport:
-        """The report in which `left_out` describes the gaps."""
+        """Create a report whose `left_out` messages describe the gaps."""
         return cls(tuple(differences), tuple(map(format_gap, gaps)), gaps=tuple(gaps))
 
     @property
     def exit_code(self) -> int:
-        """1 if something is lost, else 2 if a spec has a mistake, else 3 if something is open, else 0."""
+        """1 if a property is lost, otherwise 2 if a spec has an error, otherwise 3 if inconclusive, otherwise 0."""
         code = super().exit_code
         return 2 if code != 1 and any(gap.reason in MISTAKES for gap in self.gaps) else code
 

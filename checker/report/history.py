@@ -1,10 +1,10 @@
-"""The verdict on a history as text: what it is, and of a violation the operations that contradict each other.
+"""Formats the result of a history check as text and JSON. A violation shows the conflicting operations:
 
     process 0   ├─ write 1 ─┤
     process 1                  ├─ write 2 ─┤
     process 2                                 ├─ read → 1 ─┤ ✗
 
-The rule it keeps: a label is never cut.  Where the lanes are too long for the width, the operations stand in a list.
+Labels are never truncated. If the timeline is too wide, the operations are listed instead.
 """
 
 from __future__ import annotations
@@ -28,19 +28,19 @@ from checker.report.verdict_line import format_verdict_line
 SCHEMA = "quorate.history/1"
 
 MOST_HELPERS = 4
-"""Operations that are drawn beside those that contradict each other; more are counted."""
+"""Maximum number of other relevant operations drawn next to the conflicting ones. Beyond it, they are only counted."""
 
 MOST_LISTED = 12
-"""Operations that contradict each other and are shown; of more, the last ones."""
+"""Maximum number of conflicting operations shown. If there are more, the last ones are shown."""
 
 LAST = 8
-"""Operations of a prefix that are named."""
+"""Number of operations shown from the end of the longest linearizable prefix."""
 
 STYLES = {Verdict.HOLDS: "green", Verdict.VIOLATED: "bold red", Verdict.UNKNOWN: "yellow"}
 
 
 def render(judgement: Judgement, name: str, *, width: int = 100, colour: bool = False) -> str:
-    """The report on the history of a name."""
+    """Format the result of checking the history called `name`."""
     with written_as(judgement.notation):
         return render_escaped(_lines(judgement, name, width), width=width, colour=colour)
 
@@ -77,52 +77,56 @@ def _summarise(judgement: Judgement) -> str:
 
 
 def _size(judgement: Judgement) -> str:
-    there = judgement.operations
-    pending = sum(each.outcome is Outcome.UNKNOWN for each in there)
-    failed = sum(each.outcome is Outcome.FAIL for each in there)
-    parts = [counted(len(there), "operation")]
+    operations = judgement.operations
+    pending = sum(each.outcome is Outcome.UNKNOWN for each in operations)
+    failed = sum(each.outcome is Outcome.FAIL for each in operations)
+    parts = [counted(len(operations), "operation")]
     parts += [f"{pending:,} of them without an answer"] if pending else []
     parts += [f"{failed:,} failed"] if failed else []
     on = f" on {judgement.keys:,} keys" if judgement.keys > 1 else ""
-    taken = "inferred to be" if judgement.inferred else "as"
-    thing = judgement.object if judgement.object.endswith("s") else f"a {judgement.object}"
-    processes = len({each.process for each in there})
-    return (
-        f"{', '.join(parts)}; {counted(processes, 'process')}{on}; {taken} {thing}; {judgement.seconds:.2f} s"
+    qualifier = "inferred to be" if judgement.inferred else "as"
+    object_type = judgement.object if judgement.object.endswith("s") else f"a {judgement.object}"
+    processes = len({each.process for each in operations})
+    return f"{', '.join(parts)}; {counted(processes, 'process')}{on}; {qualifier} {object_type}; {judgement.seconds:.2f} s"
+
+
+def _violation(violation: Violation, object_type: str, width: int) -> list[Line]:
+    head = (
+        f"{named(violation.culprit)} is impossible"
+        if violation.culprit
+        else "these answers cannot all be right"
     )
-
-
-def _violation(found: Violation, thing: str, width: int) -> list[Line]:
-    head = f"{named(found.culprit)} is impossible" if found.culprit else "these answers cannot all be right"
     lines = [line(), *_wrapped(head, width, 0, "bold red"), line(), line("  why", "bold")]
-    for reason in found.why:
+    for reason in violation.why:
         lines += _wrapped(reason, width, 4, hang=4)
-    count = len(found.operations)
+    count = len(violation.operations)
     these = "this operation" if count == 1 else f"these {count:,} operations"
-    whatever = "whenever the others took effect" if thing == "queue" else "whatever the others did"
-    if found.anything_before:
-        whatever = "whatever was there before them, and whatever was done at the same time"
-    helpers = found.helpers if len(found.helpers) <= MOST_HELPERS else ()
-    lines += [line(), *_wrapped(f"impossible: {these}, {whatever}", width, 2, "bold")]
-    drawn = _lanes(found, helpers, width) if count <= MOST_LISTED else []
-    lines += drawn or _list(found, helpers, width)
-    lines += _wrapped(_freedom(found, drawn=bool(drawn and helpers)), width, 4, "dim", hang=0)
-    return lines + (_prefix(found.prefix, width) if found.prefix else [])
+    condition = "whenever the others took effect" if object_type == "queue" else "whatever the others did"
+    if violation.anything_before:
+        condition = "whatever was there before them, and whatever was done at the same time"
+    helpers = violation.helpers if len(violation.helpers) <= MOST_HELPERS else ()
+    lines += [line(), *_wrapped(f"impossible: {these}, {condition}", width, 2, "bold")]
+    drawn = _lanes(violation, helpers, width) if count <= MOST_LISTED else []
+    lines += drawn or _list(violation, helpers, width)
+    lines += _wrapped(_freedom(violation, drawn=bool(drawn and helpers)), width, 4, "dim", hang=0)
+    return lines + (_prefix(violation.prefix, width) if violation.prefix else [])
 
 
-def _freedom(found: Violation, *, drawn: bool) -> str:
-    """What was tried, and no more."""
+def _freedom(violation: Violation, *, drawn: bool) -> str:
+    """Say whether the set of conflicting operations is minimal, and how other operations were treated."""
     parts = []
-    if len(found.operations) > 1:
+    if len(violation.operations) > 1:
         parts.append(
             "This set is minimal: each operation was checked to be necessary."
-            if found.minimal
+            if violation.minimal
             else "This set may not be minimal: some subsets were not fully checked."
         )
     if drawn:
         parts.append("Dotted operations may have taken effect at any time after their call, or never.")
-    elif len(found.helpers) > MOST_HELPERS:
-        parts.append(f"No order of the {len(found.helpers):,} other relevant operations explains the result.")
+    elif len(violation.helpers) > MOST_HELPERS:
+        parts.append(
+            f"No order of the {len(violation.helpers):,} other relevant operations explains the result."
+        )
     return " ".join(parts)
 
 
@@ -134,26 +138,26 @@ def _prefix(prefix: Prefix, width: int) -> list[Line]:
     if not prefix.order:
         return [*lines, *_wrapped("nothing had returned before", width, 4)]
     last = prefix.order[-LAST:]
-    left = len(prefix.order) - len(last)
-    start = f"{counted(left, 'operation')}, then " if left else ""
+    omitted = len(prefix.order) - len(last)
+    start = f"{counted(omitted, 'operation')}, then " if omitted else ""
     return lines + _wrapped(f"in this order: {start}{', '.join(map(label, last))}", width, 4, hang=2)
 
 
 # -- lanes --
 
 
-def _lanes(found: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
-    """The operations of a violation, a lane for each process; nothing where that is too wide."""
-    drawn = timeline([*found.operations, *_failed(found), *helpers], roles_of(found))
-    names = [escape(f"process {lane}") for lane in drawn.lanes]
+def _lanes(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
+    """Draw a violation's operations with one lane per process. Return no lines if the drawing is too wide."""
+    layout = timeline([*violation.operations, *_failed(violation), *helpers], roles_of(violation))
+    names = [escape(f"process {lane}") for lane in layout.lanes]
     column = max(map(len, names)) + 3
-    if 4 + column + drawn.length + 2 > width:
+    if 4 + column + layout.length + 2 > width:
         return []
     lines = []
     for number, name in enumerate(names):
         pieces: list[tuple[str, str]] = [(f"    {name.ljust(column)}", "")]
         at = 0
-        for bar in drawn.bars:
+        for bar in layout.bars:
             if bar.lane == number:
                 pieces += [(" " * (bar.start - at), ""), _interval(bar)]
                 at = bar.end + 1
@@ -164,19 +168,19 @@ def _lanes(found: Violation, helpers: Sequence[Operation], width: int) -> list[L
     return lines
 
 
-def _failed(found: Violation) -> tuple[Operation, ...]:
-    """The operation that failed and would explain the answers, if there is one."""
-    return () if found.failed is None else (found.failed,)
+def _failed(violation: Violation) -> tuple[Operation, ...]:
+    """Return the failed operation that would have explained the results, as a tuple of at most one."""
+    return () if violation.failed is None else (violation.failed,)
 
 
-def roles_of(found: Violation) -> dict[int, Role]:
-    """What each operation of a violation is to it."""
-    roles = {id(each): Role.CORE for each in (*found.operations, *_failed(found))}
-    return roles | ({id(found.culprit): Role.CULPRIT} if found.culprit else {})
+def roles_of(violation: Violation) -> dict[int, Role]:
+    """Map the `id` of each operation in a violation to its role."""
+    roles = {id(each): Role.CORE for each in (*violation.operations, *_failed(violation))}
+    return roles | ({id(violation.culprit): Role.CULPRIT} if violation.culprit else {})
 
 
 def _interval(bar: Bar) -> tuple[str, str]:
-    """An interval from its call to its return; dots where it need not have taken effect."""
+    """Draw an operation from call to return, dotted if it may not have taken effect."""
     fill = "·" if bar.role is Role.OTHER else "─"
     room = bar.end - bar.start + 1 - len(bar.text) - MARGINS
     left = room // 2
@@ -188,22 +192,24 @@ def _interval(bar: Bar) -> tuple[str, str]:
 MARGINS = 5
 
 
-def _list(found: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
-    """The same as a list, with the places of call and return among those that are shown."""
-    there = sorted([*found.operations, *_failed(found), *helpers], key=lambda each: each.called)
-    left, there = len(there[:-MOST_LISTED]), there[-MOST_LISTED:]
+def _list(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
+    """List a violation's operations, each with the rank of its call and return among the events shown."""
+    operations = sorted([*violation.operations, *_failed(violation), *helpers], key=lambda each: each.called)
+    omitted, operations = len(operations[:-MOST_LISTED]), operations[-MOST_LISTED:]
     moments = sorted(
-        moment for each in there for moment in (each.called, each.returned) if moment is not None
+        moment for each in operations for moment in (each.called, each.returned) if moment is not None
     )
-    names = [escape(f"process {each.process}") for each in there]
+    names = [escape(f"process {each.process}") for each in operations]
     column = max(map(len, names)) + 3
-    mine = {id(each) for each in (*found.operations, *_failed(found))}
-    lines = _wrapped(f"{left:,} earlier ones, and then", width, 4) if left else []
-    for each, name in zip(there, names, strict=True):
+    conflicting = {id(each) for each in (*violation.operations, *_failed(violation))}
+    lines = _wrapped(f"{omitted:,} earlier ones, and then", width, 4) if omitted else []
+    for each, name in zip(operations, names, strict=True):
         end = "" if each.returned is None else moments.index(each.returned) + 1
-        free = "" if id(each) in mine else "   (may have taken effect or not)"
-        mark = "  ✗" if each is found.culprit else ""
-        words = f"{moments.index(each.called) + 1:>3}-{end:<3} {name.ljust(column)}{label(each)}{free}{mark}"
+        suffix = "" if id(each) in conflicting else "   (may have taken effect or not)"
+        mark = "  ✗" if each is violation.culprit else ""
+        words = (
+            f"{moments.index(each.called) + 1:>3}-{end:<3} {name.ljust(column)}{label(each)}{suffix}{mark}"
+        )
         lines += _wrapped(words, width, 4, "bold red" if mark else "", hang=8 + column)
     return lines
 
@@ -212,13 +218,13 @@ def _list(found: Violation, helpers: Sequence[Operation], width: int) -> list[Li
 
 
 def render_json(judgement: Judgement, name: str) -> str:
-    """The verdict as JSON, with the schema `quorate.history/1`."""
+    """Format the result as JSON, with the schema `quorate.history/1`."""
     with written_as(judgement.notation):
         return dump(_data(judgement, name))
 
 
 def _data(judgement: Judgement, name: str) -> dict[str, Any]:
-    found = judgement.violation
+    violation = judgement.violation
     return {
         "schema": SCHEMA,
         "history": name,
@@ -231,22 +237,22 @@ def _data(judgement: Judgement, name: str) -> dict[str, Any]:
         "operations": len(judgement.operations),
         "keys": judgement.keys,
         "seconds": round(judgement.seconds, 3),
-        "violation": None if found is None else _violation_data(found),
+        "violation": None if violation is None else _violation_data(violation),
         "notes": list(judgement.notes),
     }
 
 
-def _violation_data(found: Violation) -> dict[str, Any]:
-    prefix = found.prefix
+def _violation_data(violation: Violation) -> dict[str, Any]:
+    prefix = violation.prefix
     return {
-        "key": _plain(found.key),
-        "culprit": None if found.culprit is None else _operation(found.culprit),
-        "why": list(found.why),
-        "failed": None if found.failed is None else _operation(found.failed),
-        "operations": [_operation(each) for each in found.operations],
-        "minimal": found.minimal,
-        "anything_before": found.anything_before,
-        "helpers": [_operation(each) for each in found.helpers],
+        "key": _plain(violation.key),
+        "culprit": None if violation.culprit is None else _operation(violation.culprit),
+        "why": list(violation.why),
+        "failed": None if violation.failed is None else _operation(violation.failed),
+        "operations": [_operation(each) for each in violation.operations],
+        "minimal": violation.minimal,
+        "anything_before": violation.anything_before,
+        "helpers": [_operation(each) for each in violation.helpers],
         "prefix": None
         if prefix is None
         else {"returned": prefix.completed, "order": [_operation(each) for each in prefix.order]},
@@ -254,7 +260,7 @@ def _violation_data(found: Violation) -> dict[str, Any]:
 
 
 def _operation(operation: Operation) -> dict[str, Any]:
-    """An operation with those of its fields that say something."""
+    """Convert an operation to JSON data, omitting optional fields that are None."""
     data = {
         "process": operation.process,
         "f": operation.said,
@@ -273,7 +279,7 @@ def _operation(operation: Operation) -> dict[str, Any]:
 
 
 def _plain(value: Any) -> Any:
-    """What JSON can say: sets as lists in one order, keys of maps as texts, and what is no number as text."""
+    """Convert a value to JSON data. Sets become sorted lists; map keys, NaN and infinities become strings."""
     if isinstance(value, dict):
         return {name if isinstance(name, str) else text(name): _plain(item) for name, item in value.items()}
     if isinstance(value, set | frozenset):

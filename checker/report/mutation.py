@@ -1,4 +1,4 @@
-"""What became of mutants as text, and as JSON with the schema `quorate.mutation/1`."""
+"""Formats the results of mutation testing as text, and as JSON with the schema `quorate.mutation/1`."""
 
 from __future__ import annotations
 
@@ -38,50 +38,52 @@ class MutationReport(Report):
 
     @property
     def findings(self) -> Sequence[Finding]:
-        """What survives, each at its place; one remark where nothing does."""
-        found = self.mutation
+        """A located warning for each surviving mutant, or a single summary if none survives."""
+        mutation = self.mutation
         survivors = [
             Finding(
-                found.spec,
-                one.operator,
+                mutation.spec,
+                mutant.operator,
                 "warning",
                 "survives",
-                f"{told(one, found.about)} ({one.method})",
-                *place(None if one.file is None else Location(one.file, one.line or 1, 1, 1)),
+                f"{told(mutant, mutation.about)} ({mutant.method})",
+                *place(None if mutant.file is None else Location(mutant.file, mutant.line or 1, 1, 1)),
             )
-            for one in found.tried
-            if one.survives
+            for mutant in mutation.tried
+            if mutant.survives
         ]
-        whole = Finding(found.spec, "mutation", "warning" if found.exit_code else "pass", "", summary(found))
-        return survivors or [whole]
+        overall = Finding(
+            mutation.spec, "mutation", "warning" if mutation.exit_code else "pass", "", summary(mutation)
+        )
+        return survivors or [overall]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
-        """Every mutant, by what became of it."""
+        """Format all mutants, grouped by outcome."""
         return render(self.mutation, width=width, colour=colour)
 
     def json(self) -> str:
-        """Everything, for programs."""
+        """Format all mutants as JSON."""
         return render_json(self.mutation)
 
 
 def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False) -> str:
-    """The mutants by what became of them; those that survive stand last, with their places."""
+    """Format the mutants grouped by outcome, with the survivors last, followed by the verdict line."""
     head = wrapped(mutation.spec, width, 0, "bold")
     parts = [lines_of([*head, *(each for one in _scope(mutation) for each in wrapped(one, width))])]
-    for title, chosen in _groups(mutation):
-        if chosen:
-            lines = [line(f"{title} ({len(chosen)})", "bold")]
-            lines += [each for one in chosen for each in _mutant(one, mutation, width)]
+    for title, mutants in _groups(mutation):
+        if mutants:
+            lines = [line(f"{title} ({len(mutants)})", "bold")]
+            lines += [each for one in mutants for each in _mutant(one, mutation, width)]
             parts += [Text(), lines_of(lines)]
     if mutation.stale:
-        said = [each for one in mutation.stale for each in wrapped(one, width, 2, "yellow")]
-        parts += [Text(), lines_of([line("baseline entries that match no mutant", "bold"), *said])]
+        entries = [each for one in mutation.stale for each in wrapped(one, width, 2, "yellow")]
+        parts += [Text(), lines_of([line("baseline entries that match no mutant", "bold"), *entries])]
     verdict = format_verdict_line(mutation.exit_code, _outcome(mutation))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
 
 
 def summary(mutation: Mutation) -> str:
-    """How many mutants came to what, and where inherited methods are judged, on one line."""
+    """Summarise on one line how many mutants had each outcome, and where inherited methods are tested."""
     return _outcome(mutation) + _elsewhere(mutation)
 
 
@@ -101,21 +103,21 @@ def _outcome(mutation: Mutation) -> str:
         "undecided": fates["undecided"],
         "not tried": mutation.total - len(mutation.tried),
     }
-    said = [f"{mutation.total} {one if mutation.total == 1 else several}"]
-    said.append(f"{fates['noticed']} {'noticed' if of_steps else 'needed'}")
-    said += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
+    parts = [f"{mutation.total} {one if mutation.total == 1 else several}"]
+    parts.append(f"{fates['noticed']} {'noticed' if of_steps else 'needed'}")
+    parts += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
     stopped = f" ({mutation.stopped})" if mutation.stopped else ""
-    return ", ".join(said) + f"; {mutation.seconds:.0f} s{stopped}"
+    return ", ".join(parts) + f"; {mutation.seconds:.0f} s{stopped}"
 
 
 def _elsewhere(mutation: Mutation) -> str:
-    """Where inherited methods are judged, as a further part of a sentence."""
+    """Return a clause that names the specs in which inherited methods are tested, or ""."""
     methods = [f"{one.methods} in {one.spec}" for one in mutation.elsewhere]
     return f"; methods tested elsewhere: {', '.join(methods)}" if methods else ""
 
 
 def _scope(mutation: Mutation) -> Iterator[str]:
-    """With which constants, and which methods were changed and which were not, where a spec shares some with others."""
+    """Describe the constants that were used, and which inherited methods were not mutated."""
     for number, size in enumerate(mutation.sizes):
         constants = " ".join(f"{name}={show(value)}" for name, value in size) or "no constants"
         yield f"then with {constants}, for mutants that survived" if number else f"searched with {constants}"
@@ -131,32 +133,35 @@ def _scope(mutation: Mutation) -> Iterator[str]:
 
 
 def _groups(mutation: Mutation) -> Iterator[tuple[str, list[Tried]]]:
-    every = mutation.tried
+    mutants = mutation.tried
     yield (
         "noticed" if mutation.about == "steps" else "needed",
-        [one for one in every if one.fate == "noticed"],
+        [mutant for mutant in mutants if mutant.fate == "noticed"],
     )
-    yield "the same program", [one for one in every if one.fate == "same program"]
-    yield "accepted", [one for one in every if one.accepted is not None]
-    yield "undecided", [one for one in every if one.fate == "undecided" and one.accepted is None]
-    yield "nothing notices", [one for one in every if one.survives]
+    yield "the same program", [mutant for mutant in mutants if mutant.fate == "same program"]
+    yield "accepted", [mutant for mutant in mutants if mutant.accepted is not None]
+    yield (
+        "undecided",
+        [mutant for mutant in mutants if mutant.fate == "undecided" and mutant.accepted is None],
+    )
+    yield "nothing notices", [mutant for mutant in mutants if mutant.survives]
 
 
-def _mutant(one: Tried, mutation: Mutation, width: int) -> Iterator[Line]:
-    place = "" if one.file is None else f"{Path(one.file).name}:{one.line} "
-    yield from wrapped(f"{place}{one.method}: `{one.text}` → `{one.instead}`", width, 2, hang=2)
-    said = f"noticed by {', '.join(one.by)}" if one.fate == "noticed" else _WORDS[one.fate]
+def _mutant(mutant: Tried, mutation: Mutation, width: int) -> Iterator[Line]:
+    location = "" if mutant.file is None else f"{Path(mutant.file).name}:{mutant.line} "
+    yield from wrapped(f"{location}{mutant.method}: `{mutant.text}` → `{mutant.instead}`", width, 2, hang=2)
+    outcome = f"noticed by {', '.join(mutant.by)}" if mutant.fate == "noticed" else _WORDS[mutant.fate]
     if mutation.about == "properties":
-        said = "needed" if one.fate == "noticed" else told(one, mutation.about)
-    if one.accepted is not None:
-        said = one.accepted
-    if one.note:
-        said += f" ({one.note})"
-    yield from wrapped(said, width, 6, "dim" if one.fate not in SURVIVES else "yellow", hang=0)
+        outcome = "needed" if mutant.fate == "noticed" else told(mutant, mutation.about)
+    if mutant.accepted is not None:
+        outcome = mutant.accepted
+    if mutant.note:
+        outcome += f" ({mutant.note})"
+    yield from wrapped(outcome, width, 6, "dim" if mutant.fate not in SURVIVES else "yellow", hang=0)
 
 
 def render_json(mutation: Mutation) -> str:
-    """Everything as JSON text."""
+    """Format the results of mutation testing as JSON."""
     return dump(
         {
             "schema": SCHEMA,

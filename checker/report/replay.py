@@ -1,4 +1,4 @@
-"""A replay as text: how far it got, where and why it diverged from the spec, and what the spec allows instead."""
+"""Formats a replay as text: where and why the trace diverges from the spec, and what the spec allows instead."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def _format_divergence(divergence: Divergence, width: int) -> list[Line]:
 
 
 def _loop(replay: Replay, width: int) -> list[Line]:
-    """The loop of a lasso once more: it is what goes on."""
+    """Format the loop of a lasso, or the state in which it stutters forever."""
     if replay.loop is None:
         return []
     if not replay.round:

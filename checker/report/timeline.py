@@ -1,7 +1,7 @@
-"""Operations as intervals beside each other: which lane each has, where it begins and ends.
+"""Lays out a history's operations as intervals, with one lane per process.
 
-Columns are as wide as a letter.  Only the order of calls and returns is kept, not how long anything took: so each
-interval has room for its label.  Terminals and pictures draw the same.
+Positions are in character columns. The layout preserves the order of calls and returns but not their
+durations, so every interval has room for its label. Text reports and SVG pictures share this layout.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from checker.history.wording import label
 
 
 class Role(Enum):
-    """What an operation is to a violation."""
+    """The part that an operation plays in a violation."""
 
     CULPRIT = "culprit"
     CORE = "core"
@@ -25,7 +25,7 @@ class Role(Enum):
 
 @frozen
 class Bar:
-    """One interval, from column to column; `open` where nothing came back."""
+    """An operation's interval, from column `start` to column `end`. `open` is true if the operation never returned."""
 
     operation: Operation
     role: Role
@@ -38,7 +38,7 @@ class Bar:
 
 @frozen
 class Timeline:
-    """Lanes by the names of their processes, and the intervals on them."""
+    """The lanes, named after their processes, and the intervals on them."""
 
     lanes: tuple[str, ...]
     bars: tuple[Bar, ...]
@@ -46,49 +46,53 @@ class Timeline:
 
 
 MARGIN = 4
-"""Columns that an interval needs beside its label."""
+"""Number of columns that an interval needs in addition to its label."""
 
 DOTS = 2
-"""Columns more for one that need not have taken effect: it is drawn with dots, and some have to be seen."""
+"""Extra columns for an operation that may not have taken effect, so that its dotted line is visible."""
 
 
 def timeline(operations: Iterable[Operation], roles: dict[int, Role]) -> Timeline:
-    """Place operations; `roles` by their `id`."""
-    there = sorted(operations, key=lambda each: each.called)
-    lanes = list(dict.fromkeys(each.process for each in there))
+    """Lay out operations on a timeline. `roles` is keyed by each operation's `id`."""
+    ordered = sorted(operations, key=lambda each: each.called)
+    lanes = list(dict.fromkeys(each.process for each in ordered))
     widths = [
         len(label(each)) + MARGIN + (DOTS if roles.get(id(each), Role.OTHER) is Role.OTHER else 0)
-        for each in there
+        for each in ordered
     ]
-    starts, ends, length = _columns(there, widths)
+    starts, ends, length = _columns(ordered, widths)
     bars = [
         Bar(
             each,
             roles.get(id(each), Role.OTHER),
             label(each),
             lanes.index(each.process),
-            starts[place],
-            ends.get(place, length),
-            place not in ends,
+            starts[index],
+            ends.get(index, length),
+            index not in ends,
         )
-        for place, each in enumerate(there)
+        for index, each in enumerate(ordered)
     ]
     return Timeline(tuple(str(process) for process in lanes), tuple(bars), length)
 
 
-def _columns(there: Sequence[Operation], widths: Sequence[int]) -> tuple[dict[int, int], dict[int, int], int]:
-    """Where each begins, where each ends that does, and where all end."""
-    events = [(each.called, 0, place) for place, each in enumerate(there)]
-    events += [(each.returned, 1, place) for place, each in enumerate(there) if each.returned is not None]
+def _columns(
+    operations: Sequence[Operation], widths: Sequence[int]
+) -> tuple[dict[int, int], dict[int, int], int]:
+    """Return the start column of each operation, the end column of each one that returned, and the total width."""
+    events = [(each.called, 0, index) for index, each in enumerate(operations)]
+    events += [
+        (each.returned, 1, index) for index, each in enumerate(operations) if each.returned is not None
+    ]
     starts: dict[int, int] = {}
     ends: dict[int, int] = {}
     column = -1
-    for _, returns, place in sorted(events):
+    for _, returns, index in sorted(events):
         column += 1
         if returns:
-            column = max(column, starts[place] + widths[place] - 1)
-            ends[place] = column
+            column = max(column, starts[index] + widths[index] - 1)
+            ends[index] = column
         else:
-            starts[place] = column
-    waiting = [starts[place] + widths[place] - 1 for place in starts if place not in ends]
-    return starts, ends, max([column, *waiting]) + 1
+            starts[index] = column
+    pending_ends = [starts[index] + widths[index] - 1 for index in starts if index not in ends]
+    return starts, ends, max([column, *pending_ends]) + 1

@@ -1,4 +1,4 @@
-"""A validation as text and as JSON: whether a spec explains logs, and if not, where it stops and why."""
+"""Formats the result of log validation as text and JSON, including where and why a spec rejects the log."""
 
 from __future__ import annotations
 
@@ -20,71 +20,71 @@ STYLES = {0: "green", 1: "bold red", 3: "bold yellow"}
 """The style of the verdict line for each exit code."""
 
 MAX_UNLOGGED = 12
-"""So many steps are listed that no line speaks of."""
+"""Maximum number of unlogged steps that are listed."""
 
 MAX_TEXT = 200
-"""Longer lines of a log are cut."""
+"""Maximum length of a quoted log line; longer ones are truncated."""
 
 
-def render(found: Validation, *, width: int = 100, colour: bool = False) -> str:
-    """The report as text."""
-    lines = _unlogged(found, width)
-    if found.broken is not None:
-        lines += _broken(found.broken, width)
-    for refusal in found.refusals:
+def render(result: Validation, *, width: int = 100, colour: bool = False) -> str:
+    """Format a validation result as text, ending with the verdict line."""
+    lines = _unlogged(result, width)
+    if result.broken is not None:
+        lines += _broken(result.broken, width)
+    for refusal in result.refusals:
         lines += [line(), *_refusal(refusal, width)]
-    lines += _there(found, width)
-    for bound, step in found.bounds:
+    lines += _there(result, width)
+    for bound, step in result.bounds:
         lines += wrapped(f"a bound was reached: {bound}, first by {step}", width, 0, "yellow")
-    for note in found.notes:
+    for note in result.notes:
         lines += wrapped(note, width)
     if lines:
         lines = [*dropwhile(lambda each: not each.text, lines), line()]
-    verdict = format_verdict_line(found.exit_code, escape(_summarise(found)))
-    return render_escaped([*lines, line(verdict, STYLES[found.exit_code])], width=width, colour=colour)
+    verdict = format_verdict_line(result.exit_code, escape(_summarise(result)))
+    return render_escaped([*lines, line(verdict, STYLES[result.exit_code])], width=width, colour=colour)
 
 
-def _count(number: int, what: str) -> str:
-    return f"{number} {what}{'s' * (number != 1)}"
+def _count(number: int, noun: str) -> str:
+    return f"{number} {noun}{'s' * (number != 1)}"
 
 
-def _steps(found: Validation) -> str:
-    return _count(_number_of_steps(found), "step")
+def _steps(result: Validation) -> str:
+    return _count(_number_of_steps(result), "step")
 
 
-def _number_of_steps(found: Validation) -> int:
-    if found.steps is not None:
-        return found.steps
-    return 0 if found.trace is None else len(found.trace.steps) - 1
+def _number_of_steps(result: Validation) -> int:
+    if result.steps is not None:
+        return result.steps
+    return 0 if result.trace is None else len(result.trace.steps) - 1
 
 
-def _summarise(found: Validation) -> str:
+def _summarise(result: Validation) -> str:
     """Return the evidence for the verdict line."""
-    if found.verdict == "explained":
-        return f"{found.spec} explains the log: {_count(found.lines, 'line')}, by {_steps(found)}"
-    if found.verdict == "violated":
-        name = "a property" if found.broken is None else found.broken.name
-        if found.broken is not None and not found.broken.sure:
-            return f"{found.spec} explains the log by a behaviour that violates {name}"
-        return f"{found.spec} explains the log only by violating {name}"
-    progress = f"{found.explained} of {_count(found.lines, 'line')} explained, by {_steps(found)}"
-    if found.verdict == "unknown":
-        reason = found.stopped or "a bound was reached, and an explanation may lie beyond it"
-        return f"it is not known whether {found.spec} explains the log: {reason}; {progress}"
+    if result.verdict == "explained":
+        return f"{result.spec} explains the log: {_count(result.lines, 'line')}, by {_steps(result)}"
+    if result.verdict == "violated":
+        name = "a property" if result.broken is None else result.broken.name
+        if result.broken is not None and not result.broken.sure:
+            return f"{result.spec} explains the log by a behaviour that violates {name}"
+        return f"{result.spec} explains the log only by violating {name}"
+    progress = f"{result.explained} of {_count(result.lines, 'line')} explained, by {_steps(result)}"
+    if result.verdict == "unknown":
+        reason = result.stopped or "a bound was reached, and an explanation may lie beyond it"
+        return f"it is not known whether {result.spec} explains the log: {reason}; {progress}"
     allowance = (
-        f", even with up to {_count(found.skip, 'step')} missing before each line" if found.skip else ""
+        f", even with up to {_count(result.skip, 'step')} missing before each line" if result.skip else ""
     )
-    return f"{found.spec} does not explain the log{allowance}: {progress}"
+    return f"{result.spec} does not explain the log{allowance}: {progress}"
 
 
-def _unlogged(found: Validation, width: int) -> list[Line]:
-    """The steps that were filled in."""
-    if not found.unlogged:
+def _unlogged(result: Validation, width: int) -> list[Line]:
+    """List the steps that the search inserted between log lines."""
+    if not result.unlogged:
         return []
     lines = [line("steps missing from the log")]
-    for number, step in found.unlogged[:MAX_UNLOGGED]:
+    for number, step in result.unlogged[:MAX_UNLOGGED]:
         lines += wrapped(f"{number:>4}  {step}", width, 0, hang=8)
-    more = len(found.unlogged) - MAX_UNLOGGED
+    more = len(result.unlogged) - MAX_UNLOGGED
     return lines if more <= 0 else [*lines, line(f"      and {more} more")]
 
 
@@ -101,7 +101,7 @@ def _broken(broken: Broken, width: int) -> list[Line]:
 
 
 def _refusal(refusal: Refusal, width: int) -> list[Line]:
-    """A line that is not explained, and why."""
+    """Format a log line that the spec rejects, with the reason."""
     text = refusal.text if len(refusal.text) <= MAX_TEXT else f"{refusal.text[: MAX_TEXT - 1]}…"
     lines = wrapped(f"{refusal.file}:{refusal.line}: {text}", width, 0, "bold", hang=4)
     lines += wrapped(refusal.what, width, 2)
@@ -117,16 +117,16 @@ def _refusal(refusal: Refusal, width: int) -> list[Line]:
     return lines
 
 
-def _there(found: Validation, width: int) -> list[Line]:
-    """The state in which the explained part ends, and what the spec can do there."""
+def _there(result: Validation, width: int) -> list[Line]:
+    """Format the state at the end of the explained prefix, and the actions enabled in it."""
     lines: list[Line] = []
-    if found.state:
-        others = f" (other possible states: {found.others})" if found.others else ""
+    if result.state:
+        others = f" (other possible states: {result.others})" if result.others else ""
         lines += [line(), *wrapped(f"relevant state at that point{others}", width, 0, "bold")]
-        lines += named_lines(found.state, width, 2)
-    if found.refusals and found.trace is not None:
-        lines += [line(), line("enabled actions" if found.available else "no action is enabled", "bold")]
-    for step in found.available:
+        lines += named_lines(result.state, width, 2)
+    if result.refusals and result.trace is not None:
+        lines += [line(), line("enabled actions" if result.available else "no action is enabled", "bold")]
+    for step in result.available:
         lines += wrapped(step, width, 2)
     return lines
 
@@ -134,27 +134,27 @@ def _there(found: Validation, width: int) -> list[Line]:
 # -- JSON --
 
 
-def render_json(found: Validation) -> str:
-    """The report as JSON, with the schema `quorate.validation/1`."""
+def render_json(result: Validation) -> str:
+    """Format a validation result as JSON, with the schema `quorate.validation/1`."""
     return dump(
         {
             "schema": SCHEMA,
-            "spec": found.spec,
-            "constants": {name: encode_plain(value) for name, value in found.constants},
-            "verdict": found.verdict,
-            "exit_code": found.exit_code,
-            "lines": found.lines,
-            "explained": found.explained,
-            "skip": found.skip,
-            "steps": _number_of_steps(found),
-            "unlogged": [{"step": number, "taken": step} for number, step in found.unlogged],
-            "refusals": [_refusal_data(refusal) for refusal in found.refusals],
-            "state": {name: show(value) for name, value in found.state},
-            "available": list(found.available),
-            "violated": None if found.broken is None else _broken_data(found.broken),
-            "bounds_reached": [{"bound": bound, "first": step} for bound, step in found.bounds],
-            "stopped": found.stopped,
-            "notes": list(found.notes),
+            "spec": result.spec,
+            "constants": {name: encode_plain(value) for name, value in result.constants},
+            "verdict": result.verdict,
+            "exit_code": result.exit_code,
+            "lines": result.lines,
+            "explained": result.explained,
+            "skip": result.skip,
+            "steps": _number_of_steps(result),
+            "unlogged": [{"step": number, "taken": step} for number, step in result.unlogged],
+            "refusals": [_refusal_data(refusal) for refusal in result.refusals],
+            "state": {name: show(value) for name, value in result.state},
+            "available": list(result.available),
+            "violated": None if result.broken is None else _broken_data(result.broken),
+            "bounds_reached": [{"bound": bound, "first": step} for bound, step in result.bounds],
+            "stopped": result.stopped,
+            "notes": list(result.notes),
         }
     )
 

@@ -26,7 +26,7 @@ def test_ctrl_c_names_no_line_of_quorate(monkeypatch: pytest.MonkeyPatch) -> Non
     done = CliRunner().invoke(group, ["cluster", "start"], prog_name="quorate")
     assert (done.exit_code, done.stderr) == (
         3,
-        "interrupted: what the command had begun may have been done\n",
+        "interrupted: the operation may or may not have taken effect\n",
     )
 
 

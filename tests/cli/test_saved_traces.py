@@ -131,7 +131,7 @@ LOOKS = {
     '[{"action": "x"}]': "a JSON array",
     '{"a": 1}': "an object with `a`",
     '{"states": 3}': "`states` is not a list",
-    '{"schema": "quorate.trace/1", "steps": [': "the file was cut",
+    '{"schema": "quorate.trace/1", "steps": [': "the file is truncated",
     '{"process": 0, "type": "invoke"}\n{"process": 0, "type": "ok"}\n': "begins with a history",
     '{"action": "tm_commits", "state": {}}\n{"action": "tm_aborts"}\n': "begins with a line of a log, and more follows",
 }
