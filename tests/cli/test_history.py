@@ -104,7 +104,7 @@ def test_ten_thousand_operations_on_ten_keys_take_few_steps(quorate, tmp_path, m
 
 def test_help_shows_how_to_write_a_history(quorate) -> None:
     assert '{"process": 0, "type": "invoke", "f": "write", "value": 1}' in quorate("history", "--help").stdout
-    assert "strict-serialisable" in quorate("history", "check", "--help").stdout
+    assert "strict-serializable" in quorate("history", "check", "--help").stdout
 
 
 def test_every_object_can_be_named() -> None:
