@@ -7,10 +7,11 @@ from typing import Any
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command
 
 
-@click.command("check", cls=Command, short_help="Visit every reachable state and check the properties.")
+@click.command(
+    "check", cls=options.GroupedCommand, short_help="Visit every reachable state and check the properties."
+)
 @click.argument("spec", nargs=-1)
 @click.option(
     "--all",
@@ -118,6 +119,7 @@ from checker.cli.streams import Command
 @options.trace
 @options.witnesses
 @options.brief
+@options.verbose
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
     """Visit every reachable state of each SPEC and check its properties.
@@ -142,6 +144,8 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     from checker.cli.project import requests
 
     specs = given.pop("spec")
+    if given["brief"] and given["verbose"]:
+        raise click.UsageError("--brief and --verbose cannot be combined")
     if given["ray_workers"] and not given["ray"]:
         raise click.UsageError("--ray-workers goes with --ray")
     if given["disk"] or given["resume"]:

@@ -25,6 +25,7 @@ def run(
     from checker.cli.streams import reports, wants_colour
     from checker.cli.watch import watching
     from checker.report.library_table import line_of, total
+    from checker.report.verdict_line import format_verdict_line
     from checker.surveys.processes import on_cluster
     from checker.surveys.whole_library import check_all
 
@@ -44,10 +45,10 @@ def run(
             found.append(one)
             destination.echo(line_of(one, colour=colour))
         pressed = watch.pressed
-    destination.echo(total(found, time.monotonic() - begun, interrupted=pressed))
-    if pressed:
-        return 3
-    return 1 if any(one.difference for one in found) else 0
+    exit_code = 3 if pressed else int(any(one.difference for one in found))
+    evidence = total(found, time.monotonic() - begun, interrupted=pressed)
+    destination.echo(f"{format_verdict_line(exit_code, evidence)}\n")
+    return exit_code
 
 
 ALLOWED = {"whole_library", "timeout", "engine", "workers", "jobs", "no_cache", "ray"}

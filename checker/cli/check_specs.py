@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from checker.cli.output import Destination, stricter
+from checker.cli.output import Destination
 from checker.cli.streams import wants_colour, width_of
 from checker.lang.errors import CallError, QuorateError
 from checker.lang.escaping import escape
@@ -23,13 +23,25 @@ from checker.library.separation import separate_modules
 
 if TYPE_CHECKING:
     from checker.cli.verdict_cache import VerdictCache
+    from checker.cli.watch import Watch
+    from checker.explore.budget import Progress
     from checker.report.checks import Outcome
     from checker.result.result import Result
 
 Request = tuple[str, Mapping[str, Any]]
 """A spec, and the options of the command with their values."""
 
-WRITING = ("form", "output", "reports", "trace_file", "witnesses", "brief", "strict", "strict_bounds")
+WRITING = (
+    "form",
+    "output",
+    "reports",
+    "trace_file",
+    "witnesses",
+    "brief",
+    "verbose",
+    "strict",
+    "strict_bounds",
+)
 """The options that say how results are written and judged.  No result depends on them."""
 
 
@@ -37,7 +49,7 @@ def run(requests: Sequence[Request]) -> int:
     """Check the specs and write the reports; the exit code."""
     _, options = requests[0]
     if len(requests) > 1 and options["trace_file"] is not None:
-        raise click.UsageError("--trace goes with one SPEC")
+        raise click.UsageError("--save-trace goes with one SPEC")
     destination = _destination(options)
     if len(requests) == 1 and not options["reports"]:
         with separate_modules() as dependencies:
@@ -52,29 +64,13 @@ def _destination(options: Mapping[str, Any]) -> Destination:
 
 
 def _check_all(requests: Sequence[Request], destination: Destination) -> int:
-    from checker.report.checks import CheckReport, exit_code, headline
-
-    files, several = destination.files, len(requests) > 1
-    at_once = destination.form == "text" and destination.output is None
     outcomes: list[Outcome] = []
     pressed = False
     for spec, options in requests:
         with separate_modules() as dependencies:
-            one, pressed = (_not_begun(spec), True) if pressed else _outcome(spec, options, dependencies)
-        outcomes.append(one)
-        if at_once:  # a long run shows what it has found so far
-            files.write_main(CheckReport((one,), destination.witnesses, destination.brief))
-            if several:
-                destination.echo("\n")
-    report = CheckReport(tuple(outcomes), destination.witnesses, destination.brief)
-    summary = headline(outcomes) if several else f"{outcomes[0].spec}: {outcomes[0].verdict}"
-    if not at_once:
-        files.write(report, summary)
-    else:
-        if several:
-            destination.echo(f"{summary}\n")
-        files.write_others(report)
-    return exit_code(outcomes)
+            outcome, pressed = (_not_begun(spec), True) if pressed else _outcome(spec, options, dependencies)
+            outcomes.append(destination.add(outcome))
+    return destination.finish(outcomes)
 
 
 def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> tuple[Outcome, bool]:
@@ -82,7 +78,6 @@ def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) 
     from checker.report.checks import NotChecked
     from checker.report.errors import render_error
 
-    destination = _destination(options)
     try:
         result, pressed = check_one(spec, options, dependencies)
     except QuorateError as error:
@@ -91,11 +86,7 @@ def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) 
         click.echo(f"{escape(spec)}\n{text}", err=True, nl=False, color=colour)
         unfinished = error.problem.code == "run/unfinished"
         return NotChecked(spec, error, 3 if unfinished else 2), False
-    destination.write_counterexample(result)
-    judged = destination.judged(result)
-    if judged.exit_code != result.exit_code:
-        click.echo(f"{escape(result.spec)}: {stricter(judged.exit_code)}", err=True)
-    return judged, pressed
+    return _destination(options).judged(result), pressed
 
 
 def _not_begun(spec: str) -> Outcome:
@@ -174,9 +165,34 @@ def _checked(
             disk=options["disk"],
             ray=RayOptions(options["ray"], options["ray_workers"]) if options["ray"] else None,
         )
+        if result.violated and not watch.pressed:
+            result = _add_harm(model, result, options, watch, time.monotonic() - began)
     if cache is not None and not watch.pressed and _had_time(options["timeout"], time.monotonic() - began):
         cache.keep(result)
     return result, watch.pressed
+
+
+def _add_harm(
+    model: Any, result: Result, options: Mapping[str, Any], watch: Watch[Progress], elapsed_s: float
+) -> Result:
+    """Search past a violation for a violated invariant, within what is left of the budget."""
+    from checker.checking.consequence import add_violated_invariant
+    from checker.explore.budget import Budget
+    from checker.explore.options import CheckOptions
+
+    timeout_s = None if options["timeout"] is None else options["timeout"] - elapsed_s
+    if timeout_s is not None and timeout_s <= 0:
+        return result
+    further = CheckOptions(
+        budget=Budget(options["max_states"], options["max_depth"], timeout_s, options["memory"]),
+        seed=options["seed"],
+        engine=options["engine"],
+        workers=options["workers"],
+        symmetry=not options["no_symmetry"],
+        progress=watch.sink,
+        stopped=watch.stopped,
+    )
+    return add_violated_invariant(model, result, further)
 
 
 def _cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies) -> VerdictCache:
@@ -196,8 +212,8 @@ def _no_trace() -> Exception:
 
     return CallError(
         "call/contradiction",
-        "--trace and --without do not go together",
+        "--save-trace and --without do not go together",
         why="A trace is replayed by its spec, and this one is no behaviour of it.",
         instead="Leave one of them out; for a constant, -c NAME=VALUE does what --without does.",
-        at=on_command_line("--trace"),
+        at=on_command_line("--save-trace"),
     )

@@ -8,6 +8,7 @@ from typing import Any, TypeVar
 
 import click
 
+from checker.cli.streams import Command
 from checker.report.formats import FORMATS, RUN_FORMATS
 
 F = TypeVar("F", bound=Callable[..., Any])
@@ -33,6 +34,40 @@ class Finite(click.FloatRange):
 
 
 POSITIVE_REAL = Finite(min=0, min_open=True)
+
+
+HEADINGS = {
+    "What to check": "--constant --property --lemmas --without --deadlock --temporal --larger-bounds --all",
+    "Search": "--behaviours --method --depth --any-size --find-lemmas --search --seed --keep-going --no-symmetry "
+    "--no-cache",
+    "Limits": "--timeout --query-timeout --memory --max-states --max-depth",
+    "Engine": "--engine --workers --jobs",
+    "Large models": "--compact --disk --disk-limit --keep-disk --resume --ray --ray-workers",
+    "Verification conditions": "--emit --recheck",
+    "Output": "--verbose --brief --witnesses --show --format --output --report --save-trace",
+    "Exit code": "--strict --strict-bounds",
+}
+"""The headings in the help of `check`, `simulate` and `prove`, with the options under each."""
+
+
+class GroupedCommand(Command):
+    """A command whose --help lists the options under `HEADINGS`."""
+
+    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+        """Write one section for each heading, and a last one for the remaining options."""
+        records = {
+            param.opts[-1]: record
+            for param in self.get_params(ctx)
+            if isinstance(param, click.Option) and (record := param.get_help_record(ctx))
+        }
+        sections = {
+            heading: [records.pop(name) for name in names.split() if name in records]
+            for heading, names in HEADINGS.items()
+        }
+        for heading, rows in {**sections, "Other options": list(records.values())}.items():
+            if rows:
+                with formatter.section(heading):
+                    formatter.write_dl(rows)
 
 
 def option_with_alias(option: str, name: str, *, alias: str, **settings: Any) -> Callable[[F], F]:
@@ -199,6 +234,12 @@ witnesses: Callable[[F], F] = click.option(
 
 brief: Callable[[F], F] = click.option(
     "--brief", is_flag=True, help="In text reports, show only the violations, with their reasons and steps."
+)
+
+verbose: Callable[[F], F] = click.option(
+    "--verbose",
+    is_flag=True,
+    help="In text reports, show the full tables of properties, actions, bounds and proof obligations.",
 )
 
 states_each: Callable[[F], F] = click.option(

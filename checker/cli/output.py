@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -11,10 +12,11 @@ from attrs import frozen
 from checker.cli.report_files import ReportFiles, check_writable, write_file
 from checker.cli.streams import reports, wants_colour, width_of, write_report
 from checker.lang.errors import CallError
+from checker.lang.escaping import escape
 from checker.library.finding import on_command_line
 
 if TYPE_CHECKING:
-    from checker.report.checks import Checked
+    from checker.report.checks import Checked, CheckReport, Outcome
     from checker.result.result import Result
     from checker.result.trace import Trace
 
@@ -35,6 +37,7 @@ class Destination:
     strict: bool = False
     strict_bounds: bool = False
     reports: tuple[tuple[str, str], ...] = ()
+    verbose: bool = False
 
     @property
     def files(self) -> ReportFiles:
@@ -44,22 +47,50 @@ class Destination:
     def prepare(self) -> None:
         """See that the files can be written, before a long search and not after it."""
         self.files.prepare()
-        for option, file in (("--trace", self.trace_file), ("--picture", self.picture)):
+        for option, file in (("--save-trace", self.trace_file), ("--picture", self.picture)):
             if file is not None:
                 check_writable(option, file)
 
     def write(self, result: Result) -> int:
-        """Write the report of a result, and its counterexample where that was asked for; the exit code."""
+        """Write the whole report of one result, and return the exit code."""
+        return self.finish([self.add(self.judged(result))])
+
+    def add(self, outcome: Outcome) -> Outcome:
+        """Write what is known after one spec, so that a long run shows its results as they come."""
+        from checker.report.checks import Checked
+
+        if self._prints_text:
+            width, colour = self._look()
+            self.echo(self._report([outcome]).text_of(outcome, width, colour=colour) + "\n")
+        if isinstance(outcome, Checked):
+            self.write_counterexample(outcome.result)
+            if outcome.exit_code != outcome.result.exit_code:
+                click.echo(f"{escape(outcome.spec)}: {stricter(outcome.exit_code)}", err=True)
+        return outcome
+
+    def finish(self, outcomes: Sequence[Outcome]) -> int:
+        """Write the report files and, last of all, the verdict line. Return the exit code."""
+        from checker.report.checks import exit_code, headline
+
+        report = self._report(outcomes)
+        if self._prints_text:
+            self.files.write_others(report)
+            self.echo(f"{report.verdict_line}\n")
+        elif self.form == "text":
+            self.files.write(report, report.verdict_line)
+        else:
+            first = outcomes[0]
+            self.files.write(report, headline(outcomes) if outcomes[1:] else f"{first.spec}: {first.verdict}")
+        return exit_code(outcomes)
+
+    @property
+    def _prints_text(self) -> bool:
+        return self.form == "text" and self.output is None
+
+    def _report(self, outcomes: Sequence[Outcome]) -> CheckReport:
         from checker.report.checks import CheckReport
 
-        checked = self.judged(result)
-        self.files.write(
-            CheckReport((checked,), self.witnesses, self.brief), f"{result.spec}: {result.verdict}"
-        )
-        self.write_counterexample(result)
-        if checked.exit_code != result.exit_code:
-            click.echo(stricter(checked.exit_code), err=True)
-        return checked.exit_code
+        return CheckReport(tuple(outcomes), self.witnesses, self.brief, self.verbose)
 
     def judged(self, result: Result) -> Checked:
         """The result with its exit code, which --strict and --strict-bounds decide."""

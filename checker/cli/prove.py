@@ -7,14 +7,15 @@ from typing import TYPE_CHECKING, Any, Literal
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command
 
 if TYPE_CHECKING:
     from checker.lang.model import Model
     from checker.result.result import Result
 
 
-@click.command("prove", cls=Command, short_help="Prove the properties by induction with an SMT solver.")
+@click.command(
+    "prove", cls=options.GroupedCommand, short_help="Prove the properties by induction with an SMT solver."
+)
 @options.spec
 @options.constants
 @options.properties
@@ -73,6 +74,7 @@ if TYPE_CHECKING:
 @options.strict_bounds
 @options.report_of_runs
 @options.trace
+@options.verbose
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
     """Prove the properties of SPEC for its constants and for behaviours of any length.
@@ -107,6 +109,7 @@ def run(
     output: str | None,
     reports: tuple[tuple[str, str], ...],
     trace_file: str | None,
+    verbose: bool,
 ) -> int:
     """Prove as the options say; the exit code."""
     from checker.cli.output import Destination, prepare_folder
@@ -124,7 +127,7 @@ def run(
     if any_size:
         _require_free(model, constants)
     destination = Destination(
-        form, output, trace_file, strict=strict, strict_bounds=strict_bounds, reports=reports
+        form, output, trace_file, strict=strict, strict_bounds=strict_bounds, reports=reports, verbose=verbose
     )
     destination.prepare()
     if emit is not None:

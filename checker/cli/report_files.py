@@ -48,12 +48,13 @@ class ReportFiles:
 
     def write(self, report: Report, summary: str) -> None:
         """Write the report in every format; `summary` goes to standard error if the main report goes to a file."""
-        if self.output is not None:
-            write_file(self.output, RUN_FORMATS[self.form](report))
-            click.echo(f"{summary}; the report is in {self.output}", err=True)
-        else:
+        if self.output is None:
             self.write_main(report)
+        else:
+            write_file(self.output, RUN_FORMATS[self.form](report))
         self.write_others(report)
+        if self.output is not None:
+            click.echo(f"{summary}; the report is in {self.output}", err=True)
 
     def write_main(self, report: Report) -> None:
         """Write the report of --format to standard output; text fits the terminal."""

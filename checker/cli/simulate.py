@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Literal
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command
 
 if TYPE_CHECKING:
     from checker.explore.options import CheckOptions
@@ -17,7 +16,7 @@ if TYPE_CHECKING:
     from checker.result.trace import Trace
 
 
-@click.command("simulate", cls=Command, short_help="Run random behaviours to find violations.")
+@click.command("simulate", cls=options.GroupedCommand, short_help="Run random behaviours to find violations.")
 @options.spec
 @options.constants
 @options.properties
@@ -49,11 +48,12 @@ if TYPE_CHECKING:
 @click.option(
     "--show",
     is_flag=True,
-    help="Show the first behaviour after the text report, or draw it with --format mermaid or svg.",
+    help="Show the first behaviour in the text report, or draw it with --format mermaid or svg.",
 )
 @options.report_of_runs
 @options.trace
 @options.witnesses
+@options.verbose
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
     """Run random behaviours of SPEC and check its properties on them.
@@ -85,6 +85,7 @@ def run(
     reports: tuple[tuple[str, str], ...],
     trace_file: str | None,
     witnesses: bool,
+    verbose: bool,
 ) -> int:
     """Simulate as the options say; the exit code."""
     from checker.api import simulate
@@ -105,7 +106,7 @@ def run(
             "--ray uses native code on all processors of the cluster: leave --show, --workers and --engine python out"
         )
     model = instantiate(find(spec), constants)
-    destination = Destination(form, output, trace_file, witnesses, reports=reports)
+    destination = Destination(form, output, trace_file, witnesses, reports=reports, verbose=verbose)
     destination.prepare()
     if ray is not None:
         from checker.explore.budget import Budget
@@ -119,9 +120,7 @@ def run(
             deadlock=deadlock,
             walks=Walks(behaviours, depth),
         )
-        result = _on_cluster(ray, spec, constants, remote)
-        destination.write(result)
-        return result.exit_code
+        return destination.write(_on_cluster(ray, spec, constants, remote))
     with watching() as watch:
         result = simulate(
             model,
@@ -146,11 +145,11 @@ def run(
             output,
         )
         return result.exit_code
-    destination.write(result)
+    outcome = destination.add(destination.judged(result))
     if show:
-        title = f"\nthe first behaviour of seed {seed}"
-        destination.echo_trace(first_behaviour(model, depth, seed), title)
-    return result.exit_code
+        destination.echo_trace(first_behaviour(model, depth, seed), f"the first behaviour of seed {seed}")
+        destination.echo("\n")
+    return destination.finish([outcome])
 
 
 def _on_cluster(address: str, spec: str, constants: tuple[str, ...], remote: CheckOptions) -> Result:

@@ -8,12 +8,15 @@ from typing import Any
 from attrs import frozen
 
 from checker.lang.errors import Location, Problem, QuorateError, counted
+from checker.lang.escaping import escape
 from checker.lang.show import show
 from checker.report import as_json, junit, text
 from checker.report.behaviour import size_of
+from checker.report.evidence import summarise_evidence
 from checker.report.findings import WIDTH, Finding, Level, Report, build_junit_suite, place
 from checker.report.reservations import origin, reservations
 from checker.report.sequence import Run
+from checker.report.verdict_line import format_verdict_line
 from checker.result.result import Evidence, PropertyResult, Result
 
 WRONG = 2
@@ -68,6 +71,7 @@ class CheckReport(Report):
     outcomes: tuple[Outcome, ...]
     witnesses: bool = False
     brief: bool = False
+    verbose: bool = False
 
     @property
     def findings(self) -> Sequence[Finding]:
@@ -75,8 +79,17 @@ class CheckReport(Report):
         return [finding for one in self.outcomes for finding in findings_of(one)]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
-        """The reports one below the other."""
-        return "\n".join(self.text_of(one, width, colour=colour) for one in self.outcomes)
+        """Return the report of each spec, followed by the verdict line."""
+        reports = [self.text_of(outcome, width, colour=colour) for outcome in self.outcomes]
+        return "\n".join([*reports, f"{self.verdict_line}\n"])
+
+    @property
+    def verdict_line(self) -> str:
+        """The PASS, FAIL or INCONCLUSIVE line for the exit code of the whole run."""
+        code, first = exit_code(self.outcomes), self.outcomes[0]
+        if len(self.outcomes) == 1 and isinstance(first, Checked):
+            return escape(format_verdict_line(code, summarise_evidence(first.result, code)))
+        return format_verdict_line(code, headline(self.outcomes))
 
     def text_of(self, one: Outcome, width: int = WIDTH, *, colour: bool = False) -> str:
         """The text for one spec."""
@@ -84,7 +97,9 @@ class CheckReport(Report):
             return f"{one.spec}\nnot checked: {one.error.problem.what}\n"
         if self.brief:
             return text.render_brief(one.result, width=width, colour=colour, witnesses=self.witnesses)
-        return text.render(one.result, width=width, colour=colour, witnesses=self.witnesses)
+        return text.render(
+            one.result, width=width, colour=colour, witnesses=self.witnesses, verbose=self.verbose
+        )
 
     @property
     def runs(self) -> Sequence[Run]:

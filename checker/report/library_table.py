@@ -47,5 +47,7 @@ def total(found: Sequence[Checked], seconds: float, *, interrupted: bool) -> str
     wrong = sum(one.difference is not None for one in found)
     doubted = sum(bool(_doubts(one)) for one in found)
     doubts = f", {doubted} with warnings" if doubted else ""
-    text = f"{len(found)} models, {wrong or 'none'} not as expected{doubts}; {seconds:.0f} s"
-    return render_lines([Line(((text + ("; interrupted" if interrupted else ""), "bold"),))], width=WIDTH)
+    outcome = f"{wrong} not as expected" if wrong else "all as expected"
+    return f"{len(found)} models, {outcome}{doubts}; {seconds:.0f} s" + (
+        "; interrupted" if interrupted else ""
+    )

@@ -24,10 +24,10 @@ FIRST: dict[Method, str] = {"induction": "initial", "k-induction": "first steps"
 """The title of the column of what is to be shown from the initial states on."""
 
 
-def proof_parts(result: Result, proof: Proof, width: int) -> list[RenderableType]:
+def proof_parts(result: Result, proof: Proof, width: int, *, verbose: bool) -> list[RenderableType]:
     """What a proof rests on, its obligations, and the lemmas that were found."""
     parts: list[RenderableType] = [lines_of(_summary(result, proof, width))]
-    if proof.obligations:
+    if proof.obligations and verbose:
         parts += [Text(), obligations_table(proof.obligations, FIRST[proof.method], width)]
     rest = [*_open(proof.obligations, width), *_bounds(proof, width), *_found(proof)]
     return [*parts, lines_of(rest)] if rest else parts

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from checker.diagnostics import NoteCode
 from checker.report.larger import beyond
 from checker.report.unfinished import outlook
@@ -11,9 +13,7 @@ from checker.result.result import Result
 def reservations(result: Result) -> list[tuple[str, str]]:
     """Remarks with their labels, those that put a pass in doubt first."""
     remarks: list[tuple[str, str]] = [*origin(result), *(("warning", text) for text in result.warnings)]
-    if result.limits:
-        named = "; ".join(result.limits)
-        remarks.append(("bounds reached", f"{named}. What lies beyond them was not explored."))
+    remarks += list_bounds(result.limits)
     if result.compaction is not None:  # the user has not asked to leave these properties out
         remarks += [("note", note) for note in result.notes if note.code is NoteCode.PROPERTIES_SKIPPED]
     remarks += beyond(result)
@@ -21,6 +21,13 @@ def reservations(result: Result) -> list[tuple[str, str]]:
     if result.not_native is not None:
         remarks.append(("note", result.not_native))
     return remarks
+
+
+def list_bounds(bounds: Sequence[str]) -> list[tuple[str, str]]:
+    """Return one (label, text) pair that names the bounds that were reached, or nothing if there are none."""
+    return (
+        [("bounds reached", f"{'; '.join(bounds)}. States beyond them were not explored.")] if bounds else []
+    )
 
 
 def origin(result: Result) -> list[tuple[str, str]]:

@@ -22,7 +22,7 @@ from checker.report.behaviour import size_of, trace_lines
 from checker.report.larger import beyond
 from checker.report.layout import GAP, lines_of, table_of, to_text
 from checker.report.proof import failures_of, next_lines, proof_parts
-from checker.report.reservations import origin, reservations
+from checker.report.reservations import list_bounds, origin, reservations
 from checker.report.trace import Line, line, wrapped
 from checker.report.unfinished import outlook
 from checker.result.result import Counts, Evidence, PropertyResult, Result
@@ -42,19 +42,20 @@ _NAMED = {"temporal": "the temporal property ", "refinement": "the refinement "}
 """How a property is introduced where its name alone would not say what it is."""
 
 
-def render(result: Result, *, width: int = WIDTH, colour: bool = False, witnesses: bool = False) -> str:
-    """The report of a result; with `witnesses`, how each `sometimes` was reached as well."""
+def render(
+    result: Result, *, width: int = WIDTH, colour: bool = False, witnesses: bool = False, verbose: bool = True
+) -> str:
+    """Render a result. `witnesses` adds the trace that reaches each `sometimes`.
+
+    With `verbose`, properties, actions, bounds and proof obligations get a table each. Without it they are summarised.
+    """
     parts: list[RenderableType] = [*_headline(result, width), Text()]
-    for title, lemmas in (("property", False), ("lemma", True)):
-        judged = [prop for prop in result.properties if (prop.kind == "lemma") is lemmas]
-        if judged:
-            parts += [_properties(judged, title, width), Text()]
-    if result.states is not None:
-        parts += [lines_of(_counts(result, result.states, width)), Text(), _actions(result)]
+    parts += _tables(result, width) if verbose else _summary(result, width)
     if result.proof is not None:
-        parts += proof_parts(result, result.proof, width)
-    parts += _bounds(result, width)
-    parts += _notes(result, width)
+        parts += proof_parts(result, result.proof, width, verbose=verbose)
+    if verbose:
+        parts += _bounds(result, width)
+    parts += _notes(result, width, verbose=verbose)
     if result.proof is not None and result.proof.failures:
         parts.append(lines_of(failures_of(result, result.proof, width)))
     for prop in result.properties:
@@ -153,6 +154,47 @@ def _left_open(result: Result) -> str:
     return f": {', '.join(prop.name for prop in left)} ({'; '.join(reasons)})"
 
 
+def _tables(result: Result, width: int) -> list[RenderableType]:
+    """Return the tables of properties and lemmas, the state counts and the table of actions."""
+    parts: list[RenderableType] = []
+    for title, lemmas in (("property", False), ("lemma", True)):
+        properties = [prop for prop in result.properties if (prop.kind == "lemma") is lemmas]
+        if properties:
+            parts += [_properties(properties, title, width), Text()]
+    if result.states is not None:
+        parts += [lines_of(_counts(result, result.states, width)), Text(), _actions(result)]
+    return parts
+
+
+def _summary(result: Result, width: int) -> list[RenderableType]:
+    """Return the properties grouped by outcome, so that shared evidence appears once, and the state counts."""
+    groups: dict[tuple[str, str], list[str]] = {}
+    for prop in result.properties:
+        if (
+            prop.verdict.evidence is not Evidence.VIOLATED or prop.trace is None
+        ):  # counterexamples follow below
+            groups.setdefault((_outcome(prop, result), verdict_style(prop)), []).append(prop.name)
+    lines = [
+        each
+        for (outcome, style), names in groups.items()
+        for each in wrapped(f"{outcome}: {', '.join(names)}", width, 0, style)
+    ]
+    parts: list[RenderableType] = [lines_of(lines), Text()] if lines else []
+    if result.states is not None:
+        parts.append(lines_of(_counts(result, result.states, width)))
+    return parts
+
+
+def _outcome(prop: PropertyResult, result: Result) -> str:
+    """Return the label of a property in the summary. It omits the evidence that the headline gives."""
+    if not prop.holds:
+        is_explained = result.stopped is not None and prop.verdict.evidence is not Evidence.VIOLATED
+        return str(prop.verdict) if is_explained or not prop.evidence else f"{prop.verdict} ({prop.evidence})"
+    if prop.kind == "sometimes":
+        return "reached"
+    return "holds" if prop.verdict == result.verdict else f"holds ({prop.verdict})"
+
+
 def _properties(judged: Sequence[PropertyResult], title: str, width: int) -> RenderableType:
     """A table, or a list where the names leave too little room for the evidence."""
     rows = [(prop.name, prop.kind, str(prop.verdict)) for prop in judged]
@@ -238,7 +280,7 @@ def _actions(result: Result) -> Table:
 def _bounds(result: Result, width: int) -> list[RenderableType]:
     if not result.bounds_reached:
         return []
-    lines = [line("bounds reached: what lies beyond them was not explored", "bold yellow")]
+    lines = [line("bounds reached: states beyond them were not explored", "bold yellow")]
     for bound in result.bounds_reached:
         times = "once" if bound.times == 1 else f"{bound.times:,} times"
         text = f"{bound.bound}   {times}, first at depth {bound.first_depth} by {bound.first}"
@@ -246,8 +288,10 @@ def _bounds(result: Result, width: int) -> list[RenderableType]:
     return [Text(), lines_of(lines)]
 
 
-def _notes(result: Result, width: int) -> list[RenderableType]:
+def _notes(result: Result, width: int, *, verbose: bool) -> list[RenderableType]:
     remarks: list[tuple[str, str]] = [("stopped", result.stopped)] if result.stopped else []
+    if not verbose:
+        remarks += list_bounds([bound.bound for bound in result.bounds_reached])
     remarks += [*origin(result), *beyond(result), *outlook(result)]
     remarks += [("warning" if note in result.warnings else "note", note) for note in result.notes]
     return [Text(), lines_of(_labelled(remarks, width))] if remarks else []

@@ -1,0 +1,55 @@
+"""Shows the harm that a violation leads to.
+
+A refinement, lemma or step property usually fails a few steps before anything visibly goes wrong, and the search ends
+there. A second search looks for the violated invariant that follows, such as two chosen values in Paxos. Its budget
+counts states and not seconds, so it finds the same invariant on every machine.
+"""
+
+from __future__ import annotations
+
+from typing import Any, cast
+
+from attrs import evolve
+
+from checker.checking.one_check import run_check
+from checker.explore.options import CheckOptions
+from checker.lang.declarations import Declaration
+from checker.lang.errors import CallError, SpecError
+from checker.lang.model import Model
+from checker.result.result import Evidence, Result
+
+MAX_STATES = 100_000
+"""The second search ends with the level in which it has stored this many states."""
+
+EARLY_KINDS = ("refinement", "lemma", "step")
+"""The kinds of property whose violation is typically a cause rather than the harm itself."""
+
+
+def add_violated_invariant(model: Model[Any] | Declaration, result: Result, options: CheckOptions) -> Result:
+    """Search past the violation in `result`, and mark one of its undecided invariants as violated if possible.
+
+    Specs list their main invariant first, so the earliest declared one is chosen. The overall verdict and the state
+    counts do not change. `options` has the engine and what is left of the user's budget.
+    """
+    undecided = [
+        prop.name
+        for prop in result.properties
+        if prop.kind == "always" and prop.verdict.evidence is Evidence.UNKNOWN
+    ]
+    kinds = {prop.kind for prop in result.violated}
+    if result.stopped or not undecided or "always" in kinds or kinds.isdisjoint(EARLY_KINDS):
+        return result
+    if result.larger_bounds:  # the violation was found with the last of them
+        model = evolve(cast(Any, model), **dict(result.larger_bounds[-1].constants))
+    max_states = min(options.budget.max_states or MAX_STATES, MAX_STATES)
+    budget = evolve(options.budget, max_states=max_states, whole_levels=True)
+    try:
+        further = run_check(model, evolve(options, properties=undecided, budget=budget, keep_going=True))
+    except (SpecError, CallError):
+        return result  # an error beyond the violation must not hide the violation
+    if not further.violated:
+        return result
+    harm = further.violated[0]
+    harm = evolve(harm, evidence=f"{harm.evidence}, found by searching past the first violation")
+    properties = tuple(harm if prop.name == harm.name else prop for prop in result.properties)
+    return evolve(result, properties=properties)
