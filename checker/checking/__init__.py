@@ -1,1 +1,1 @@
-"""Checks one model: which properties, which engine, and what the verdicts are."""
+"""Checks one model: selects the properties, runs an engine and decides the verdicts."""

@@ -1,4 +1,4 @@
-"""The warnings and notes of a result: what to know about a run, and why a pass may mean less than it seems to."""
+"""Builds the notes of a result, and the warnings that a pass may mean less than it seems to."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ NO_SOMETIMES = (
 
 
 def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
-    """Return the warnings about the functions of a spec. Raises SpecError for what can only be a mistake."""
+    """Return the warnings about the functions of a spec. Raises SpecError for definite errors."""
     return all_with_code(WarningCode.SUSPICIOUS_CODE, lint(declaration))
 
 
@@ -40,14 +40,14 @@ def search_notes(
     for witness in exploration.reached:
         if witness.left_out:
             text = (
-                f"how `{witness.name}` was reached is left out: {witness.left_out} before the "
-                f"{witness.depth:,} states were found again that lead there."
+                f"the witness of `{witness.name}` is omitted: {witness.left_out} before its "
+                f"{witness.depth:,} states were reconstructed."
             )
             notes.append(Diagnostic(NoteCode.WITNESS_OMITTED, text, name=witness.name))
     for name, times in exploration.left_to_python:
         text = (
-            f"CPython ran `{name}` for {times:,} states in place of generated code, whose storage its values "
-            "outgrow: exact, but slower."
+            f"CPython ran `{name}` for {times:,} states because its values do not fit the storage of "
+            "the generated code. The result is exact, but slower."
         )
         notes.append(Diagnostic(NoteCode.PYTHON_FALLBACK, text))
     if results and not _of_interest(results) and _declared(declaration):
@@ -64,7 +64,7 @@ def search_warnings(
     warnings = [warning for finding in exploration.findings for warning in finding.warnings]
     if exploration.abandoned:
         text = (
-            f"{exploration.abandoned:,} behaviours ended early, where generated code could not go on. They may hide a "
+            f"{exploration.abandoned:,} behaviours ended early because the generated code could not continue. They may hide a "
             "violation or an error in the spec; --engine python walks every behaviour to its end."
         )
         warnings.append(Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text))
@@ -77,27 +77,27 @@ def search_warnings(
     return [*warnings, *hidden_deadlocks(exploration.stuttering)]
 
 
-def _of_interest(judged: Sequence[PropertyResult]) -> bool:
-    """Whether a property was judged that holds only if something happens."""
-    return any(prop.kind in ("sometimes", "temporal") for prop in judged)
+def _of_interest(results: Sequence[PropertyResult]) -> bool:
+    """True if a checked property can hold only if the model makes progress: a `sometimes` or a temporal property."""
+    return any(prop.kind in ("sometimes", "temporal") for prop in results)
 
 
 def _declared(declaration: Declaration) -> bool:
-    """Whether the model has such a property."""
+    """True if the model declares a `sometimes` or a temporal property."""
     return bool(declaration.temporal) or any(prop.kind == "sometimes" for prop in declaration.properties)
 
 
-def _never_taken(found: Exploration) -> list[str]:
-    """The actions that no step made, in words that are true of how the search ended."""
-    never = ", ".join(f"`{name}`" for name, count in found.actions.items() if count.taken == 0)
-    if not never or (found.violations and not found.complete):
+def _never_taken(exploration: Exploration) -> list[str]:
+    """Return a warning about the actions that were never taken, worded for how the search ended."""
+    never = ", ".join(f"`{name}`" for name, count in exploration.actions.items() if count.taken == 0)
+    if not never or (exploration.violations and not exploration.complete):
         return []
     unchecked = "What they would do has not been checked."
-    if found.behaviours:
+    if exploration.behaviours:
         return [f"not taken in any of these behaviours: {never}. {unchecked}"]
-    if not found.complete:
+    if not exploration.complete:
         return [f"not taken so far: {never}. {unchecked}"]
-    within = ", within the bounds that were reached" if found.bounds else ""
+    within = ", within the bounds that were reached" if exploration.bounds else ""
     return [f"never taken: {never}{within}. {unchecked}"]
 
 

@@ -1,4 +1,4 @@
-"""Which of a model's properties are looked at: all of them, or those that are named."""
+"""Selects the properties of a model to check: all of them, or those that the user names."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from checker.lang.errors import CallError, suggestion
 
 @frozen
 class Chosen:
-    """The properties to look at, and whether to look for deadlocks; `notes` say what is left out."""
+    """The selected properties, and whether to check for deadlocks. `notes` list what was skipped."""
 
     properties: tuple[Property, ...]
     temporal: tuple[Temporal, ...]
@@ -26,11 +26,9 @@ class Chosen:
 def select(
     declaration: Declaration, names: Sequence[str] | None, deadlock: bool, *, lemmas: bool = False
 ) -> Chosen:
-    """The properties to look at.
+    """Select the named properties, or all of them if `names` is None.
 
-    Lemmas are among them where they are named, or all of them with `lemmas`.
-
-    Raises CallError for a name that the model does not have.
+    A lemma is included if it is named or if `lemmas` is true. Raises CallError for an unknown name.
     """
     added = [*declaration.lemmas] if lemmas else []
     if names is None:
@@ -52,7 +50,7 @@ def select(
     if DEADLOCK in names and not deadlock:
         raise CallError(
             "call/contradiction",
-            f"`{DEADLOCK}` is among the properties, and deadlocks are not to be looked for",
+            f"`{DEADLOCK}` is selected, but deadlock checking is turned off",
             instead="Leave one of the two out (on the command line, --no-deadlock or the --property).",
         )
     return Chosen(
@@ -68,26 +66,26 @@ def select(
 
 
 def names_of(declaration: Declaration) -> list[str]:
-    """Everything of a model that can be looked at by name."""
+    """Return every name that `--property` accepts for a model."""
     marked = (declaration.properties, declaration.lemmas, declaration.temporal, declaration.refinements)
-    steps = [one.steps.name for one in declaration.refinements]
-    return [*(one.name for group in marked for one in group), *steps, DEADLOCK]
+    steps = [prop.steps.name for prop in declaration.refinements]
+    return [*(prop.name for group in marked for prop in group), *steps, DEADLOCK]
 
 
 def _fairness_alone(refinement: str) -> CallError:
     return CallError(
         "call/unknown-property",
-        f"`{refinement}{FAIRNESS}` cannot be asked for alone",
-        why="Whether abstract fairness is kept is asked of behaviours whose steps are abstract ones.",
-        instead=f"Name `{refinement}`, which is both, and let `quorate check` decide it; "
+        f"`{refinement}{FAIRNESS}` cannot be checked on its own",
+        why="The abstract fairness can be checked only after every step is known to refine an abstract step.",
+        instead=f"Name `{refinement}`, which covers both parts, and let `quorate check` decide it; "
         f"`{refinement}{STEPS}` is about initial states and steps.",
     )
 
 
 def only_safety(chosen: Chosen, names: Sequence[str] | None, why: str) -> Chosen:
-    """Without temporal properties, which cannot be looked at here for the reason `why`.
+    """Drop the temporal properties, which this mode cannot check for the reason `why`.
 
-    Raises CallError where one is asked for by name.
+    Raises CallError if one of them was selected by name.
     """
     if not chosen.temporal:
         return chosen
@@ -96,21 +94,21 @@ def only_safety(chosen: Chosen, names: Sequence[str] | None, why: str) -> Chosen
         raise CallError(
             "call/temporal",
             f"{titles} can only be checked by exploring every state",
-            why=f"It is about what happens for ever, and {why}.",
+            why=f"It is a temporal property, and {why}.",
             instead="Use `quorate check` without --compact, or name other properties.",
         )
-    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"left out: {titles}, about what happens for ever; {why}.")
+    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"liveness was not checked ({titles}): {why}.")
     return evolve(chosen, temporal=(), notes=(note,))
 
 
 NOT_ASKED = "temporal properties were not asked for"
-"""Why a check leaves out properties of whole behaviours."""
+"""The reason given when the caller turns temporal properties off."""
 
 
 def without_temporal(chosen: Chosen, names: Sequence[str] | None) -> Chosen:
-    """Without temporal properties, because the caller wants none.
+    """Drop the temporal properties because the caller turned them off.
 
-    Raises CallError where one is asked for by name all the same.
+    Raises CallError if one of them was selected by name.
     """
     if not chosen.temporal:
         return chosen
@@ -118,10 +116,10 @@ def without_temporal(chosen: Chosen, names: Sequence[str] | None) -> Chosen:
     if names is not None:
         raise CallError(
             "call/contradiction",
-            f"{titles} is asked for by name, and temporal properties are to be left out",
+            f"{titles} is selected, but temporal properties are turned off",
             instead="Leave one of the two out (on the command line, --no-temporal or the --property).",
         )
-    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"left out: {titles}; {NOT_ASKED}.")
+    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"liveness was not checked ({titles}): {NOT_ASKED}.")
     return evolve(chosen, temporal=(), notes=(note,))
 
 

@@ -1,11 +1,11 @@
-"""The step of a counterexample after which it was too late.
+"""Finds the point of no return in a counterexample of a broken variant.
 
-A variant derives from a correct protocol.  Each step of its run is given to that protocol, in the same state.  The last step
-that the correct protocol does not take, or takes otherwise, is decisive: all steps after it are steps of the correct
-protocol too, and they lead to the violation.
+A variant subclasses a correct protocol. Each step of the counterexample is tried in that protocol, from the
+same state. The decisive step is the last one that the correct protocol cannot take, or takes with a different
+result: all later steps are correct, and still lead to the violation.
 
-The rule it keeps: where there is nothing to compare with, or the correct protocol takes every step, nothing is said.  A
-protocol that does not promise the violated property is nothing to compare with.
+There is no decisive step if the correct protocol takes every step, if it does not declare the violated
+property, or if there is no correct protocol.
 """
 
 from __future__ import annotations
@@ -24,33 +24,34 @@ from checker.library.finding import is_broken, is_concrete
 from checker.result.trace import Decisive
 
 LONGEST = 100
-"""Letters of a value that is told."""
+"""Maximum length of a value in a message, in characters."""
 
 
 def decisive_step(declaration: Declaration, behaviour: Sequence[Move], violated: str) -> Decisive | None:
-    """The last step that the correct protocol does not take, of a behaviour that violates a property; None where there
-    is none."""
+    """Return the last step of a counterexample that the correct protocol would not take, or None."""
     try:
         correct = _correct(declaration)
         if correct is None or violated not in {prop.name for prop in correct.properties}:
             return None
         return _last_refused(declaration, correct, behaviour)
-    except Exception:  # the correct protocol fails on what the variant did: nothing can be said
+    except Exception:  # the correct protocol raises on a state of the variant, so there is nothing to compare
         return None
     except OutOfBudget:
         return None
 
 
 def _correct(declaration: Declaration) -> Declaration | None:
-    """The protocol that a model is a variant of, with the same constants; None for one with other states."""
+    """Return the correct protocol that a variant subclasses, with the same constants; None if its state type
+    differs.
+    """
     cls = type(declaration.model)
     for base in cls.__mro__[1:]:
         if is_concrete(base) and not is_broken(base):
             break
     else:
         return None
-    found = declare(with_shared_constants(base, constants_of(declaration.model)))
-    return found if found.state == declaration.state else None
+    correct = declare(with_shared_constants(base, constants_of(declaration.model)))
+    return correct if correct.state == declaration.state else None
 
 
 def _last_refused(
@@ -64,19 +65,21 @@ def _last_refused(
         assert move.action is not None
         index = indices.get(declaration.actions[move.action].name)
         if index is None:
-            return Decisive(number, name, f"{name} has no such step")
+            return Decisive(number, name, f"the correct {name} has no such action")
         after = system.apply(index, before, move.arguments)
         if after is None or move.arguments not in system.available(index, before):
-            return Decisive(number, name, f"{name} does not take this step")
+            return Decisive(number, name, f"the correct {name} cannot take this step")
         if after != move.state:
-            return Decisive(number, name, f"in {name}, {_difference(changes(move.state, after)[0])}")
+            return Decisive(
+                number, name, f"in the correct {name}, {_difference(changes(move.state, after)[0])}"
+            )
     return None
 
 
 def _difference(change: Change) -> str:
-    """What the correct protocol has after the step, and the run has not."""
+    """Describe how the state of the correct protocol differs from the trace after a step."""
     if max(len(show(change.before)), len(show(change.after))) > LONGEST:
-        return f"{change.path} is another"
+        return f"{change.path} has a different value"
     if not change.member:
         return f"{change.path} is {show(change.after)}, not {show(change.before)}"
     if change.after is ABSENT:

@@ -1,6 +1,7 @@
 """Turns a behaviour from a search into a trace for reports, with a label and the lane states for each step.
 
-The rule it keeps: the model says how it is drawn, and may fail to.  Then the trace is there without that, and says why.
+The model's drawing hooks are user code and may fail. The trace is then built without them and records the
+reason.
 """
 
 from __future__ import annotations
@@ -24,26 +25,26 @@ R = TypeVar("R")
 
 
 def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> Trace:
-    """A behaviour of the search as a trace that reports can show, also where the model fails to draw it."""
+    """Convert a behaviour to a trace for reports, even if the model's drawing hooks fail."""
     model = declaration.model
     names = [tuple(parameter.name for parameter in action.parameters) for action in declaration.actions]
     types = [tuple(parameter.type for parameter in action.parameters) for action in declaration.actions]
-    asked = _DrawingHints()
-    lanes: tuple[Any, ...] = asked.hint("lanes", 0, lambda: tuple(model.lanes(behaviour[0].state))) or ()
+    hints = _DrawingHints()
+    lanes: tuple[Any, ...] = hints.hint("lanes", 0, lambda: tuple(model.lanes(behaviour[0].state))) or ()
     journeys = Journeys(behaviour[0].state)
     steps = []
     for number, move in enumerate(behaviour):
-        held = asked.hint("lane_state", number, lambda: _held(model, lanes, move.state)) or ()  # noqa: B023
+        held = hints.hint("lane_state", number, lambda: _held(model, lanes, move.state)) or ()  # noqa: B023
         if move.action is None:
             steps.append(Step(None, (), move.state, lanes=held))
             continue
         name = declaration.actions[move.action].name
         arguments = tuple(zip(names[move.action], move.arguments, strict=True))
         sent = journeys.after(number, move.arguments, move.state)
-        event = asked.hint("lane_event", number, lambda: _event(model, name, dict(arguments), move.state))  # noqa: B023
+        event = hints.hint("lane_event", number, lambda: _event(model, name, dict(arguments), move.state))  # noqa: B023
         event = event and evolve(event, sent=sent)
         steps.append(Step(name, arguments, move.state, event, types[move.action], held))
-    return Trace(kind, tuple(steps), declaration.state, lanes, undrawn=asked.undrawn)
+    return Trace(kind, tuple(steps), declaration.state, lanes, undrawn=hints.undrawn)
 
 
 def _event(model: Model[Any], name: str, arguments: dict[str, Any], after: Any) -> Event | None:
@@ -57,14 +58,14 @@ def _held(model: Model[Any], lanes: tuple[Any, ...], state: Any) -> tuple[LaneSt
 
 
 class _DrawingHints:
-    """Asks a model how it is drawn, and notes what went wrong first; no more hints where one took too long."""
+    """Calls a model's drawing hooks and records the first failure. After a timeout it calls no more of them."""
 
     def __init__(self) -> None:
         self.undrawn = ""
         self._late = False
 
     def hint(self, name: str, number: int, ask: Callable[[], R]) -> R | None:
-        """What a hint says, or None where it fails."""
+        """Return the value of a drawing hook, or None if it fails."""
         if self._late:
             return None
         try:
@@ -78,6 +79,6 @@ class _DrawingHints:
 
 
 def labelled(label: Label) -> str:
-    """The text at a step in a lane; values look as they do everywhere else."""
+    """Format the label of a step in a lane diagram, showing values as reports do elsewhere."""
     parts = label if isinstance(label, tuple) else (label,)
     return "".join(part if isinstance(part, str) else show(part) for part in parts)

@@ -1,9 +1,8 @@
-"""Which engine explores a model: the reference engine, native code, or first the one and then the other.
+"""Chooses the engine for a search: the reference engine, native code, or one after the other.
 
-With `auto` CPython begins: it looks at everything that a spec can do wrong, and a model of a few
-hundred states is done before a compiler would be.  Larger ones are handed to native code, which
-starts afresh.  Where it cannot run, because there is no compiler or the spec uses what it does not
-know, the reference engine goes on, and the result says why.
+With `auto`, CPython starts: it detects every kind of error in a spec, and finishes a model of a few hundred
+states before a compiler would. Larger models restart in native code. If there is no compiler, or the spec
+uses unsupported Python, the reference engine runs instead and the result says why.
 """
 
 from __future__ import annotations
@@ -22,20 +21,20 @@ from checker.explore.system import NO_MEMORY, OutOfBudget
 from checker.lang.errors import CallError, SpecError
 
 TRIAL_STATES = 500
-"""With `auto`, models of no more states than this never see a compiler."""
+"""With `auto`, a model with at most this many states is never compiled."""
 
 TRIAL_S = 1.5
-"""Seconds of the processor after which a trial ends, however few states it has seen."""
+"""Maximum CPU time of the trial in CPython, in seconds."""
 
 TRIAL_STEPS = 50_000
-"""With `auto`, random behaviours of no more steps than this in all are walked by CPython."""
+"""With `auto`, a simulation with at most this many steps in total runs in CPython."""
 
 
 def explore(task: Task) -> Explored:
-    """Do a search with the engine that the options choose; where a budget runs out, what was found until then.
+    """Run a search on the engine that the options select. If a budget runs out, return the partial outcome.
 
-    Random behaviours are the same for the same seed and engine.  Raises SpecError and CallError; with
-    `engine="native"` also where only native code is unable.
+    Random behaviours depend only on the seed and the engine. Raises SpecError and CallError, with
+    `engine="native"` also for limitations of that engine.
     """
     if task.options.engine == "auto" and sys.platform == "emscripten":
         task = evolve(task, options=evolve(task.options, engine="python"))  # a browser has no compiler
@@ -61,26 +60,28 @@ def explore(task: Task) -> Explored:
         return _ended(so_far, NO_MEMORY, None)
 
 
-def _trial(task: Task, nothing: Explored) -> tuple[Explored, bool]:
-    """What the reference engine finds of a small model, and whether there is more to find."""
+def _trial(task: Task, empty: Explored) -> tuple[Explored, bool]:
+    """Try the reference engine with a small budget. Return its outcome, and whether the search must continue
+    natively.
+    """
     if (walks := task.options.walks) is not None:
         small = walks.behaviours * walks.depth <= TRIAL_STEPS
-        return (search_by_python(task), False) if small else (nothing, True)
+        return (search_by_python(task), False) if small else (empty, True)
     if (task.meter.budget.max_states or TRIAL_STATES + 1) <= TRIAL_STATES:
         return search_by_python(task), False
-    found = search_by_python(task, task.meter.for_trial(TRIAL_STATES, TRIAL_S))
-    reason = stop_reason_of(found.exploration.stopped)
-    return found, reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
+    explored = search_by_python(task, task.meter.for_trial(TRIAL_STATES, TRIAL_S))
+    reason = stop_reason_of(explored.exploration.stopped)
+    return explored, reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
 
 
 def _search_natively(task: Task) -> Explored:
-    from checker.checking.native_search import search_by_native_code  # which small models never need
+    from checker.checking.native_search import search_by_native_code  # small models never need this import
 
     return search_by_native_code(task)
 
 
 def _search_natively_if_possible(task: Task) -> Explored:
-    """What native code finds, or the reference engine where native code is unable, with the reason."""
+    """Search in native code, or fall back to the reference engine and record the reason."""
     try:
         return _search_natively(task)
     except (SpecError, CallError) as error:
@@ -88,15 +89,15 @@ def _search_natively_if_possible(task: Task) -> Explored:
             raise
         why = _why_not_native(error)
     try:
-        found = search_by_python(task)
+        explored = search_by_python(task)
     except OutOfBudget as spent:
         spent.not_native = why
         raise
-    return evolve(found, notes=(*found.notes, why), not_native=why)
+    return evolve(explored, notes=(*explored.notes, why), not_native=why)
 
 
 def _why_not_native(error: SpecError | CallError) -> Diagnostic:
-    """One line on why the reference engine had to do."""
+    """Return a one-line note on why the native engine could not run."""
     problem = error.problem
     at = f" ({problem.at})" if problem.at else ""
     text = f"the native engine cannot run this{at}: {problem.what}. {problem.instead}".strip()
@@ -104,10 +105,10 @@ def _why_not_native(error: SpecError | CallError) -> Diagnostic:
 
 
 def _ended(so_far: Explored, reason: Diagnostic, not_native: Diagnostic | None) -> Explored:
-    """What was known when something ran out while nothing could be searched, say while a spec was compiled."""
-    found = evolve(so_far.exploration, stopped=reason, complete=False)
+    """Return the outcome so far for a budget that ran out outside the search, for example during compilation."""
+    exploration = evolve(so_far.exploration, stopped=reason, complete=False)
     notes = so_far.notes if not_native is None else (*so_far.notes, not_native)
-    return evolve(so_far, exploration=found, notes=notes, not_native=not_native)
+    return evolve(so_far, exploration=exploration, notes=notes, not_native=not_native)
 
 
 def _initial_violations(task: Task) -> tuple[Violation, ...]:

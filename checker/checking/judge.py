@@ -1,9 +1,9 @@
 """Turns the outcome of a search into verdicts that claim no more than the search has shown.
 
 violated                    a behaviour refutes the property
-exhaustive for this size    the search came to its end and met no bound
-exhaustive within bounds    it came to its end, but bounds cut off what lies beyond them
-bounded to depth k          a budget ran out, and no behaviour of k states violates it; a `sometimes` that one reaches
+exhaustive for this size    the search finished and reached no bound
+exhaustive within bounds    the search finished, but skipped the states out of bounds
+bounded to depth k          a budget ran out, and no behaviour of k states violates it; or a `sometimes` was reached there
 sampled                     random behaviours only
 unknown                     a budget ran out too early, or a `sometimes` was not reached within bounds
 """
@@ -70,26 +70,26 @@ def judge(
     not_native: str | None = None,
     sorts: tuple[tuple[str, int], ...] = (),
 ) -> Result:
-    """The result of a search: one verdict for each property that was looked at.
+    """Build the result of a search, with one verdict for each selected property.
 
-    `notes`, `warnings` and `not_native` are known beside the exploration; see `Result`.  `sorts` are those whose
-    members the search exchanged, with their sizes; none without symmetry.
+    `notes`, `warnings` and `not_native` come from outside the exploration; see `Result`. `sorts` lists the
+    sorts used for symmetry reduction, with their sizes.
     """
-    judge_of = _Judge(declaration, exploration, mode)
-    judged = [judge_of.one(prop) for prop in selected]
+    decider = _Judge(declaration, exploration, mode)
+    results = [decider.decide(prop) for prop in selected]
     if deadlock:
-        judged.append(judge_of.deadlock())
-    places = places_of(declaration, (prop.name for prop in judged))
+        results.append(decider.deadlock())
+    places = places_of(declaration, (prop.name for prop in results))
     warnings = [
         *warnings,
         *declaration_warnings(declaration),
-        *search_warnings(exploration, judged, declaration),
+        *search_warnings(exploration, results, declaration),
     ]
     warnings = locate(warnings, places)
-    notes = [*notes, *search_notes(exploration, judged, declaration)]
+    notes = [*notes, *search_notes(exploration, results, declaration)]
     if sorts and exploration.represented is None:
         text = (
-            "the orbits stand for more states than 128 bits count, so `represented` is not known; no verdict "
+            "the orbits represent at least 2^128 states, so `represented` is not known; no verdict "
             "depends on it."
         )
         notes.append(Diagnostic(NoteCode.COUNT_OVERFLOW, text))
@@ -98,10 +98,10 @@ def judge(
         constants=tuple((constant.name, constant.value) for constant in declaration.constants),
         engine=engine,
         mode=mode,
-        verdict=_weakest(judged, judge_of.evidence()),
+        verdict=_weakest(results, decider.evidence()),
         states=_counts(exploration),
         seconds=exploration.seconds,
-        properties=tuple(judged),
+        properties=tuple(results),
         actions=tuple(ActionResult(n, c.taken, c.added) for n, c in exploration.actions.items()),
         bounds_reached=exploration.bounds,
         stopped=exploration.stopped,
@@ -111,75 +111,84 @@ def judge(
         symmetry=SymmetryUsed(sorts, exploration.samples) if sorts else None,
         workers=exploration.workers,
         compaction=exploration.compaction,
-        unfinished=judge_of.unfinished(judged, symmetry=bool(sorts)),
+        unfinished=decider.unfinished(results, symmetry=bool(sorts)),
         places=places,
         abandoned=exploration.abandoned,
     )
 
 
-def _counts(found: Exploration) -> Counts:
-    return Counts(found.distinct, found.generated, found.depth, found.represented)
+def _counts(exploration: Exploration) -> Counts:
+    return Counts(exploration.distinct, exploration.generated, exploration.depth, exploration.represented)
 
 
-def _weakest(judged: Sequence[PropertyResult], without: Verdict) -> Verdict:
-    """The verdict of the whole run, which is open where a property holds up to some depth only."""
-    if not judged:
-        return without
+def _weakest(results: Sequence[PropertyResult], default: Verdict) -> Verdict:
+    """Return the overall verdict: the weakest one, where a property that holds only up to some depth counts
+    as unknown.
+    """
+    if not results:
+        return default
     verdicts = [
         Verdict(Evidence.UNKNOWN) if p.verdict.evidence is Evidence.BOUNDED and not p.holds else p.verdict
-        for p in judged
+        for p in results
     ]
     return min(verdicts, key=lambda v: STRENGTH.index(v.evidence))
 
 
 class _Judge:
-    """Judges the properties of one exploration."""
+    """Decides the verdict of each property from one exploration."""
 
     def __init__(self, declaration: Declaration, exploration: Exploration, mode: Mode) -> None:
         self.declaration = declaration
-        self.found = exploration
+        self.exploration = exploration
         self.mode = mode
         self.refuted = {violation.name: violation for violation in exploration.violations}
         self.reached = {violation.name: violation for violation in exploration.reached}
         self.findings = {finding.name: finding for finding in exploration.findings}
 
     def evidence(self) -> Verdict:
-        """What this search can say of a property that it did not refute."""
+        """Return the verdict that this search supports for a property that it did not refute."""
         if self.mode == "simulate":
-            return Verdict(Evidence.UNKNOWN if self.found.stopped else Evidence.SAMPLED)
-        if self._ran_out() or self._cut_short() or self.found.distinct == 0:
+            return Verdict(Evidence.UNKNOWN if self.exploration.stopped else Evidence.SAMPLED)
+        if self._ran_out() or self._cut_short() or self.exploration.distinct == 0:
             return Verdict(Evidence.UNKNOWN)
-        limited = self.found.bounds or self.found.compaction
+        limited = self.exploration.bounds or self.exploration.compaction
         return Verdict(Evidence.WITHIN_BOUNDS if limited else Evidence.EXHAUSTIVE)
 
     def _ran_out(self) -> bool:
-        """Whether a budget ended the search, rather than what is done after it."""
-        return self.found.stopped is not None and not self.found.complete
+        """True if a budget ran out during the search itself, and not in a later phase."""
+        return self.exploration.stopped is not None and not self.exploration.complete
 
     def _cut_short(self) -> bool:
-        """Whether the search ended at a violation, with states left to expand."""
-        return bool(self.found.violations) and not self.found.complete
+        """True if the search stopped at a violation with states left to expand."""
+        return bool(self.exploration.violations) and not self.exploration.complete
 
-    def _ground(self) -> str:
-        """The evidence in words."""
-        found = self.found
-        number = found.distinct if found.represented is None else found.represented
-        orbits = "" if found.represented is None else f" in {counted(found.distinct, 'orbit')}"
-        seen = f"{counted(number, 'state')}{orbits}, depth {found.depth}"
-        if found.compaction is not None:
-            seen += f"; one was missed with a probability of at most {found.compaction.missed:.1g}"
+    def _describe_evidence(self) -> str:
+        """Describe the evidence in words."""
+        exploration = self.exploration
+        number = exploration.distinct if exploration.represented is None else exploration.represented
+        orbits = "" if exploration.represented is None else f" in {counted(exploration.distinct, 'orbit')}"
+        seen = f"{counted(number, 'state')}{orbits}, depth {exploration.depth}"
+        if exploration.compaction is not None:
+            seen += f"; one was missed with a probability of at most {exploration.compaction.missed:.1g}"
         if self.mode == "simulate":
-            return found.stopped or f"{found.behaviours:,} random behaviours, {found.generated:,} steps"
+            return (
+                exploration.stopped
+                or f"{exploration.behaviours:,} random behaviours, {exploration.generated:,} steps"
+            )
         if self._ran_out():
-            return f"{found.stopped}, after {seen}" + ("; bounds were reached" if found.bounds else "")
+            return f"{exploration.stopped}, after {seen}" + (
+                "; bounds were reached" if exploration.bounds else ""
+            )
         if self._cut_short():
             return "a violation ended the search"
-        if found.distinct == 0:
-            return "the boundary leaves out every initial state"
-        return ("" if number == 1 else "all ") + seen + ("; bounds were reached" if found.bounds else "")
+        if exploration.distinct == 0:
+            return "the boundary excludes every initial state"
+        return (
+            ("" if number == 1 else "all ") + seen + ("; bounds were reached" if exploration.bounds else "")
+        )
 
-    def one(self, prop: Property | Temporal | Mapping) -> PropertyResult:
-        """The verdict on what was looked at."""
+    def decide(self, prop: Property | Temporal | Mapping) -> PropertyResult:
+        """Return the result of a property of any kind."""
         match prop:
             case Temporal():
                 return self.temporal(prop)
@@ -189,29 +198,29 @@ class _Judge:
                 return self.property(prop)
 
     def refinement(self, mapping: Mapping) -> PropertyResult:
-        """The verdict on one refinement, a violation with the abstract behaviour beside it."""
+        """Return the result of a refinement. A counterexample includes the abstract behaviour."""
         name, doc = mapping.name, mapping.refinement.doc
         violation = self.refuted.get(name)
         if violation is None:
-            return self._kept(mapping)
+            return self._abstract_fairness(mapping)
         if violation.left_out:
-            return self._unshown(violation, "refinement", doc)
+            return self._violated_without_trace(violation, "refinement", doc)
         trace = self._trace(violation, "counterexample")
         abstract = beside(mapping, violation.behaviour, "counterexample")
         why = tuple(explain_refinement(mapping, violation.behaviour))
         return self._violated(name, "refinement", doc, why, evolve(trace, beside=abstract))
 
-    def _kept(self, mapping: Mapping) -> PropertyResult:
-        """The verdict on a refinement whose steps are those of the abstract model: is its fairness kept?"""
+    def _abstract_fairness(self, mapping: Mapping) -> PropertyResult:
+        """Return the result of a refinement whose steps all passed, which now depends on the abstract fairness."""
         name, doc = mapping.name, mapping.refinement.doc
         finding = self.findings.get(name)
         if finding is None and mapping.refinement.steps_only:
             return self._unrefuted(name, "refinement", doc)
         if finding is None:
-            return PropertyResult(name, "refinement", doc, self.evidence(), self._ground())
+            return PropertyResult(name, "refinement", doc, self.evidence(), self._describe_evidence())
         result = evolve(self._temporal(finding, doc), kind="refinement")
         if finding.holds:
-            kept = f"{self._ground()}; the fairness of {mapping.abstract.name} is kept"
+            kept = f"{self._describe_evidence()}; the fairness of {mapping.abstract.name} is kept"
             return evolve(result, evidence=kept)
         if finding.holds is None:
             return result
@@ -224,14 +233,14 @@ class _Judge:
         )
 
     def property(self, prop: Property) -> PropertyResult:
-        """The verdict on one declared property."""
+        """Return the result of an invariant, lemma, step property or `sometimes`."""
         if prop.kind == "sometimes":
             return self._sometimes(prop)
         violation = self.refuted.get(prop.name)
         if violation is None:
             return self._unrefuted(prop.name, prop.kind, prop.doc)
         if violation.left_out:
-            return self._unshown(violation, prop.kind, prop.doc)
+            return self._violated_without_trace(violation, prop.kind, prop.doc)
         trace = self._trace(violation, "counterexample")
         if prop.kind == "step":
             why = explain_step(self.declaration, prop, violation.behaviour)
@@ -241,20 +250,20 @@ class _Judge:
         return self._violated(prop.name, prop.kind, prop.doc, tuple(why), trace)
 
     def temporal(self, prop: Temporal) -> PropertyResult:
-        """The verdict on one temporal property."""
+        """Return the result of a temporal property."""
         finding = self.findings.get(prop.name)
         if finding is None:
             verdict = Verdict(Evidence.UNKNOWN)
-            return PropertyResult(prop.name, "temporal", prop.doc, verdict, self._ground())
+            return PropertyResult(prop.name, "temporal", prop.doc, verdict, self._describe_evidence())
         return self._temporal(finding, prop.doc)
 
     def _temporal(self, finding: Finding, doc: str) -> PropertyResult:
         name = finding.name
-        if finding.holds is None:  # of a part of the graph, what ended the search is all that there is to say
-            ground = self._ground() if self._ran_out() else finding.ground
+        if finding.holds is None:  # on a partial graph, the stop reason is the only evidence
+            ground = self._describe_evidence() if self._ran_out() else finding.ground
             return PropertyResult(name, "temporal", doc, Verdict(Evidence.UNKNOWN), ground)
         if finding.holds:
-            verdict, limits = self.evidence(), self._ground()
+            verdict, limits = self.evidence(), self._describe_evidence()
             ground = (
                 finding.ground if verdict.evidence is Evidence.EXHAUSTIVE else f"{finding.ground}; {limits}"
             )
@@ -268,40 +277,40 @@ class _Judge:
         )
 
     def deadlock(self) -> PropertyResult:
-        """The verdict on freedom from deadlock."""
+        """Return the result of the deadlock check."""
         violation = self.refuted.get(DEADLOCK)
         doc = "Every reachable state that is not final has a successor."
         if violation is None:
             return self._unrefuted(DEADLOCK, "deadlock", doc, unseen=1)
         if violation.left_out:
-            return self._unshown(violation, "deadlock", doc)
+            return self._violated_without_trace(violation, "deadlock", doc)
         trace = self._trace(violation, "counterexample")
         why = tuple(explain_deadlock(self.declaration, violation.behaviour[-1].state))
         return self._violated(DEADLOCK, "deadlock", doc, why, trace)
 
-    def _unshown(self, violation: Violation, kind: PropertyKind, doc: str) -> PropertyResult:
-        """The verdict on a property that is violated, where there was no time to find the behaviour again."""
+    def _violated_without_trace(self, violation: Violation, kind: PropertyKind, doc: str) -> PropertyResult:
+        """Return the result of a violated property whose trace could not be reconstructed in time."""
         steps = violation.depth - 1
-        ground = f"a counterexample of {steps} step{'s' * (steps != 1)}, left out: {violation.left_out}"
+        ground = f"a counterexample of {steps} step{'s' * (steps != 1)}, omitted: {violation.left_out}"
         return PropertyResult(violation.name, kind, doc, Verdict(Evidence.VIOLATED), ground)
 
     def _unrefuted(self, name: str, kind: PropertyKind, doc: str, *, unseen: int = 0) -> PropertyResult:
-        """The verdict on a property of states or steps that nothing refutes.
+        """Return the result of a state or step property that has no counterexample.
 
-        Where a budget ran out, the complete levels show that there is no short counterexample.  The last of them are
-        `unseen` by a property that needs the successors of states.
+        If a budget ran out, the completed levels still rule out a short counterexample. A property that needs
+        successors has not been checked on the last `unseen` levels.
         """
-        depth = self.found.complete_depth - unseen
+        depth = self.exploration.complete_depth - unseen
         bounded = self._ran_out() and depth > 0
         verdict = Verdict(Evidence.BOUNDED, depth) if bounded else self.evidence()
-        return PropertyResult(name, kind, doc, verdict, self._ground())
+        return PropertyResult(name, kind, doc, verdict, self._describe_evidence())
 
     def unfinished(self, judged: Sequence[PropertyResult], *, symmetry: bool) -> Unfinished | None:
-        """How far a search came that a budget ended without a violation."""
-        if self.mode == "simulate" or not self._ran_out() or self.found.violations:
+        """Return the progress of a search that ran out of budget without a violation; otherwise None."""
+        if self.mode == "simulate" or not self._ran_out() or self.exploration.violations:
             return None
         temporal = bool(self.findings) or any(prop.kind == "temporal" for prop in judged)
-        return unfinished_of(self.found, self.declaration, symmetry=symmetry, temporal=temporal)
+        return unfinished_of(self.exploration, self.declaration, symmetry=symmetry, temporal=temporal)
 
     def _violated(
         self,
@@ -326,12 +335,12 @@ class _Judge:
             ground = f"reached at depth {depth}"
             return PropertyResult(prop.name, "sometimes", prop.doc, verdict, ground, (), trace)
         if self.evidence().evidence is Evidence.EXHAUSTIVE:
-            why = ("no reachable state satisfies it, so whatever it stands for cannot happen.",)
-            ground = f"never reached in {self._ground()}"
+            why = ("no reachable state satisfies it, so the situation that it describes cannot occur.",)
+            ground = f"never reached in {self._describe_evidence()}"
             verdict = Verdict(Evidence.VIOLATED)
             return PropertyResult(prop.name, "sometimes", prop.doc, verdict, ground, why)
         verdict = Verdict(Evidence.UNKNOWN)
-        ground = f"not reached: {self._ground()}"
+        ground = f"not reached: {self._describe_evidence()}"
         return PropertyResult(prop.name, "sometimes", prop.doc, verdict, ground)
 
     def _trace(self, violation: Violation, kind: str) -> Trace:

@@ -1,12 +1,13 @@
-"""After a pass: does the model hold with larger bounds too?
+"""Checks a model that passed again with larger bounds.
 
-A bound that is too small hides mistakes, and a search cannot know that.  So a model that has passed is
-checked again with each bound a step larger, then with all of them, then with the next step, until a fixed
-multiple of the states of the first search is spent.  States are counted and not seconds, so that what is found
-is the same on every machine.  Constants that the manifest of the library knows to show something come first.
+A bound that is too small hides bugs, and a search cannot detect that. So each bound is raised by one, then
+all of them together, then by two, and so on, until a fixed multiple of the first search's states is spent.
+The budget counts states and not seconds, so the outcome is the same on every machine. Constants from the
+library's manifest are tried first.
 
-A bound is an integer constant that types of the model name, and that no function writes into a state.  The size of
-a sort is none, and neither is an assumption: another node or a first crash would make it another question.
+A bound is an integer constant that appears in the model's types and that no function writes into a state. The
+size of a sort is not a bound, and neither is an assumption: one more node or a first crash would be a
+different model.
 """
 
 from __future__ import annotations
@@ -35,27 +36,26 @@ from checker.result.larger import Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
 
 MULTIPLE = 4
-"""So many times the states of the first search may be seen in all further ones."""
+"""The state budget of all further searches, as a multiple of the states of the first."""
 
 LEAST = 100_000
-"""States that these may see however few the first one saw."""
+"""Minimum state budget of the further searches."""
 
 ROUNDS = 4
-"""By so much each bound is raised at most, a step a round."""
+"""Maximum number of rounds. Each round raises the bounds by one."""
 
 Larger = tuple[tuple[str, int], ...]
-"""Constants that are larger than those of the model, with their values."""
+"""The raised constants, as (name, value) pairs."""
 
 
 def with_larger_bounds(
     model: Model[Any], first: Result, options: CheckOptions, free: bool | Collection[str]
 ) -> Result:
-    """The result of a check, and what became of larger bounds; or the first violation that these show.
+    """Check a passing model with larger bounds. Return the first violation found, or else `first` with the
+    attempts added.
 
-    `free` names the constants that may be raised; True stands for those that have their defaults.  Only a model
-    that passes is looked at again.
-
-    Raises nothing that the first check did not: constants that the model refuses are reported.
+    `free` names the constants that may be raised; True means all that have their default values. Constants
+    that the model rejects are reported in the result and do not raise.
     """
     if first.states is None or first.stopped or not all(map(_passes, first.properties)):
         return first
@@ -66,7 +66,7 @@ def with_larger_bounds(
 
 
 def _passes(prop: PropertyResult) -> bool:
-    """Whether a property holds, or is a `sometimes` that the bounds may keep from being reached."""
+    """True if a property holds, or is a `sometimes` that may be unreachable only because of the bounds."""
     return prop.holds or (prop.kind == "sometimes" and prop.verdict.evidence is Evidence.UNKNOWN)
 
 
@@ -74,7 +74,7 @@ def _passes(prop: PropertyResult) -> bool:
 
 
 def _free(model: Model[Any], free: bool | Collection[str]) -> list[str]:
-    """The constants that may be raised, in the order of their definition."""
+    """Return the names of the constants that may be raised, in order of definition."""
     fields = attrs.fields(cast(Any, type(model)))
     if free is True:
         return [field.name for field in fields if getattr(model, field.name) == field.default]
@@ -82,28 +82,28 @@ def _free(model: Model[Any], free: bool | Collection[str]) -> list[str]:
 
 
 def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
-    """Those of some constants that bound a search, and mean nothing to the protocol, with their values."""
+    """Return the constants in `free` that only bound the search and do not affect the protocol, with their values."""
     cls = type(model)
     marks = relaxed_constants(cls)
-    here, written = _types(declare(model)), written_constants(cls)
-    found = {}
+    types, written = _types(declare(model)), written_constants(cls)
+    bounds = {}
     for name in free:
         value = getattr(model, name)
         if type(value) is not int or _is_size(cls, name) or name in (*marks, *written):
             continue
         larger = _declared(_raised(model, ((name, value + 1),)))
-        if larger is not None and _types(larger) != here:
-            found[name] = value
-    return found
+        if larger is not None and _types(larger) != types:
+            bounds[name] = value
+    return bounds
 
 
 def _is_size(cls: type[Model[Any]], name: str) -> bool:
-    """Whether a constant is the number of members of a sort."""
+    """True if a constant is the size of a sort."""
     return any(isinstance(mark, SizeOf) for mark in getattr(field_hints(cls)[name], "__metadata__", ()))
 
 
 def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[Model[Any]]:
-    """The model with the bounds that are tried first after it has passed."""
+    """Yield the model with each set of constants from the first round."""
     for larger in _first_round(model, bounds_among(model, _free(model, free))):
         raised = _raised(model, larger)
         if raised is not None and _declared(raised) is not None:
@@ -111,7 +111,7 @@ def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[M
 
 
 def _first_round(model: Model[Any], bounds: dict[str, int]) -> list[Larger]:
-    """Constants that are known to show something, then each bound a step larger, and all of them together."""
+    """Return the constants to try first: those from the manifest, each bound raised by one, and all raised together."""
     if not bounds:
         return []
     each = [((name, value + 1),) for name, value in bounds.items()]
@@ -120,21 +120,21 @@ def _first_round(model: Model[Any], bounds: dict[str, int]) -> list[Larger]:
 
 
 def _types(declaration: Declaration) -> tuple[object, ...]:
-    """Everything whose values bounds limit: states, and what parameters range over."""
+    """Return the types that bounds can limit: those of the state and of all parameters."""
     steps = (*declaration.initial, *declaration.actions)
     return declaration.state, *(parameter.type for step in steps for parameter in step.parameters)
 
 
 def _raised(model: Model[Any], larger: Larger) -> Model[Any] | None:
-    """The model with larger constants; None where its class refuses them."""
+    """Return the model with larger constants, or None if its class rejects them."""
     try:
         return cast("Model[Any]", evolve(cast(Any, model), **dict(larger)))
     except Exception:
-        return None  # the class says itself which constants go together
+        return None  # the class validates its own constants
 
 
 def _declared(model: Model[Any] | None) -> Declaration | None:
-    """What a model declares; None where a constant lies outside its type."""
+    """Return the declaration of a model, or None if a constant is outside its type."""
     try:
         return None if model is None else declare(model)
     except CallError:
@@ -142,12 +142,12 @@ def _declared(model: Model[Any] | None) -> Declaration | None:
 
 
 def _known(model: Model[Any], bounds: dict[str, int]) -> Iterator[Larger]:
-    """The constants of the manifest's instances of this model, or of what it derives from, that only raise bounds."""
+    """Yield the constants of manifest entries for this model or its bases that differ from it only by larger bounds."""
     values = constants_of(model)
     ids = {identify(cls) for cls in type(model).__mro__ if issubclass(cls, Model)}
-    for one in instances():
-        if one.spec in ids and one.constants.keys() <= values.keys():
-            changed = {name: value for name, value in one.constants.items() if value != values[name]}
+    for instance in instances():
+        if instance.spec in ids and instance.constants.keys() <= values.keys():
+            changed = {name: value for name, value in instance.constants.items() if value != values[name]}
             if changed and all(name in bounds and value > bounds[name] for name, value in changed.items()):
                 yield tuple(changed.items())
 
@@ -157,7 +157,7 @@ def _known(model: Model[Any], bounds: dict[str, int]) -> Iterator[Larger]:
 
 @define
 class _Raising:
-    """The checks with larger bounds that follow one that passed."""
+    """Runs the checks with larger bounds after a pass."""
 
     model: Model[Any]
     first: Result
@@ -168,107 +168,111 @@ class _Raising:
     until: float = inf
 
     def result(self) -> Result:
-        """The first result with what was tried, or that of the first check that shows a violation."""
+        """Return the first result with a violation, or else the original result with the attempts added."""
         assert self.first.states is not None
         self.left = max(MULTIPLE * self.first.states.distinct, LEAST)
         timeout = self.options.budget.timeout_s
         if timeout is not None:
             self.until = time.monotonic() + max(0.0, timeout - self.first.seconds)
         for candidates in self._rounds():
-            for place, larger in enumerate(candidates):
-                found = self._check(larger, self.left // (len(candidates) - place))
-                if found is not None:
-                    return self._violated(found, larger)
-                if self._over():
+            for index, larger in enumerate(candidates):
+                violation = self._check(larger, self.left // (len(candidates) - index))
+                if violation is not None:
+                    return self._violated(violation, larger)
+                if self._is_exhausted():
                     return self._passed()
         return self._passed()
 
     def _rounds(self) -> Iterator[list[Larger]]:
-        """What to try next, with larger and larger bounds."""
+        """Yield the constants to try in each round, while the budget is likely to suffice."""
         assert self.first.states is not None
         before, last = self.left, self.first.states.distinct
         yield _first_round(self.model, self.bounds)
         for step in range(2, ROUNDS + 1):
             seen = before - self.left
-            expected = seen * seen / max(1, last)  # as many times more as in this round
+            expected = seen * seen / max(1, last)  # assume the same growth as in the last round
             if expected > self.left or any(one.outcome != "holds" for one in self.tried):
                 return
             before, last = self.left, seen
             each = [((name, value + step),) for name, value in self.bounds.items()]
             yield list(dict.fromkeys([*each, tuple(pair for one in each for pair in one)]))
 
-    def _check(self, larger: Larger, most: int) -> Result | None:
-        """Check with larger constants, within so many states; the result if something is violated."""
+    def _check(self, larger: Larger, max_states: int) -> Result | None:
+        """Check with larger constants, up to a number of states. Return the result only if it has a violation."""
         model = _raised(self.model, larger)
-        asked = [prop.name for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
-        if model is None or _declared(model) is None or most <= 0 or not asked:
+        names = [prop.name for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
+        if model is None or _declared(model) is None or max_states <= 0 or not names:
             return None
-        budget = evolve(self.options.budget, max_states=most, whole_levels=True, timeout_s=self._seconds())
+        budget = evolve(
+            self.options.budget, max_states=max_states, whole_levels=True, timeout_s=self._seconds()
+        )
         try:
-            found = run_check(model, self._options(asked, budget, larger))
+            result = run_check(model, self._options(names, budget, larger))
         except (SpecError, CallError) as error:
             self.tried.append(WithLarger(larger, "refused", said=error.problem.what))
             return None
-        assert found.states is not None
-        self.left -= found.states.distinct
-        if any(prop.kind != "sometimes" for prop in found.violated):
-            return found
-        outcome: Outcome = "not finished" if found.stopped else "holds"
-        reached = tuple(prop.name for prop in found.properties if prop.kind == "sometimes" and prop.holds)
-        self.tried.append(WithLarger(larger, outcome, found.states.distinct, found.stopped or "", reached))
+        assert result.states is not None
+        self.left -= result.states.distinct
+        if any(prop.kind != "sometimes" for prop in result.violated):
+            return result
+        outcome: Outcome = "not finished" if result.stopped else "holds"
+        reached = tuple(prop.name for prop in result.properties if prop.kind == "sometimes" and prop.holds)
+        self.tried.append(WithLarger(larger, outcome, result.states.distinct, result.stopped or "", reached))
         return None
 
-    def _options(self, asked: list[str], budget: Budget, larger: Larger) -> CheckOptions:
+    def _options(self, names: list[str], budget: Budget, larger: Larger) -> CheckOptions:
         return evolve(
             self.options,
-            properties=asked,
+            properties=names,
             budget=budget,
             search="bfs",
-            progress=self._telling(larger),
+            progress=self._progress_sink(larger),
             workers=self._workers(),
             cut_loops=False,  # only the warnings of the first check are reported
         )
 
     def _workers(self) -> int | None:
-        """As many threads as before, said aloud: after a search that was too large for CPython none begins with it."""
+        """Return an explicit thread count if the first search was native, so that the next one skips the
+        trial in CPython.
+        """
         if self.options.workers or self.first.engine != "native":
             return self.options.workers
         return processors()
 
-    def _telling(self, larger: Larger) -> ProgressSink | None:
-        """The display of progress, told what is being tried."""
+    def _progress_sink(self, larger: Larger) -> ProgressSink | None:
+        """Return a progress callback that also shows the constants being tried."""
         sink = self.options.progress
         if sink is None:
             return None
-        about = f"it holds; now with {', '.join(f'{name}={value}' for name, value in larger)}"
+        about = f"passed; now checking {', '.join(f'{name}={value}' for name, value in larger)}"
         return lambda progress: sink(evolve(progress, about=about))
 
     def _seconds(self) -> float | None:
-        """The time that is left of the whole check, if it has an end."""
+        """Return the time left for the whole check, or None without a timeout."""
         return None if self.until == inf else max(0.001, self.until - time.monotonic())
 
-    def _over(self) -> bool:
-        """Whether nothing more is to be tried."""
+    def _is_exhausted(self) -> bool:
+        """True if the user interrupted the check, or its budget of states or time is spent."""
         pressed = self.options.stopped is not None and self.options.stopped()
         return pressed or self.left <= 0 or time.monotonic() >= self.until
 
     def _passed(self) -> Result:
         return evolve(self.first, larger_bounds=tuple(self.tried))
 
-    def _violated(self, found: Result, larger: Larger) -> Result:
-        """A violation with larger constants as the result of the whole check.
+    def _violated(self, result: Result, larger: Larger) -> Result:
+        """Turn a violation under larger constants into the result of the whole check.
 
-        Warnings are those of the first check, which asked for every property.
+        The warnings come from the first check, which covered every property.
         """
-        assert found.states is not None
+        assert result.states is not None
         notes = [
             note
-            for note in found.notes
+            for note in result.notes
             if note.severity == "note" and note.code is not NoteCode.SOMETIMES_SKIPPED
         ]
         return evolve(
-            found,
+            result,
             notes=(*notes, *self.first.warnings),
             warnings=self.first.warnings,
-            larger_bounds=(*self.tried, WithLarger(larger, "violated", found.states.distinct)),
+            larger_bounds=(*self.tried, WithLarger(larger, "violated", result.states.distinct)),
         )

@@ -1,7 +1,7 @@
 """Finds the step that sent each message that a later step receives.
 
-The state of a cluster holds the messages under way, and not how long.  So this follows them through a behaviour.  Of
-messages that are the same, the first that was sent arrives first.
+A cluster's state holds the messages in flight but not their age, so this module tracks them along a
+behaviour. Identical messages are assumed to arrive in the order in which they were sent.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from checker.lang.world import Copy, Packet, Unwritten, World
 
 
 class Journeys:
-    """The messages under way in the states of one behaviour, with the steps that sent them."""
+    """Tracks the messages in flight along one behaviour, with the step that sent each."""
 
     def __init__(self, first: Any) -> None:
         self._since: dict[Packet[Any, Any], deque[int]] = {}
         self._note(0, first)
 
     def after(self, number: int, arguments: Iterable[Any], state: Any) -> int | None:
-        """The step that sent the message that arrives in this one; None where none does."""
+        """Advance by one step, and return the step that sent the message it receives, or None if it receives none."""
         sent = None
         for value in arguments:
             packet = value.packet if isinstance(value, Copy | Unwritten) else value
@@ -31,17 +31,17 @@ class Journeys:
         return sent
 
     def _note(self, number: int, state: Any) -> None:
-        """What is under way after a step: whatever was not there before was sent in it."""
+        """Update the messages in flight after a step. Any new message was sent by that step."""
         if not isinstance(state, World):
             return
-        there = dict(state.in_flight.items())
+        in_flight = dict(state.in_flight.items())
         for (sender, to), link in state.links.items():
             for message in link:
                 packet = Packet(sender, to, message)
-                there[packet] = there.get(packet, 0) + 1
-        for packet in self._since.keys() - there.keys():
+                in_flight[packet] = in_flight.get(packet, 0) + 1
+        for packet in self._since.keys() - in_flight.keys():
             del self._since[packet]
-        for packet, copies in there.items():
+        for packet, copies in in_flight.items():
             since = self._since.setdefault(packet, deque())
             while len(since) > copies:
                 since.pop()

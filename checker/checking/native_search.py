@@ -2,7 +2,7 @@
 
     Task ──► compiled ──► NativeSearch ──► lassos in the graph of the states ──► Explored
 
-The second search reads the states that the first has stored, so both lie within one `with`.
+The lasso search reads the states that the first search stored, so both run inside one `with`.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from checker.temporal.graph import Source, StateGraph
 
 NOT_READY = Diagnostic(
     NoteCode.NATIVE_UNAVAILABLE,
-    "the native engine had not run when time was over: its code was still being made. Allow more --timeout once; the next "
+    "time ran out while the spec was being compiled for the native engine. Allow more --timeout once; the next "
     "run finds the code in the cache.",
 )
 
@@ -39,10 +39,10 @@ RESTARTED = (
 
 
 def search_by_native_code(task: Task) -> Explored:
-    """Search, or walk random behaviours, by generated code.
+    """Run a search or a simulation in generated code.
 
-    Raises SpecError `subset/...` or `native/...` where the spec cannot be compiled, CallError
-    `native/...` where the machine cannot compile.
+    Raises SpecError `subset/...` or `native/...` if the spec cannot be compiled, and CallError `native/...`
+    if this machine has no working compiler.
     """
     system = ReferenceSystem(task.declaration)
     checks = task.checks(system)
@@ -56,20 +56,20 @@ def search_by_native_code(task: Task) -> Explored:
             notes = (*notes, Diagnostic(NoteCode.SEARCH_RESTARTED, RESTARTED.format(folder=fresh.folder)))
     try:
         with _search(task, model, system, checks, reduction) as search:
-            found = search.run()
-            if task.liveness is not None and (found.complete or found.stopped):
+            exploration = search.run()
+            if task.liveness is not None and (exploration.complete or exploration.stopped):
                 symmetry = None if reduction is None else NativeSymmetry(model, reduction)
-                again = ReferenceSystem(task.declaration, poll=task.meter.poll)
-                source = Source(again, task.liveness.letters, (), symmetry, task.meter.poll)
+                fresh_system = ReferenceSystem(task.declaration, poll=task.meter.poll)
+                source = Source(fresh_system, task.liveness.letters, (), symmetry, task.meter.poll)
                 graph: AbstractContextManager[StateGraph]
                 if search.has_all_states():
                     graph = native_graph(_finished(task, search))
                 else:
                     graph = _NoGraph(
-                        found.distinct, "without --ray" if task.options.ray else "with more --memory"
+                        exploration.distinct, "without --ray" if task.options.ray else "with more --memory"
                     )
-                found = look_for_lassos(found, task.liveness, source, graph)
-            found = search.leave(found)
+                exploration = look_for_lassos(exploration, task.liveness, source, graph)
+            exploration = search.leave(exploration)
     except CannotStart:
         raise SpecError(
             "native/initial-states",
@@ -77,15 +77,15 @@ def search_by_native_code(task: Task) -> Explored:
             why="One of them needs a value that does not fit its storage, or raises an exception.",
             instead="Run with --engine python, which shows where.",
         ) from None
-    return Explored(found, "native", reduction.sorts if reduction else (), notes)
+    return Explored(exploration, "native", reduction.sorts if reduction else (), notes)
 
 
 def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
-    """The compiled model; where time runs out meanwhile, the reason says that no generated code has run."""
+    """Compile the model. If time runs out first, the stop reason says that the native engine never ran."""
     sorts = reduction.group.sorts if reduction else ()
     letters = None if task.liveness is None else task.liveness.letters
     try:
-        with task.meter.ending_within(1.0):  # nothing would be lost
+        with task.meter.ending_within(1.0):  # stopping a compilation loses no results
             return compiled(task.declaration, sorts, letters)
     except OutOfBudget as spent:
         spent.not_native = NOT_READY
@@ -97,22 +97,22 @@ def _search(
 ) -> NativeSearch:
     """Return a search in memory, on disk or on a Ray cluster, as the options say."""
     options = task.options
-    given = model, system, checks, task.meter, options, reduction
+    arguments = model, system, checks, task.meter, options, reduction
     spec = identify(type(task.declaration.model))
     if options.ray is not None:
         from checker.native.parts import ray_pool
         from checker.native.parts.distributed_search import DistributedSearch
 
-        return DistributedSearch(*given, plan=ray_pool.plan_pool(options), spec=spec)
+        return DistributedSearch(*arguments, plan=ray_pool.plan_pool(options), spec=spec)
     if options.disk is not None:
         from checker.native.parts.disk_search import DiskSearch
 
-        return DiskSearch(*given, spec=spec)
-    return NativeSearch(*given)
+        return DiskSearch(*arguments, spec=spec)
+    return NativeSearch(*arguments)
 
 
 class _NoGraph(AbstractContextManager[StateGraph]):
-    """In place of the graph of a search whose states lie on disk."""
+    """Replaces the state graph when the states are not all in memory. Entering it raises OutOfBudget."""
 
     def __init__(self, states: int, remedy: str) -> None:
         self._states, self._remedy = states, remedy

@@ -1,8 +1,8 @@
-"""One check of one model: which properties, which search, and what it comes to.
+"""Runs a single check of a model, from selecting the properties to building the result.
 
     CheckOptions ──► select ──► refining ──► Task ──► explore ──► judge ──► Result
 
-Nothing here knows what a caller makes of the result, or that there may be another check after this one.
+Follow-up checks, such as those with larger bounds, are the caller's job.
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ from checker.temporal.refinement.fairness import fairness_of, without_fairness
 
 
 def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
-    """Explore every reachable state of a model, or of what one declares, and judge its properties.
+    """Explore every reachable state of a model or declaration, and decide its properties.
 
-    Raises SpecError for a mistake in the spec and CallError for one in the call.
+    Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     declaration = model if isinstance(model, Declaration) else declare(model)
     warnings = (*lint_warnings(declaration), *map(_order_warning, chosen_by_order(declaration)))
@@ -39,8 +39,8 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
     meter = options.start_meter()
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
     declaration = refined.declaration
-    kept = fairness_of(refined.mappings) if options.temporal and not options.compact_bits else ()
-    temporal = (*chosen.temporal, *kept)
+    abstract_fairness = fairness_of(refined.mappings) if options.temporal and not options.compact_bits else ()
+    temporal = (*chosen.temporal, *abstract_fairness)
     task = Task(
         declaration=declaration,
         properties=chosen.properties,
@@ -74,13 +74,13 @@ def _order_warning(choice: str) -> Diagnostic:
 
 
 def _chosen(declaration: Declaration, options: CheckOptions) -> Chosen:
-    """The properties to look at, without those that this search cannot decide or that are left out."""
+    """Select the properties to check, dropping those that are turned off or that this search cannot decide."""
     chosen = select(declaration, options.properties, options.deadlock, lemmas=options.lemmas)
     if not options.temporal:
         why = NOT_ASKED
         chosen = without_temporal(chosen, options.properties)
     elif options.compact_bits:
-        why = "with --compact no graph of states is there"
+        why = "--compact does not store the state graph"
         chosen = only_safety(chosen, options.properties, why)
     else:
         return chosen

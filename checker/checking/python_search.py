@@ -20,7 +20,7 @@ from checker.temporal.refinement.stuttering_only import unmoved
 
 
 def search_by_python(task: Task, trial: Meter | None = None) -> Explored:
-    """Search by running the spec's own functions, within the budget of a trial if there is one."""
+    """Search by running the spec's functions in CPython. `trial` replaces the task's budget if given."""
     if task.options.walks is not None:
         return _walk(task)
     meter = trial or task.meter
@@ -30,13 +30,13 @@ def search_by_python(task: Task, trial: Meter | None = None) -> Explored:
     search = Search(
         system, checks, meter, task.options.search, keep_going=task.options.keep_going, symmetry=reduction
     )
-    found = search.run()
-    if task.liveness is not None and (found.complete or (found.stopped and not trial)):
-        again = ReferenceSystem(task.declaration, poll=task.meter.poll)
-        source = Source(again, task.liveness.letters, search.states, reduction, task.meter.poll)
-        found = look_for_lassos(found, task.liveness, source, making_listed_graph(source))
+    exploration = search.run()
+    if task.liveness is not None and (exploration.complete or (exploration.stopped and not trial)):
+        fresh_system = ReferenceSystem(task.declaration, poll=task.meter.poll)
+        source = Source(fresh_system, task.liveness.letters, search.states, reduction, task.meter.poll)
+        exploration = look_for_lassos(exploration, task.liveness, source, making_listed_graph(source))
     sorts = reduction.sorts if reduction else ()
-    return Explored(found, "python", sorts, notes, _untested(system, checks, found, search))
+    return Explored(exploration, "python", sorts, notes, _untested(system, checks, exploration, search))
 
 
 def _walk(task: Task) -> Explored:
@@ -48,12 +48,12 @@ def _walk(task: Task) -> Explored:
 
 
 def _untested(
-    system: ReferenceSystem, checks: Checks, found: Exploration, search: Search
+    system: ReferenceSystem, checks: Checks, exploration: Exploration, search: Search
 ) -> tuple[Diagnostic, ...]:
-    """The properties that hold because nothing tests them, where all states are known."""
-    if not found.complete or found.bounds:
+    """Return warnings about properties that hold vacuously. This requires a complete search that reached no bound."""
+    if not exploration.complete or exploration.bounds:
         return ()
-    refuted = {violation.name for violation in found.violations}
+    refuted = {violation.name for violation in exploration.violations}
     steps = [predicate for predicate in checks.steps if predicate.name not in refuted]
     names = {predicate.name for predicate in (*checks.always, *steps)} - refuted
     return (*untested_properties(system, names, search.states), *unmoved(system, steps, search.states))

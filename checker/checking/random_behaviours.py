@@ -1,6 +1,6 @@
 """Prepares the random simulation of a model, and turns its outcome into a result.
 
-One process may walk all behaviours, or several processes may each walk some of them.
+One process may run all behaviours, or several processes may each run a share.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from checker.temporal.refinement.check import Refining, refining
 
 @frozen
 class RandomBehaviours:
-    """The random behaviours of one model, and the properties that they are judged by."""
+    """A prepared simulation of one model, with the properties to check."""
 
     task: Task
     chosen: Chosen
@@ -33,14 +33,14 @@ class RandomBehaviours:
 
     @classmethod
     def of(cls, model: Model[Any], options: CheckOptions) -> RandomBehaviours:
-        """Raises SpecError for a mistake in the spec and CallError for one in the call."""
+        """Prepare a simulation. Raises SpecError for an error in the spec and CallError for invalid arguments."""
         meter = options.start_meter()
         declaration = declare(model)
         warnings = lint_warnings(declaration)
         chosen = only_safety(
             select(declaration, options.properties, options.deadlock, lemmas=options.lemmas),
             options.properties,
-            "a random behaviour ends too soon",
+            "a finite random behaviour cannot refute it",
         )
         refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
         task = Task(
@@ -54,11 +54,11 @@ class RandomBehaviours:
         return cls(task, chosen, refined, warnings)
 
     def walk(self) -> Explored:
-        """Walk all of them in this process."""
+        """Run all behaviours in this process."""
         return explore(self.task)
 
     def judged(self, explored: Explored) -> Result:
-        """What they show; never that a property holds."""
+        """Build the result of the simulation. Sampling never shows that an invariant holds."""
         options = self.task.options
         seed = Diagnostic(
             NoteCode.SEED, f"seed {options.seed or 0}: the same seed gives the same behaviours."

@@ -1,6 +1,6 @@
-"""What is to be searched, and what a search has found: the data that go to an engine and come back.
+"""The input and output of an engine: `Task` describes a search, and `Explored` holds its outcome.
 
-A task holds declarations and numbers.  Each engine makes its own predicates of them.
+A task contains only declarations and numbers. Each engine builds its own predicates from them.
 """
 
 from __future__ import annotations
@@ -26,8 +26,9 @@ from checker.temporal.check import Liveness
 class Task:
     """A search for violations of some properties of a model.
 
-    `refinements` are predicates over steps: whether the abstract model has such a step.  `liveness` are the temporal
-    properties that are looked at after the search.  `deadlock` is false also if the selected properties exclude deadlock freedom.
+    `refinements` are step predicates that are true if the abstract model has a matching step. `liveness`
+    holds the temporal properties, which are checked after the search. `deadlock` is also false if the
+    selected properties exclude deadlock freedom.
     """
 
     declaration: Declaration
@@ -39,7 +40,7 @@ class Task:
     liveness: Liveness | None = None
 
     def checks(self, system: ReferenceSystem) -> Checks:
-        """The properties as predicates that a search can ask."""
+        """Return the properties of this task as predicates for a search."""
         return checks_of(system, self.properties, self.deadlock, self.refinements)
 
 
@@ -49,7 +50,7 @@ def checks_of(
     deadlock: bool,
     refinements: tuple[Predicate, ...] = (),
 ) -> Checks:
-    """The selected properties, and steps of refinements, as predicates that a search can ask."""
+    """Return the selected properties and the refinement steps as predicates for a search."""
 
     def kind(*wanted: str) -> Any:
         return tuple(system.predicates([prop.name for prop in selected if prop.kind in wanted]))
@@ -60,7 +61,7 @@ def checks_of(
 def symmetry_of(
     task: Task, system: ReferenceSystem, checks: Checks
 ) -> tuple[Reduction | None, tuple[Diagnostic, ...]]:
-    """The symmetry that a search may use, None for none, and notes about what it leaves out."""
+    """Return the symmetry reduction for a search, or None, and notes about the sorts that it cannot use."""
     if not task.options.symmetry:
         return None, ()
     apart = None if task.liveness is None else task.liveness.apart
@@ -72,9 +73,9 @@ def symmetry_of(
 
 @frozen
 class Explored:
-    """What was found, by which engine, over which sorts symmetry was used, and the diagnostics.
+    """The outcome of a search: the exploration, the engine that ran it, and the sorts used for symmetry reduction.
 
-    `notes`, `warnings` and `not_native` are those of a result.
+    `notes`, `warnings` and `not_native` are as in `Result`.
     """
 
     exploration: Exploration
@@ -86,7 +87,7 @@ class Explored:
 
 
 def unexplored(task: Task) -> Explored:
-    """What is known before a search."""
+    """Return the outcome of a search that has not visited any state."""
     counts = {action.name: ActionCount() for action in task.declaration.actions}
-    nothing = Exploration(0, 0, 0, task.meter.seconds, (), (), counts, (), None, False)
-    return Explored(nothing, "native" if task.options.engine == "native" else "python")
+    empty = Exploration(0, 0, 0, task.meter.seconds, (), (), counts, (), None, False)
+    return Explored(empty, "native" if task.options.engine == "native" else "python")

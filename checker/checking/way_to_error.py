@@ -1,8 +1,8 @@
-"""How a search came to a state in which a function of the spec went wrong.
+"""Finds the trace to a state in which a function of the spec failed.
 
-An error names the state.  The shortest way there is looked for afterwards, by CPython and without symmetry, so that it is
-made of real steps whichever engine met the error.  It takes a few seconds at most, and where it is not found the error
-says as much as before.
+The error names only the state. A second search, in CPython and without symmetry, finds a shortest trace to
+it, so the steps are real whichever engine hit the error. That search takes a few seconds at most; if it finds
+nothing, the error is unchanged.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ from checker.lang.declarations import Declaration
 from checker.lang.errors import SpecError
 
 SEARCH_S = 3.0
-"""The most time for the way."""
+"""Time limit of the search for the trace, in seconds."""
 
 MOST_STEPS = 40
-"""Of a longer way the last steps are shown."""
+"""Maximum number of steps shown. A longer trace loses its first steps."""
 
 
 @contextmanager
 def telling_the_way(declaration: Declaration, meter: Meter) -> Iterator[None]:
-    """Add to an error that a search raises in some state how the search got there."""
+    """Add the trace that leads to the failing state to any SpecError raised in the block."""
     try:
         yield
     except SpecError as error:
@@ -39,22 +39,22 @@ def telling_the_way(declaration: Declaration, meter: Meter) -> Iterator[None]:
 
 
 def way_to(declaration: Declaration, state: object, seconds: float = SEARCH_S) -> str:
-    """The steps that lead to a state, in lines; empty where they are not found in time, or where there are none."""
+    """Format the steps that lead to a state. Return an empty string if none are found in time."""
     meter = Meter(Budget(timeout_s=seconds))
     system = ReferenceSystem(declaration, poll=meter.poll)
     elsewhere = Predicate("elsewhere", lambda reached: bool(reached != state))
     try:
-        found = Search(system, Checks((elsewhere,), deadlock=False), meter).run()
-    except (SpecError, OutOfBudget):  # another mistake comes first, or time is over
+        exploration = Search(system, Checks((elsewhere,), deadlock=False), meter).run()
+    except (SpecError, OutOfBudget):  # another error comes first, or time ran out
         return ""
-    if not found.violations:
+    if not exploration.violations:
         return ""
     steps = [
         f"{number}. {system.describe(move.action, move.arguments)}"
-        for number, move in enumerate(found.violations[0].behaviour)
+        for number, move in enumerate(exploration.violations[0].behaviour)
         if move.action is not None
     ]
     if not steps:
         return "This is an initial state."
-    before = [f"(the first {len(steps) - MOST_STEPS:,} steps are left out)"] * (len(steps) > MOST_STEPS)
+    before = [f"(the first {len(steps) - MOST_STEPS:,} steps are omitted)"] * (len(steps) > MOST_STEPS)
     return "\n".join(["These steps lead there:", *before, *steps[-MOST_STEPS:]])

@@ -1,8 +1,8 @@
-"""Arguments that may begin with a hyphen: values, amounts and names that users have, and not options.
+"""Parses arguments that may start with a hyphen, such as negative amounts and arbitrary keys.
 
-The rule it keeps: what stands in the place of an argument is that argument, and whatever is neither that nor an option of
-the command is refused.  The first argument is the exception.  Two hyphens there are more likely a slip in an option, so such a
-name has to come after `--`; and where the first argument may be left out, so does a name with one hyphen.
+A word in the position of an argument is that argument, unless it is an option of the command. Any other word
+is rejected. The first argument is the exception: two hyphens there are more likely a mistyped option, so such
+a name must follow `--`. If the first argument is optional, so must a name with one hyphen.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ import click
 from checker.cli.streams import Command
 
 HYPHENS = (
-    "What follows the first argument is taken as it is, also if it begins with a hyphen, as -5 and --help do, unless it is one "
-    "of the options above.  After `--` nothing is an option: so write `--` before a name like --this."
+    "After the first argument, a word that starts with a hyphen, such as -5 or --help, is an argument unless it is one "
+    "of the options above. Nothing after `--` is an option, so write `--` before a name like --this."
 )
 
 
@@ -25,18 +25,18 @@ class Taking(Command):
     """A command whose arguments may begin with a hyphen."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Put options before `--`, and arguments after it."""
-        options, arguments = self._sorted(ctx, deque(args))
+        """Reorder the words so that options precede `--` and arguments follow it."""
+        options, arguments = self._split(ctx, deque(args))
         return super().parse_args(ctx, [*options, "--", *arguments] if arguments else options)
 
     def format_epilog(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Say how arguments are told from options."""
+        """Explain in the help how arguments are distinguished from options."""
         formatter.write_paragraph()
         with formatter.indentation():
             formatter.write_text(HYPHENS)
 
-    def _sorted(self, ctx: click.Context, rest: deque[str]) -> tuple[list[str], list[str]]:
-        """The options in what was written, each with its value, and the arguments."""
+    def _split(self, ctx: click.Context, rest: deque[str]) -> tuple[list[str], list[str]]:
+        """Split the command line into options, with their values, and arguments."""
         places = [each for each in self.params if isinstance(each, click.Argument)]
         flags = dict(self._flags())
         options: list[str] = []
@@ -67,7 +67,7 @@ class Taking(Command):
     def _unknown(
         self, ctx: click.Context, name: str, flags: Iterable[str], place: click.Argument | None = None
     ) -> click.UsageError:
-        """What is said of a word that is no option, in the place of an argument or after all of them."""
+        """Return the error for an unknown option. `place` is the argument that the word might have been meant as."""
         near = get_close_matches(name, flags, 1)
         advice = f".  Is it {near[0]}?" if near else ""
         if place is not None:
@@ -76,12 +76,12 @@ class Taking(Command):
         return click.UsageError(f"there is no option `{name}` here{advice}", ctx)
 
     def _flags(self) -> Iterator[tuple[str, bool]]:
-        """The names of the options, and whether each stands for itself."""
+        """Yield the name of each option, and whether it is a flag that takes no value."""
         for option in self.params:
             if isinstance(option, click.Option):
                 for name in (*option.opts, *option.secondary_opts):
                     yield name, option.is_flag
 
     def _looks_like_option(self, ctx: click.Context, word: str, first: click.Argument) -> bool:
-        """Whether a word in the place of the first argument is no name."""
+        """True if a word in the position of the first argument should be treated as an option."""
         return word.startswith("--") or word in self.get_help_option_names(ctx) or not first.required

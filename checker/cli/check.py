@@ -59,13 +59,13 @@ from checker.cli import options
     type=click.IntRange(32, 64),
     metavar="BITS",
     help="Store hashes instead of states. This saves memory, and the report gives the probability of a missed state. "
-    "Temporal properties are left out.",
+    "Temporal properties are skipped.",
 )
 @click.option(
     "--disk",
     type=click.Path(file_okay=False),
     metavar="DIR",
-    help="Keep the states in DIR, so that they may need more than memory. A search that did not finish can be resumed.",
+    help="Keep the states in DIR, so that the search is not limited by memory. A search that did not finish can be resumed.",
 )
 @click.option(
     "--disk-limit",
@@ -82,7 +82,7 @@ from checker.cli import options
     "--resume",
     type=click.Path(file_okay=False),
     metavar="DIR",
-    help="Resume the search in DIR. SPEC and its constants are known from there.",
+    help="Resume the search in DIR. SPEC and its constants are read from DIR.",
 )
 @options.ray
 @options.option_with_alias(
@@ -91,7 +91,7 @@ from checker.cli import options
     alias="--keepers",
     type=options.POSITIVE,
     metavar="N",
-    help="With --ray: the number of processes that keep states. [default: one on each machine]",
+    help="With --ray: the number of worker processes. [default: one on each machine]",
 )
 @click.option(
     "--no-symmetry",
@@ -127,7 +127,7 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].  Without SPEC, the command checks the specs that
     [tool.quorate] names in the nearest pyproject.toml.
 
-    Exit code of several specs: 1 if one is violated, else 2 if one has a mistake, else 3 if one is inconclusive, else 0.
+    With several specs, the exit code is 1 if any is violated, else 2 if any has an error, else 3 if any is inconclusive, else 0.
 
     --all checks every spec of the library and compares each verdict with the expected one.  A broken variant is
     expected to fail.

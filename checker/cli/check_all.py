@@ -1,4 +1,4 @@
-"""`quorate check --all`: every model of the library, one line each."""
+"""`quorate check --all`: checks every model of the library and prints one line for each."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import click
 from click.core import ParameterSource
 
 MOST_AT_ONCE = 8
-"""The default number of specs to check at a time: each has threads and memory of its own."""
+"""Upper limit on the default number of parallel checks, since each has its own threads and memory."""
 
 
 def run(
@@ -20,7 +20,7 @@ def run(
     jobs: int | None,
     ray: str | None = None,
 ) -> int:
-    """Check the library; 0 if every model gives what the manifest says, 1 if one does not, 3 if interrupted."""
+    """Check the library. Return 0 if every result matches the manifest, 1 if one does not, and 3 if interrupted."""
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour
     from checker.cli.watch import watching
@@ -31,10 +31,10 @@ def run(
 
     destination = Destination()
     colour = wants_colour(reports())
-    begun = time.monotonic()
-    found = []
+    started = time.monotonic()
+    results = []
     with on_cluster(ray), watching() as watch:
-        for one in check_all(
+        for checked in check_all(
             timeout_s=timeout,
             engine=engine,
             workers=workers,
@@ -42,23 +42,25 @@ def run(
             progress=watch.sink,
             stopped=watch.stopped,
         ):
-            found.append(one)
-            destination.echo(line_of(one, colour=colour))
+            results.append(checked)
+            destination.echo(line_of(checked, colour=colour))
         pressed = watch.pressed
-    exit_code = 3 if pressed else int(any(one.difference for one in found))
-    evidence = total(found, time.monotonic() - begun, interrupted=pressed)
+    exit_code = 3 if pressed else int(any(checked.difference for checked in results))
+    evidence = total(results, time.monotonic() - started, interrupted=pressed)
     destination.echo(f"{format_verdict_line(exit_code, evidence)}\n")
     return exit_code
 
 
 ALLOWED = {"whole_library", "timeout", "engine", "workers", "jobs", "no_cache", "ray"}
-"""What --all goes with.  It never uses the cache, so --no-cache changes nothing."""
+"""The parameters allowed with --all. It never uses the cache, so --no-cache has no effect."""
 
 
 def refuse(ctx: click.Context) -> None:
-    """Raises UsageError for a SPEC, or an option about one, beside --all."""
+    """Raise UsageError if --all is combined with a SPEC or with an option for a single spec."""
     for param in ctx.command.params:
         given = ctx.get_parameter_source(str(param.name)) is not ParameterSource.DEFAULT
         if given and param.name not in ALLOWED:
             named = "SPEC" if isinstance(param, click.Argument) else param.opts[0]
-            raise click.UsageError(f"--all checks the library with what its manifest says; leave {named} out")
+            raise click.UsageError(
+                f"--all checks the library with the settings in its manifest; leave {named} out"
+            )

@@ -1,7 +1,7 @@
-"""Checks one spec after the other, as `quorate check` is asked to, and writes their reports.
+"""Checks the specs of `quorate check` one after another and writes their reports.
 
-The rule it keeps: no spec sees the modules that another one has imported from its own folder, and a mistake in one spec does not keep
-the others from being checked.
+No spec sees the modules that another imported from its own folder, and an error in one spec does not stop the
+others from being checked.
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from checker.result.result import Result
 
 Request = tuple[str, Mapping[str, Any]]
-"""A spec, and the options of the command with their values."""
+"""A spec, and the command's options by parameter name."""
 
-WRITING = (
+OUTPUT_OPTIONS = (
     "form",
     "output",
     "reports",
@@ -42,11 +42,11 @@ WRITING = (
     "strict",
     "strict_bounds",
 )
-"""The options that say how results are written and judged.  No result depends on them."""
+"""The options that affect only the output and the exit code, never the result."""
 
 
 def run(requests: Sequence[Request]) -> int:
-    """Check the specs and write the reports; the exit code."""
+    """Check the specs, write the reports and return the exit code."""
     _, options = requests[0]
     if len(requests) > 1 and options["trace_file"] is not None:
         raise click.UsageError("--save-trace goes with one SPEC")
@@ -60,7 +60,7 @@ def run(requests: Sequence[Request]) -> int:
 
 
 def _destination(options: Mapping[str, Any]) -> Destination:
-    return Destination(**{name: options[name] for name in WRITING})
+    return Destination(**{name: options[name] for name in OUTPUT_OPTIONS})
 
 
 def _check_all(requests: Sequence[Request], destination: Destination) -> int:
@@ -74,7 +74,7 @@ def _check_all(requests: Sequence[Request], destination: Destination) -> int:
 
 
 def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> tuple[Outcome, bool]:
-    """What became of one spec, and whether Ctrl-C was pressed."""
+    """Check one of several specs and print any error. Return the outcome, and whether Ctrl-C was pressed."""
     from checker.report.checks import NotChecked
     from checker.report.errors import render_error
 
@@ -101,19 +101,21 @@ def check_one(
     dependencies: Dependencies,
     before: Callable[[], None] = lambda: None,
 ) -> tuple[Result, bool]:
-    """The result of one spec, and whether Ctrl-C was pressed.
+    """Return the result of one spec, and whether Ctrl-C was pressed.
 
-    What the spec reads is recorded in `dependencies` if the result may be cached.  `before` runs when the spec is loaded.
+    If the result may be cached, everything that the spec reads is recorded in `dependencies`. `before` is
+    called once the spec is loaded.
     """
     from checker.cli.project import blaming_the_file
 
-    # Other processes and earlier runs are not recorded, and a model without an assumption is not that of its source.
+    # Reads by other processes and earlier runs are not recorded, and --without checks a model that differs
+    # from its source.
     uncached = any(options.get(name) for name in ("no_cache", "disk", "ray", "without"))
     with blaming_the_file(options["constants"]), nullcontext() if uncached else recording(dependencies):
-        return _checked(spec, options, None if uncached else dependencies, before)
+        return _load_and_check(spec, options, None if uncached else dependencies, before)
 
 
-def _checked(
+def _load_and_check(
     spec: str, options: Mapping[str, Any], dependencies: Dependencies | None, before: Callable[[], None]
 ) -> tuple[Result, bool]:
     from checker.api import check
@@ -135,8 +137,8 @@ def _checked(
         model, title = assumption.declaration, f"{identify(type(model))} without {assumption.name}"
     before()
     cache = None if dependencies is None else _cache(spec, model, options, dependencies)
-    if cache is not None and (known := cache.find()) is not None:
-        return known, False
+    if cache is not None and (cached := cache.find()) is not None:
+        return cached, False
     began = time.monotonic()
     with watching() as watch:
         result = check(
@@ -198,12 +200,14 @@ def _add_harm(
 def _cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies) -> VerdictCache:
     from checker.cli.verdict_cache import VerdictCache
 
-    relevant = {name: value for name, value in options.items() if name not in (*WRITING, "no_cache")}
+    relevant = {name: value for name, value in options.items() if name not in (*OUTPUT_OPTIONS, "no_cache")}
     return VerdictCache(spec, model, relevant, dependencies)
 
 
 def _had_time(timeout: float | None, seconds: float) -> bool:
-    """Whether a run was far from its --timeout, which keeps it from trying larger bounds."""
+    """True if a run finished well within its --timeout, so that the timeout cannot have cut the follow-up
+    searches short.
+    """
     return timeout is None or seconds < timeout / 4
 
 
@@ -213,7 +217,7 @@ def _no_trace() -> Exception:
     return CallError(
         "call/contradiction",
         "--save-trace and --without do not go together",
-        why="A trace is replayed by its spec, and this one is no behaviour of it.",
+        why="A saved trace is replayed against the unmodified spec, which would reject it.",
         instead="Leave one of them out; for a constant, -c NAME=VALUE does what --without does.",
         at=on_command_line("--save-trace"),
     )

@@ -1,4 +1,4 @@
-"""`--disk` and `--resume` of `quorate check`: what is saved of the command with a search, and read again to resume it."""
+"""`--disk` and `--resume` of `quorate check`: saves the command's options with a search and restores them on resume."""
 
 from __future__ import annotations
 
@@ -26,31 +26,31 @@ SAVED = (
     "deadlock",
     "temporal",
 )
-"""The options that decide what is searched for.  Budgets are those of each command."""
+"""The options that define the search and are saved with it. Budgets may differ on each resume."""
 
 
 def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
-    """The spec and the options of a search on disk, in which `disk` is a `DiskOptions`."""
+    """Return the spec and the options of a search on disk, with `disk` set to a `DiskOptions`."""
     if len(specs) > 1:
         raise click.UsageError("--disk and --resume go with one SPEC: each search needs a folder of its own")
     if given["resume"] is None:
         return _new(specs, given)
     if given["disk"] is not None:
-        raise click.UsageError("--disk begins a search and --resume goes on with one: leave one of them out")
+        raise click.UsageError("--disk starts a search and --resume continues one: leave one of them out")
     folder = Path(given["resume"])
-    known = checkpoint.read(folder).arguments
-    if not specs and not known.get("spec"):
-        raise click.UsageError(f"the search in {folder} was begun by a program: name its SPEC")
-    if specs and known.get("spec") and not is_path(specs[0]) and specs[0] != known.get("spec"):
+    stored = checkpoint.read(folder).arguments
+    if not specs and not stored.get("spec"):
+        raise click.UsageError(f"the search in {folder} was started from Python: name its SPEC")
+    if specs and stored.get("spec") and not is_path(specs[0]) and specs[0] != stored.get("spec"):
         raise CallError(
             "disk/another-spec",
-            f"{folder} has a search of {known.get('spec')}, not of {specs[0]}",
-            instead="Leave SPEC out to go on with that search.",
+            f"{folder} has a search of {stored.get('spec')}, not of {specs[0]}",
+            instead="Omit SPEC to resume that search.",
             at=on_command_line(specs[0]),
         )
     source = click.get_current_context().get_parameter_source
-    named = [name for name in SAVED if name in known and source(name) is ParameterSource.COMMANDLINE]
-    changed = [name for name in named if _listed(given[name]) != known[name]]
+    explicit = [name for name in SAVED if name in stored and source(name) is ParameterSource.COMMANDLINE]
+    changed = [name for name in explicit if _listed(given[name]) != stored[name]]
     if changed:
         params = click.get_current_context().command.params
         param = next(param for param in params if param.name == changed[0])
@@ -59,13 +59,13 @@ def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tupl
         )[0]
         raise CallError(
             "disk/other-options",
-            f"the search in {folder} was begun without this value of {option}",
-            why="Other constants or properties make another search.",
+            f"the search in {folder} was started with a different value of {option}",
+            why="A search cannot be resumed with different constants or properties.",
             instead=f"Leave {option} out, or begin again with --disk.",
             at=on_command_line(option),
         )
-    spec = specs[0] if specs else str(known.get("spec", ""))
-    saved = {name: known[name] for name in SAVED if name in known}
+    spec = specs[0] if specs else str(stored.get("spec", ""))
+    saved = {name: stored[name] for name in SAVED if name in stored}
     return spec, {
         **given,
         **saved,
@@ -85,8 +85,8 @@ def _new(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[s
 
 
 def _listed(value: Any) -> Any:
-    """A value as JSON gives it back."""
-    return [str(one) for one in value] if isinstance(value, tuple) else value
+    """Convert a value to the form that it has after a round trip through JSON."""
+    return [str(item) for item in value] if isinstance(value, tuple) else value
 
 
 def _disk_options(

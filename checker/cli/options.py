@@ -17,19 +17,19 @@ POSITIVE = click.IntRange(min=1)
 
 
 LARGEST = 1e12
-"""Seconds or gigabytes beyond which a budget is a slip of the keyboard."""
+"""The largest budget, in seconds or gigabytes, that is not assumed to be a typo."""
 
 
 class Finite(click.FloatRange):
-    """A real number in a range; `nan` and `inf`, which Python reads as numbers, are none."""
+    """A real number in a range. Rejects `nan` and `inf`, which Python's `float` accepts."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """The number that a text means."""
+        """Parse and validate the number."""
         number = float(super().convert(value, param, ctx))
         if number > LARGEST and math.isfinite(number):
             self.fail(f"`{value}` is more than {LARGEST:g}; leave the option out for its default", param, ctx)
         if not math.isfinite(number):
-            self.fail(f"`{value}` is no finite number; leave the option out for its default", param, ctx)
+            self.fail(f"`{value}` is not a finite number; leave the option out for its default", param, ctx)
         return number
 
 
@@ -150,7 +150,7 @@ workers: Callable[[F], F] = click.option(
 
 
 def _split(formats: Collection[str], given: tuple[str, ...]) -> tuple[tuple[str, str], ...]:
-    """Each FORMAT=FILE as a pair."""
+    """Parse each FORMAT=FILE into a pair."""
     pairs = []
     for text in given:
         form, equals, file = text.partition("=")
@@ -194,12 +194,12 @@ def _reports(formats: Collection[str]) -> Callable[[F], F]:
 
 
 def report(command: F) -> F:
-    """`--format`, `--output` and `--report`; `checker.cli.report_files` writes what they ask for."""
+    """Add `--format`, `--output` and `--report` to a command. `checker.cli.report_files` writes the reports."""
     return _form(FORMATS)(_output(_reports(FORMATS)(command)))
 
 
 def report_of_runs(command: F) -> F:
-    """The same for a command that finds runs, which can be drawn: `--format mermaid` and `--format svg`."""
+    """Add the report options to a command that finds traces, including the formats `mermaid` and `svg`."""
     return _form(RUN_FORMATS)(_output(_reports(RUN_FORMATS)(command)))
 
 

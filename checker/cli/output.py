@@ -1,4 +1,4 @@
-"""Where reports go: standard output or a file, in which form, how wide, and in colours or not."""
+"""Writes the reports of `check`, `simulate` and `prove` to standard output or to files."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ if TYPE_CHECKING:
 
 @frozen
 class Destination:
-    """The place and the form of a report, as the options say.
+    """The output options of a command: where the report goes and in which format.
 
-    `strict` and `strict_bounds` say whether warnings, and bounds that were reached, count in the exit code.
+    With `strict`, a warning turns a pass into exit code 3. With `strict_bounds`, so does a reached bound.
     """
 
     form: str = "text"
@@ -41,11 +41,11 @@ class Destination:
 
     @property
     def files(self) -> ReportFiles:
-        """Where the report goes."""
+        """The report files that the options ask for."""
         return ReportFiles(self.form, self.output, self.reports)
 
     def prepare(self) -> None:
-        """See that the files can be written, before a long search and not after it."""
+        """Raise CallError if an output file is not writable, so that this is known before a long search."""
         self.files.prepare()
         for option, file in (("--save-trace", self.trace_file), ("--picture", self.picture)):
             if file is not None:
@@ -60,7 +60,7 @@ class Destination:
         from checker.report.checks import Checked
 
         if self._prints_text:
-            width, colour = self._look()
+            width, colour = self._terminal_settings()
             self.echo(self._report([outcome]).text_of(outcome, width, colour=colour) + "\n")
         if isinstance(outcome, Checked):
             self.write_counterexample(outcome.result)
@@ -93,29 +93,29 @@ class Destination:
         return CheckReport(tuple(outcomes), self.witnesses, self.brief, self.verbose)
 
     def judged(self, result: Result) -> Checked:
-        """The result with its exit code, which --strict and --strict-bounds decide."""
+        """Pair a result with its exit code under --strict and --strict-bounds."""
         from checker.report.checks import Checked
         from checker.result.strictness import exit_code
 
         return Checked(result, exit_code(result, strict=self.strict, strict_bounds=self.strict_bounds))
 
     def write_counterexample(self, result: Result) -> None:
-        """Write the file of --trace, if there is one."""
+        """Write the first counterexample to the file of --save-trace, if that option was given."""
         if self.trace_file is not None:
             self._write_trace(result, self.trace_file)
 
     def echo(self, text: str) -> None:
-        """Print to standard output, which is where reports and nothing else goes."""
-        write_report(text, colour=self._look()[1])
+        """Print to standard output, which is reserved for reports."""
+        write_report(text, colour=self._terminal_settings()[1])
 
     def echo_trace(self, trace: Trace, title: str) -> None:
         """Print a trace on its own."""
         from checker.report.text import render_trace
 
-        width, colour = self._look()
+        width, colour = self._terminal_settings()
         self.echo(render_trace(trace, title=title, width=width, colour=colour))
 
-    def _look(self) -> tuple[int, bool]:
+    def _terminal_settings(self) -> tuple[int, bool]:
         stream = reports()
         return width_of(stream), wants_colour(stream)
 
@@ -123,9 +123,9 @@ class Destination:
         shown = [*result.violated, *(result.properties if self.witnesses else ())]
         traced = [prop for prop in shown if prop.trace is not None]
         if not traced:
-            old = "; the file that is there is from before" if Path(file).exists() else ""
+            old = "; the existing file is from an earlier run" if Path(file).exists() else ""
             if result.proof is not None and result.proof.failures:
-                old += "; a counterexample to induction is no behaviour of the spec, and stands in the report"
+                old += "; a counterexample to induction is not a behaviour of the spec, so only the report shows it"
             click.echo(f"no counterexample, so {file} was not written{old}", err=True)
             return
         if file.endswith(".itf.json"):
@@ -140,24 +140,24 @@ class Destination:
 
 
 def stricter(code: int) -> str:
-    """Why a command does not end with 0 although everything holds."""
-    return f"everything holds, and the exit code is {code}: --strict counts warnings, --strict-bounds bounds"
+    """Explain why the exit code is not 0 although every property holds."""
+    return f"everything holds, but the exit code is {code}: --strict rejects warnings, --strict-bounds reached bounds"
 
 
 def prepare_folder(option: str, folder: str) -> None:
-    """Make a folder, or see that it is empty and can be written to, before a long run and not after it."""
-    there = Path(folder)
+    """Create an output folder before a long run. Raises CallError if it is not empty or not writable."""
+    path = Path(folder)
     at = on_command_line(f"{option} {folder}", len(option) + 1)
     try:
-        there.mkdir(exist_ok=True)
-        full = any(there.iterdir())
-        (there / ".quorate").touch()
-        (there / ".quorate").unlink()
+        path.mkdir(exist_ok=True)
+        full = any(path.iterdir())
+        (path / ".quorate").touch()
+        (path / ".quorate").unlink()
     except OSError as error:
         raise CallError(
             "call/cannot-write",
             f"the folder `{folder}` cannot be written to",
-            why=f"It may not be written to, or the folder around it is missing ({error.strerror}).",
+            why=f"Permission is denied, or its parent folder is missing ({error.strerror}).",
             instead="Name a folder that exists, or a new one in a folder that exists.",
             at=at,
         ) from error

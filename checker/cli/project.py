@@ -2,10 +2,10 @@
 
     [tool.quorate]
     specs = ["specs/lock.py", { spec = "specs/queue.py", constants = { length = 3 }, timeout = 60 }]
-    timeout = 300       # of each spec that does not say otherwise
+    timeout = 300       # the default for each spec
 
-The rule it keeps: a key that is not known, or a value of the wrong type, ends the command with its line.  A check that a
-project asks for in vain would be a check that nobody misses.
+An unknown key or a value of the wrong type is an error that names its line. Ignoring it would silently skip a check that
+the project asked for.
 """
 
 from __future__ import annotations
@@ -40,54 +40,63 @@ OPTIONS = (
     "strict",
     "strict-bounds",
 )
-"""Keys that mean what the options of `quorate check` with their names mean."""
+"""The keys that correspond to the `quorate check` options of the same name."""
 
 KEYS = ("constants", "properties", *OPTIONS)
-"""The keys that a spec may have, and the table itself for all its specs."""
+"""The keys allowed for a single spec, and at the top of the table as defaults for all specs."""
 
 
 class Written(str):
-    """A constant as NAME=VALUE, which stands in the file and not on the command line."""
+    """A NAME=VALUE constant from pyproject.toml, with its source location."""
 
     at: Location
 
     def __new__(cls, text: str, at: Location) -> Written:
-        """The text with its place."""
-        made = super().__new__(cls, text)
-        made.at = at
-        return made
+        """Create the string with its location."""
+        constant = super().__new__(cls, text)
+        constant.at = at
+        return constant
 
 
 @contextmanager
 def blaming_the_file(constants: Sequence[str]) -> Iterator[None]:
-    """Let an error about a constant that stands in the file name the file and the key."""
+    """Make errors about a constant from pyproject.toml point to that file instead of the command line."""
     try:
         yield
     except CallError as error:
-        said = error.problem
-        written = [one for one in constants if isinstance(one, Written)]
-        if not said.code.startswith("constant/") or not written:
+        problem = error.problem
+        written = [constant for constant in constants if isinstance(constant, Written)]
+        if not problem.code.startswith("constant/") or not written:
             raise
-        asked = said.at.source if said.at is not None else None
-        wrong = next((one for one in written if f"-c {one}" == asked), None)
-        at = said.at if wrong is None else wrong.at
-        notes = () if wrong is not None else tuple(f"{one} stands in {one.at}" for one in written)
+        source = problem.at.source if problem.at is not None else None
+        wrong = next((constant for constant in written if f"-c {constant}" == source), None)
+        at = problem.at if wrong is None else wrong.at
+        notes = (
+            () if wrong is not None else tuple(f"{constant} is set at {constant.at}" for constant in written)
+        )
         raise CallError(
-            said.code, said.what, why=said.why, instead=said.instead, at=at, notes=(*said.notes, *notes)
+            problem.code,
+            problem.what,
+            why=problem.why,
+            instead=problem.instead,
+            at=at,
+            notes=(*problem.notes, *notes),
         ) from error
 
 
 def requests(ctx: click.Context, given: Mapping[str, Any]) -> list[tuple[str, Mapping[str, Any]]]:
-    """What the nearest pyproject.toml asks `quorate check` to do; nothing where it has no such table.
+    """Return the checks that the nearest pyproject.toml lists; empty if it has no [tool.quorate].
 
-    Options on the command line go before those of the file.  Raises CallError for a mistake in the table.
+    Options on the command line override those in the file. Raises CallError for an error in the table.
     """
     file = next((found for folder in _folders() if (found := folder / FILE).is_file()), None)
     return [] if file is None else _Project(file, ctx, given).requests()
 
 
 def entries(file: Path, command: click.Command) -> list[tuple[str, Mapping[str, Any]]]:
-    """The specs that a pyproject.toml lists, each with only the options of `command` that the file sets.  Raises CallError."""
+    """Return the specs that a pyproject.toml lists, each with the options of `command` that the file sets.
+    Raises CallError.
+    """
     return _Project(file, click.Context(command), {}).requests()
 
 
@@ -106,10 +115,10 @@ class _Project:
         table = self._table()
         if table is None:
             return []
-        self._known(table, ("specs", *KEYS))
+        self._validate_keys(table, ("specs", *KEYS))
         specs = table.get("specs")
         if not isinstance(specs, list) or not specs:
-            raise self._wrong("specs", "`specs` must be a list of specs", 'Write specs = ["specs/lock.py"].')
+            raise self._error("specs", "`specs` must be a list of specs", 'Write specs = ["specs/lock.py"].')
         common = self._options({key: value for key, value in table.items() if key != "specs"})
         return [self._request(one, common) for one in specs]
 
@@ -125,82 +134,84 @@ class _Project:
                 instead="Correct the file, or name a SPEC.",
                 at=Location(str(self.file), int(line[1]) if line else 1),
             ) from error
-        found = tool.get("quorate") if isinstance(tool, dict) else None
-        if found is None or isinstance(found, dict):
-            return found
-        raise self._wrong("quorate", f"`{TABLE}` must be a table", f"Write [{TABLE}] on a line of its own.")
+        table = tool.get("quorate") if isinstance(tool, dict) else None
+        if table is None or isinstance(table, dict):
+            return table
+        raise self._error("quorate", f"`{TABLE}` must be a table", f"Write [{TABLE}] on a line of its own.")
 
-    def _request(self, one: Any, common: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
-        """A spec, by its name or as a table with options of its own."""
-        own = {"spec": one} if isinstance(one, str) else one
+    def _request(self, entry: Any, common: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
+        """Parse one entry of `specs`: a name, or a table with its own options."""
+        own = {"spec": entry} if isinstance(entry, str) else entry
         if not isinstance(own, dict) or not isinstance(own.get("spec"), str):
-            raise self._wrong(
+            raise self._error(
                 "specs",
-                f"`{one}` is not a spec",
+                f"`{entry}` is not a spec",
                 'Write the name of a spec, or a table such as { spec = "specs/lock.py", timeout = 60 }.',
             )
-        self._known(own, ("spec", *KEYS))
+        self._validate_keys(own, ("spec", *KEYS))
         options = self._options({key: value for key, value in own.items() if key != "spec"}, own["spec"])
-        together = {**self.given, **common, **options}
+        merged = {**self.given, **common, **options}
         if "constants" in common and "constants" in options:
             named = {text.partition("=")[0] for text in options["constants"]}
             kept = [text for text in common["constants"] if text.partition("=")[0] not in named]
-            together["constants"] = (*kept, *options["constants"])
-        return self._seen_from_here(own["spec"]), together
+            merged["constants"] = (*kept, *options["constants"])
+        return self._relative_to_cwd(own["spec"]), merged
 
-    def _seen_from_here(self, spec: str) -> str:
-        """A path in the file is relative to the folder of the file."""
+    def _relative_to_cwd(self, spec: str) -> str:
+        """Convert a spec path that is relative to pyproject.toml into one relative to the working directory."""
         from checker.library.finding import is_path
 
         return os.path.relpath(self.file.parent / spec) if is_path(spec) else spec
 
     def _options(self, table: Mapping[str, Any], spec: str | None = None) -> dict[str, Any]:
-        """The values of the options that the keys of a table mean, without those that the command line has.
+        """Convert the keys of a table to option values, skipping options given on the command line.
 
-        `spec` is the one that has the table; None stands for all.
+        `spec` is the spec that the table belongs to, or None for the shared defaults.
         """
-        found = {}
+        options = {}
         for key, value in table.items():
-            name, read = self._value(key, value, spec)
+            name, converted = self._value(key, value, spec)
             if self.ctx.get_parameter_source(name) in (None, ParameterSource.DEFAULT):
-                found[name] = read
-        return found
+                options[name] = converted
+        return options
 
     def _value(self, key: str, value: Any, spec: str | None) -> tuple[str, Any]:
-        """The name of a parameter of the command, and its value."""
+        """Convert one key and value to a parameter name and value of the command."""
         if key == "constants":
             if not isinstance(value, dict) or not all(isinstance(one, int | str) for one in value.values()):
-                raise self._wrong(key, "`constants` must be a table of values", "Write { clients = 3 }.")
+                raise self._error(key, "`constants` must be a table of values", "Write { clients = 3 }.")
             return key, tuple(
                 Written(f"{name}={_text(one)}", self._at(name, spec)) for name, one in value.items()
             )
         if key == "properties":
             if not isinstance(value, list) or not value or not all(isinstance(one, str) for one in value):
-                raise self._wrong(key, "`properties` must be a list of names", 'Write ["mutual_exclusion"].')
+                raise self._error(key, "`properties` must be a list of names", 'Write ["mutual_exclusion"].')
             return key, tuple(value)
         option = next(one for one in self.ctx.command.params if f"--{key}" in one.opts)
         assert isinstance(option, click.Option)
         assert option.name is not None
         if option.is_flag is not isinstance(value, bool) or not isinstance(value, bool | int | float | str):
             need = "true or false" if option.is_flag else "a value, as --" + key + " takes it"
-            raise self._wrong(key, f"`{key}` is {_text(value)}", f"Write {need}.")
+            raise self._error(key, f"`{key}` is {_text(value)}", f"Write {need}.")
         try:
             return option.name, value if option.is_flag else option.type.convert(value, option, self.ctx)
         except click.UsageError as error:
-            raise self._wrong(
+            raise self._error(
                 key, f"`{key}`: {error.message}", f"`quorate check --help` describes --{key}."
             ) from error
 
-    def _known(self, table: Mapping[str, Any], keys: tuple[str, ...]) -> None:
+    def _validate_keys(self, table: Mapping[str, Any], keys: tuple[str, ...]) -> None:
         for key in table:
             if key not in keys:
-                raise self._wrong(key, f"`{key}` is no key of [{TABLE}]", suggestion(key, keys))
+                raise self._error(key, f"`{key}` is not a key of [{TABLE}]", suggestion(key, keys))
 
-    def _wrong(self, key: str, what: str, instead: str) -> CallError:
+    def _error(self, key: str, what: str, instead: str) -> CallError:
         return CallError("project/wrong", what, instead=instead, at=self._at(key))
 
     def _at(self, key: str, spec: str | None = None) -> Location:
-        """The first line below the heading of the table that has this key; with `spec`, the first from there on."""
+        """Locate the first use of a key below the table's heading; with `spec`, the first one from that
+        spec's line on.
+        """
         lines = self.file.read_text(encoding="utf-8", errors="replace").split("\n")
         heading = next((n for n, line in enumerate(lines) if re.match(r"\s*\[+\s*tool\b.*quorate", line)), 0)
         word = re.compile(rf"(?<![\w-]){re.escape(key)}(?![\w-])")
@@ -213,5 +224,5 @@ class _Project:
 
 
 def _text(value: Any) -> str:
-    """A value as the command line writes it."""
+    """Format a value as it would be written on the command line."""
     return str(value).lower() if isinstance(value, bool) else str(value)

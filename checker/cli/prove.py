@@ -1,4 +1,4 @@
-"""`quorate prove`: prove the properties of a model by a solver, beyond the depth of any search."""
+"""`quorate prove`: proves the properties of a model with an SMT solver, for behaviours of any length."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ def run(
     trace_file: str | None,
     verbose: bool,
 ) -> int:
-    """Prove as the options say; the exit code."""
+    """Run the proof and return the exit code."""
     from checker.cli.output import Destination, prepare_folder
     from checker.cli.watch import watching_proof
     from checker.library.constants import instantiate
@@ -157,7 +157,7 @@ def run(
 
 
 def _require_free(model: Model[Any], constants: tuple[str, ...]) -> None:
-    """Raise CallError where a constant is given that has any value in a proof for any size."""
+    """Raise CallError if -c sets a constant that a proof for any size leaves free."""
     from checker.lang.declarations import declare
     from checker.lang.errors import CallError
     from checker.library.constants import name_in
@@ -168,6 +168,6 @@ def _require_free(model: Model[Any], constants: tuple[str, ...]) -> None:
         if name in free:
             raise CallError(
                 "prove/any-size",
-                f"`{name}` is given, and a proof for any size is about every value of it",
+                f"`{name}` is set, but a proof for any size covers all its values",
                 instead=f"Leave out `{name}`, or --any-size.",
             )

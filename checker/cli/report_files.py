@@ -1,6 +1,6 @@
 """`--format`, `--output` and `--report`: one run writes its report in several formats.
 
-For every command whose findings are a `checker.report.findings.Report`:
+Usage, in any command that produces a `checker.report.findings.Report`:
 
     @options.report
     def command(form, output, reports, ...):
@@ -27,19 +27,19 @@ if TYPE_CHECKING:
     from checker.report.findings import Report
 
 STANDARD_OUTPUT = ("-", "/dev/stdout")
-"""Names of the stream that reports go to anyway.  It may be a file, which must not be opened a second time."""
+"""File names that mean standard output. It may be redirected to a file, which must not be opened a second time."""
 
 
 @frozen
 class ReportFiles:
-    """The files that a run writes, as the options say."""
+    """The report files that `--format`, `--output` and `--report` ask for."""
 
     form: str = "text"
     output: str | None = None
     reports: tuple[tuple[str, str], ...] = ()
 
     def prepare(self) -> None:
-        """See that the files can be written; CallError if not."""
+        """Raise CallError if one of the files is not writable."""
         if self.output is not None:
             check_writable("--output", self.output)
         for form, file in self.reports:
@@ -57,7 +57,7 @@ class ReportFiles:
             click.echo(f"{summary}; the report is in {self.output}", err=True)
 
     def write_main(self, report: Report) -> None:
-        """Write the report of --format to standard output; text fits the terminal."""
+        """Write the report in the format of --format to standard output, fitting text to the terminal."""
         stream: IO[Any] | None = stream_of_reports()
         colour = wants_colour(stream)
         text = (
@@ -77,7 +77,7 @@ class ReportFiles:
 
 
 def check_writable(option: str, file: str) -> None:
-    """CallError if a file cannot be written."""
+    """Raise CallError if a file is not writable."""
     from checker.lang.errors import CallError
     from checker.library.finding import on_command_line
 
@@ -100,7 +100,7 @@ def _writable(file: Path) -> bool:
 
 
 def write_file(file: str, text: str) -> None:
-    """Write a file; CallError if that cannot be done."""
+    """Write a text file. Raises CallError on failure."""
     from checker.lang.errors import CallError
 
     try:

@@ -1,4 +1,4 @@
-"""`quorate simulate`: walk random behaviours of a model and report."""
+"""`quorate simulate`: checks random behaviours of a model."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ def run(
     witnesses: bool,
     verbose: bool,
 ) -> int:
-    """Simulate as the options say; the exit code."""
+    """Run the simulation and return the exit code."""
     from checker.api import simulate
     from checker.cli.output import Destination
     from checker.cli.watch import watching
@@ -153,7 +153,7 @@ def run(
 
 
 def _on_cluster(address: str, spec: str, constants: tuple[str, ...], remote: CheckOptions) -> Result:
-    """The result of the same behaviours on a cluster of Ray; other commands do not load what this needs."""
+    """Run the simulation on a Ray cluster. The imports are local so that other commands do not load them."""
     from checker.cli.watch import watching
     from checker.surveys.distributed_simulation import SimulationRequest, simulate_on_cluster
     from checker.surveys.processes import on_cluster
@@ -179,7 +179,7 @@ def _draw(trace: Trace, title: str, form: str, output: str | None) -> None:
 
 
 def first_behaviour(model: Model[Any], depth: int, seed: int) -> Trace:
-    """The first of the behaviours that a seed gives, without looking at any property."""
+    """Return the first random behaviour of a seed, without checking any property."""
     from checker.checking.judge import trace_of
     from checker.explore.budget import Budget, Meter
     from checker.explore.reference.system import ReferenceSystem

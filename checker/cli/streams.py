@@ -1,8 +1,8 @@
-"""Which stream gets what: reports alone go to standard output, all else to standard error.
+"""Reserves standard output for reports and sends everything else to standard error.
 
-While a command runs, `sys.stdout` is standard error, so that a `print` in a spec cannot corrupt a
-report.  Only `reports` knows the stream that reports go to.  A stream that cannot be written is the
-caller's to mend: CallError, and no traceback.  This module imports nothing heavy.
+While a command runs, `sys.stdout` is standard error, so that a `print` in a spec cannot corrupt a report.
+Only `reports` returns the real stream. An unwritable stream is a user error: it raises CallError and shows no
+traceback. This module imports nothing heavy.
 """
 
 from __future__ import annotations
@@ -25,25 +25,25 @@ WIDTH = 100
 NARROWEST, WIDEST = 60, 160
 
 WITHOUT_PYTHON_S = 20.0
-"""So long a call of C code may last when the time is over, in seconds of a processor."""
+"""CPU seconds that a call into C may continue after the timeout before the process is killed."""
 
 process: list[bool] = []
-"""Holds something where this process is the command and nothing else, so that it may be ended."""
+"""Non-empty if this process runs only the command, so that killing it is safe."""
 
 _loading: list[Watchdog] = []
-"""The watchdog of a command while the command imports a spec and makes its model."""
+"""The watchdog that enforces the timeout while a command imports a spec and creates its model."""
 
 _kept: list[IO[Any] | None] = []
 
 
 def reports() -> IO[Any] | None:
-    """The stream for reports: the standard output of the process; None where that is closed."""
+    """Return the real standard output, which reports go to; None if it is closed."""
     return _kept[-1] if _kept else sys.stdout
 
 
 @contextmanager
 def reports_alone() -> Iterator[None]:
-    """Send to standard error whatever is printed meanwhile."""
+    """Redirect `sys.stdout` to standard error for the duration of the block."""
     _kept.append(sys.stdout)
     try:
         with redirect_stdout(sys.stderr):
@@ -53,23 +53,23 @@ def reports_alone() -> Iterator[None]:
 
 
 def wants_colour(stream: IO[Any] | None) -> bool:
-    """Whether a stream is a terminal whose user has not asked for no colours."""
+    """True if a stream is a terminal and colours are not turned off."""
     if stream is None or not stream.isatty():
         return False
     return not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
 
 
 def width_of(stream: IO[Any] | None) -> int:
-    """The columns of a terminal, within reason; a fixed number for files and pipes."""
+    """Return the width of a terminal, clamped to a readable range, or a fixed width for files and pipes."""
     if stream is None or not stream.isatty():
         return WIDTH
     return min(max(shutil.get_terminal_size((WIDTH, 24)).columns, NARROWEST), WIDEST)
 
 
 def write_report(text: str, *, colour: bool, commands: bool = False) -> None:
-    """Write to the stream for reports; CallError where that cannot be done.
+    """Write text to standard output. Raises CallError on failure.
 
-    Unless the report consists of workflow `commands`, a CI runner finds none in it.
+    Text that a CI runner would read as a workflow command is escaped, unless `commands` is true.
     """
     from checker.lang.escaping import escape_lines
 
@@ -87,7 +87,7 @@ def write_report(text: str, *, colour: bool, commands: bool = False) -> None:
 
 
 def give_up(stream: IO[Any] | None) -> None:
-    """Throw away what a stream still holds, or Python would try again at the end and complain."""
+    """Discard a stream's buffered output, so that Python does not retry the write at exit and print an error."""
     with suppress(OSError, ValueError, AttributeError):
         nowhere = os.open(os.devnull, os.O_WRONLY)
         os.dup2(nowhere, stream.fileno())  # type: ignore[union-attr]
@@ -95,7 +95,7 @@ def give_up(stream: IO[Any] | None) -> None:
 
 
 def unwritable(why: str) -> str:
-    """What is said of a standard output that cannot be written."""
+    """Return the error message for an unwritable standard output."""
     return f"standard output cannot be written: {why}"
 
 
@@ -103,7 +103,7 @@ class Command(click.Command):
     """A command that keeps standard output for its report."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        """Read the arguments, which may print the help text."""
+        """Parse the arguments, and handle write errors from printing --help."""
         try:
             return super().parse_args(ctx, args)
         except BrokenPipeError:
@@ -113,7 +113,7 @@ class Command(click.Command):
             raise _cannot_write(error.strerror or str(error)) from error
 
     def invoke(self, ctx: click.Context) -> Any:
-        """Run the command; where it has a --timeout, so soon its spec has to be there."""
+        """Run the command. Its --timeout, if any, also limits the time to load the spec."""
         with reports_alone():
             timeout = ctx.params.get("timeout")
             if timeout is None:
@@ -130,10 +130,10 @@ class Command(click.Command):
 
 
 def end_without_python(seconds: float | None) -> None:
-    """Have the system end this process where no Python runs long after the time is over, and say where it was.
+    """Have the OS kill this process, with a traceback, if it is stuck in C code long after the timeout.
 
-    That is so while a call of C code lasts for ever, `sum(count())` for instance.  `seconds` are left of the budget;
-    None ends the arrangement.  It counts the time of all processors, so a busy machine makes no difference.
+    Python cannot interrupt an endless C call such as `sum(count())`. `seconds` is the remaining budget; None
+    cancels the timer. The timer counts CPU time, so load on the machine does not trigger it.
     """
     if not hasattr(signal, "setitimer"):
         return
@@ -145,7 +145,7 @@ def end_without_python(seconds: float | None) -> None:
 
 
 def loaded() -> None:
-    """The spec is there, and what runs now ends by itself."""
+    """Stop the loading watchdog: the spec is loaded, and the search enforces its own timeout."""
     if _loading:
         _loading[-1].stand_down()
 

@@ -1,11 +1,11 @@
-"""Results of `quorate check`, kept until anything changes that could change them.
+"""Caches the results of `quorate check` until something that could affect them changes.
 
-The spec is always loaded first.  The key covers the request, what loading has read, the code of Quorate, and the version and
-flags of Python.  The entry lists what the check went on to read, and is used only if all of that is unchanged.  A spec whose
-dependencies are uncertain is always checked.
+The spec is always loaded first. The key covers the request, everything read during loading, Quorate's own
+code, and the version and flags of Python. An entry also lists what the check read later, and is used only if
+all of that is unchanged. A spec with uncertain dependencies is never cached.
 
-Only a result that another run would repeat is stored: a pass or a violation that no limit of time or memory has affected.
-The cache is trusted like the compiled models beside it.
+Only reproducible results are stored: passes and violations that no time or memory limit affected. The cache
+is trusted, like the compiled models next to it.
 """
 
 from __future__ import annotations
@@ -37,13 +37,13 @@ if TYPE_CHECKING:
     from checker.result.result import Result
 
 UNUSED_DAYS = 30
-"""Results that no run asked for in so many days are removed."""
+"""Number of days after which an unused entry is removed."""
 
 LIBRARIES = ("attrs", "networkx")
-"""Installed packages that take part in a check."""
+"""The installed packages whose versions can affect a result."""
 
 BY_PATH = re.compile(r"quorate_spec_\d+_")
-"""The first part of the name of a module that was loaded by its path, which each process numbers anew."""
+"""Matches the name prefix of a module loaded by path. Its number differs between processes."""
 
 
 class VerdictCache:
@@ -60,7 +60,7 @@ class VerdictCache:
                 self.key = _key(spec, options, dependencies)
 
     def find(self) -> Result | None:
-        """The result of an earlier run, marked as such; None if the entry is missing, outdated or damaged."""
+        """Return the cached result, marked as cached; None if the entry is missing, stale or corrupt."""
         if not self.key:
             return None
         try:
@@ -73,13 +73,13 @@ class VerdictCache:
             result = _Unpickler(io.BytesIO(pickled), self.module).load()  # last, since it may import modules
             self._file().touch()
         except Exception:
-            return None  # whatever is wrong with an entry, a check is always possible
-        said = f"nothing has changed since this result of {when} UTC. --no-cache checks again."
-        found: Result = evolve(result, from_cache=said)
-        return found
+            return None  # treat any bad entry as a cache miss
+        message = f"nothing has changed since this result of {when} UTC. --no-cache checks again."
+        cached: Result = evolve(result, from_cache=message)
+        return cached
 
     def keep(self, result: Result) -> None:
-        """Store a result, if another run would find the same."""
+        """Store a result if it is reproducible."""
         if not (
             self.key and is_certain(result) and self.dependencies.certain and self.dependencies.is_current()
         ):
@@ -91,10 +91,10 @@ class VerdictCache:
             file.parent.mkdir(parents=True, exist_ok=True)
             new = file.with_suffix(f".{os.getpid()}")
             new.write_bytes(hashlib.sha256(content).digest() + content)
-            new.replace(file)  # in one step, since another run may read the entry
+            new.replace(file)  # atomic, since another process may be reading the entry
             _sweep(file.parent)
         except Exception:
-            return  # a result that cannot be kept is found again
+            return  # caching is optional; the next run checks again
 
     def _file(self) -> Path:
         from checker.native.cache import folder
@@ -103,15 +103,16 @@ class VerdictCache:
 
 
 def is_certain(result: Result) -> bool:
-    """Whether every run would give this result: nothing ran out, and nothing was missing on this machine."""
+    """True if a result is reproducible: no budget ran out, and the native engine was available if needed."""
     return (
         result.exit_code in (0, 1)
         and result.stopped is None
         and result.not_native is None
         and all(
-            stop_reason_of(one.said) is StopReason.STATE_LIMIT  # the only limit that is the same in every run
-            for one in result.larger_bounds
-            if one.outcome == "not finished"
+            stop_reason_of(attempt.said)
+            is StopReason.STATE_LIMIT  # the only limit that is the same in every run
+            for attempt in result.larger_bounds
+            if attempt.outcome == "not finished"
         )
     )
 
@@ -121,14 +122,14 @@ def _split(entry: bytes) -> tuple[bytes, bytes]:
 
 
 class _Unpickler(pickle.Unpickler):
-    """Finds the classes of a spec that was loaded by its path under the name that it has in this process."""
+    """Resolves the classes of a spec loaded by path, whose module has a different name in this process."""
 
     def __init__(self, file: io.BytesIO, module: str) -> None:
         super().__init__(file)
         self.module = module
 
     def find_class(self, module: str, name: str) -> Any:
-        """A class of the result."""
+        """Look up a class, mapping the spec's pickled module name to its current one."""
         if BY_PATH.match(module):
             if BY_PATH.sub("", module) != BY_PATH.sub("", self.module):
                 raise pickle.UnpicklingError(f"{module} is not the module of this spec")
@@ -160,7 +161,7 @@ def _key(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> s
 
 
 def _own_code() -> Iterable[Path]:
-    """The files of Quorate that can change a verdict."""
+    """Return Quorate's source files that can affect a verdict."""
     files = (path for package in ("checker", "specs") for path in Path(ROOT, package).rglob("*.*"))
     return sorted(path for path in files if path.suffix in (".py", ".c", ".h", ".toml"))
 

@@ -1,7 +1,8 @@
 """Shows progress and handles Ctrl-C while a search or a proof runs.
 
-The display goes to standard error.  A terminal has a line that changes in place; a log gets a line now and then.  The first Ctrl-C asks the run to stop, so that
-what it has found is reported; the second one ends the process.
+Progress goes to standard error: a terminal gets one line that is updated in place, and a log gets an
+occasional new line. The first Ctrl-C stops the run and reports the results so far; the second one kills the
+process.
 """
 
 from __future__ import annotations
@@ -34,13 +35,13 @@ READING_GRACE_S = 1.0
 
 @define
 class Watch(Generic[P]):
-    """What a run is given: where to report progress, and whether to stop."""
+    """The progress callback and the Ctrl-C flag of a run."""
 
     sink: Callable[[P], None] | None = None
     pressed: bool = False
 
     def stopped(self) -> bool:
-        """Whether Ctrl-C was pressed."""
+        """True if Ctrl-C was pressed."""
         return self.pressed
 
 
@@ -50,32 +51,32 @@ def watching() -> AbstractContextManager[Watch[Progress]]:
 
 
 def watching_proof() -> AbstractContextManager[Watch[ProofProgress]]:
-    """Show the obligations and listen for Ctrl-C while a proof is looked for."""
+    """Show the table of obligations and listen for Ctrl-C while a proof runs."""
     return _watching(_live_table)
 
 
 @contextmanager
-def showing(told: Callable[[P], str]) -> Iterator[Callable[[P], None]]:
-    """Show how far something has come, in words.  Ctrl-C ends it as usual."""
+def showing(format_progress: Callable[[P], str]) -> Iterator[Callable[[P], None]]:
+    """Show progress as a line of text formatted by a callback. Ctrl-C keeps its default behaviour."""
     due = 0.0
 
-    def seldom(progress: P) -> None:
+    def throttled(progress: P) -> None:
         nonlocal due
         if time.monotonic() >= due:
             due = time.monotonic() + REDRAWS_S
             show(progress)
 
     if sys.stderr is None or not sys.stderr.isatty():
-        show = _lines(told)
-        yield seldom
+        show = _lines(format_progress)
+        yield throttled
         return
-    with _live_line(told) as show:
-        yield seldom
+    with _live_line(format_progress) as show:
+        yield throttled
 
 
 @contextmanager
 def listening() -> Iterator[Watch[Any]]:
-    """Listen for Ctrl-C, and show nothing."""
+    """Listen for Ctrl-C without showing progress."""
     watch: Watch[Any] = Watch()
     with _interruptible(watch):
         yield watch
@@ -128,7 +129,7 @@ def _interruptible(watch: Watch[Any]) -> Iterator[None]:
     def press(*_: Any) -> None:
         watch.pressed = True
         signal.signal(signal.SIGINT, signal.SIG_DFL)
-        _say_at_once("stopping; the report follows. Ctrl-C again ends at once.")
+        _write_unbuffered("stopping; the report follows. Press Ctrl-C again to quit immediately.")
 
     before = signal.signal(signal.SIGINT, press)
     try:
@@ -137,38 +138,40 @@ def _interruptible(watch: Watch[Any]) -> Iterator[None]:
         signal.signal(signal.SIGINT, before)
 
 
-def _say_at_once(text: str) -> None:
-    """Write past the buffer of standard error: a signal may come while the program writes there, and no buffer allows two."""
+def _write_unbuffered(text: str) -> None:
+    """Write to standard error unbuffered. A signal handler may interrupt a write, and buffered streams are
+    not reentrant.
+    """
     try:
         os.write(sys.stderr.fileno(), f"{text}\n".encode())
-    except (AttributeError, OSError, ValueError):  # there is none, or something else in its place
+    except (AttributeError, OSError, ValueError):  # standard error is closed or is not a real file
         click.echo(text, err=True)
 
 
 REDRAWS_S = 0.2
-"""Seconds between two changes of a line, if progress is reported more often."""
+"""Minimum number of seconds between two updates of the progress line."""
 FIRST_LINE_S = 10.0
-"""After so many seconds a log gets the first line of progress.  Each further line comes after twice the time."""
+"""Seconds until a log gets its first progress line. The interval then doubles."""
 LONGEST_SILENCE_S = 600.0
-"""Between two lines of a log, also in a search of hours."""
+"""Maximum number of seconds between two progress lines in a log."""
 
 
-def _lines(told: Callable[[P], str]) -> Callable[[P], None]:
-    """Writes a line at growing intervals, so that a log shows that a long run goes on."""
+def _lines(format_progress: Callable[[P], str]) -> Callable[[P], None]:
+    """Return a callback that logs progress at growing intervals."""
     began, due = time.monotonic(), FIRST_LINE_S
 
     def show(progress: P) -> None:
         nonlocal due
         if time.monotonic() - began >= due:
             due += min(due, LONGEST_SILENCE_S)
-            click.echo(told(progress), err=True)
+            click.echo(format_progress(progress), err=True)
 
     return show
 
 
 @contextmanager
-def _live_line(told: Callable[[P], str]) -> Iterator[Callable[[P], None]]:
-    """A line that rich rewrites in place, and takes away at the end."""
+def _live_line(format_progress: Callable[[P], str]) -> Iterator[Callable[[P], None]]:
+    """Show a progress line that is updated in place and erased at the end."""
     from rich.console import Console
     from rich.live import Live
     from rich.text import Text
@@ -176,14 +179,16 @@ def _live_line(told: Callable[[P], str]) -> Iterator[Callable[[P], None]]:
     with Live(console=Console(stderr=True), auto_refresh=False, transient=True) as live:
 
         def show(progress: P) -> None:
-            live.update(Text(told(progress), "dim", no_wrap=True, overflow="ellipsis"), refresh=True)
+            live.update(
+                Text(format_progress(progress), "dim", no_wrap=True, overflow="ellipsis"), refresh=True
+            )
 
         yield show
 
 
 @contextmanager
 def _live_table() -> Iterator[ProofSink]:
-    """A table that a thread of rich redraws in place, with a clock, and takes away at the end."""
+    """Show a table of obligations with a clock. A background thread redraws it, and it is erased at the end."""
     from rich.console import Console
     from rich.live import Live
 
@@ -208,14 +213,14 @@ def _live_table() -> Iterator[ProofSink]:
 
 
 def describe(progress: Progress) -> str:
-    """How far a search has come, on one line."""
+    """Format the progress of a search as one line."""
     rate = (
         max(0, progress.generated - progress.generated_before) / progress.seconds if progress.seconds else 0
     )
     about = f"{progress.about}:   " if progress.about else ""
     level = "" if progress.level_done is None else f" ({progress.level_done:.0%})"
-    remark = f"   {progress.detail}" if progress.detail else ""
+    detail = f"   {progress.detail}" if progress.detail else ""
     return (
         f"{about}{progress.states:,} states   {rate:,.0f} generated/s   depth {progress.depth}{level}   "
-        f"queue {progress.queue:,}   memory {progress.memory_bytes / GIB:.2f} GiB   {progress.seconds:.0f} s{remark}"
+        f"queue {progress.queue:,}   memory {progress.memory_bytes / GIB:.2f} GiB   {progress.seconds:.0f} s{detail}"
     )

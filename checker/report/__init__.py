@@ -1,4 +1,4 @@
-"""Reports: pure functions of a result, to text, JSON, ITF and JUnit XML.
+"""Renders results as text, JSON, ITF, JUnit XML and other formats.
 
-A report never knows how a result was found, and writes to no file or terminal.
+Renderers are pure functions of a result: they do not depend on how it was found, and do no I/O.
 """

@@ -1,6 +1,6 @@
-"""What to do next, after a proof: one remark for each thing that it left.
+"""Suggests next steps after a proof.
 
-Each remark is a function of the result alone, None where it has nothing to say.
+Each rule is a function of the result that returns one suggestion, or None if it does not apply.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from checker.result.result import Evidence, Result
 
 
 def advice(result: Result, proof: Proof) -> list[str]:
-    """The remarks that apply, the most urgent first."""
-    return [text for remark in _REMARKS if (text := remark(result, proof)) is not None]
+    """Return the suggestions that apply, the most urgent first."""
+    return [text for rule in _RULES if (text := rule(result, proof)) is not None]
 
 
 def _names(names: Iterable[str]) -> str:
@@ -25,9 +25,7 @@ def _names(names: Iterable[str]) -> str:
 def _false_properties(result: Result, proof: Proof) -> str | None:
     names = _names(prop.name for prop in result.violated if prop.kind not in ("lemma", "sometimes"))
     return (
-        f"{names}: there is a behaviour that violates it. Mend the protocol, or the property."
-        if names
-        else None
+        f"{names}: a behaviour violates this property. Fix the protocol or the property." if names else None
     )
 
 
@@ -49,7 +47,7 @@ def _missing_lemmas(result: Result, proof: Proof) -> str | None:
         "counterexample to induction does not"
     )
     if proof.cut:
-        return f"{text}. The search for lemmas did not come to its end ({proof.cut}): {_longer(proof)}."
+        return f"{text}. The search for lemmas did not finish ({proof.cut}): {_longer(proof)}."
     if proof.candidates == 0:
         more = ", with more `--timeout`" if result.stopped else ""
         return f"{text}; or let `--find-lemmas` look for one{more}."
@@ -57,7 +55,7 @@ def _missing_lemmas(result: Result, proof: Proof) -> str | None:
 
 
 def _longer(proof: Proof) -> str:
-    """How the search for lemmas gets further: without `--find-lemmas` it has a limit of its own."""
+    """Say how to give the lemma search more time. Without `--find-lemmas` it has its own time limit."""
     more = more_of([proof.cut])
     return f"allow {more}" if more else "`--find-lemmas` gives it all the time that `--timeout` allows"
 
@@ -75,23 +73,23 @@ def _undecided_failures(result: Result, proof: Proof) -> str | None:
 
 def _unreached(result: Result, proof: Proof) -> str | None:
     names = _names(prop.name for prop in result.properties if prop.kind == "sometimes" and not prop.holds)
-    if not names or result.stopped:  # it may lie within the depth that the search had planned
+    if not names or result.stopped:  # a witness may still exist within the planned depth
         return None
     return f"{names}: look deeper, by `--method bmc` with more `--depth`, or by `quorate check`."
 
 
 def _unknown(result: Result, proof: Proof) -> str | None:
     reached = {prop.name for prop in result.properties if prop.kind == "sometimes"}
-    open_ones = _names(
+    undecided = _names(
         each.conjunct
         for each in proof.obligations
         if each.outcome == "unknown" and each.conjunct not in reached
     )
-    if not open_ones and result.stopped is None:
+    if not undecided and result.stopped is None:
         return None
-    about = open_ones or "what is open"
-    ended = [result.stopped, *(each.reason for each in proof.obligations if each.outcome == "unknown")]
-    more = more_of(ended)
+    about = undecided or "undecided properties"
+    reasons = [result.stopped, *(each.reason for each in proof.obligations if each.outcome == "unknown")]
+    more = more_of(reasons)
     return f"{about}: allow {more}; or try smaller constants." if more else f"{about}: try smaller constants."
 
 
@@ -103,25 +101,23 @@ def _bounded(result: Result, proof: Proof) -> str | None:
 
 
 def _fairness(result: Result, proof: Proof) -> str | None:
-    """Of refinements, what a proof here is not about."""
-    open_ones = [p.name for p in result.properties if p.kind == "refinement" and p.name.endswith(FAIRNESS)]
-    if not open_ones:
+    """Suggest `quorate check` for the fairness of refinements, which proofs do not cover."""
+    undecided = [p.name for p in result.properties if p.kind == "refinement" and p.name.endswith(FAIRNESS)]
+    if not undecided:
         return None
-    wholes = [name.removesuffix(FAIRNESS) for name in open_ones]
-    every = "".join(f" --property {name}" for name in wholes)
-    alone = "".join(f" --property {name}{STEPS}" for name in wholes)
-    return (
-        f"{_names(open_ones)}: let `quorate check{every}` decide; `{alone.strip()}` asks for the rest alone."
-    )
+    refinements = [name.removesuffix(FAIRNESS) for name in undecided]
+    every = "".join(f" --property {name}" for name in refinements)
+    alone = "".join(f" --property {name}{STEPS}" for name in refinements)
+    return f"{_names(undecided)}: let `quorate check{every}` decide; `{alone.strip()}` proves only the safety part."
 
 
 def _paste(result: Result, proof: Proof) -> str | None:
     if not proof.found:
         return None
-    return "paste the lemmas that were found into the spec: the next proof then need not look for them."
+    return "paste the lemmas that were found into the spec: the next proof can then skip the search."
 
 
-_REMARKS: list[Callable[[Result, Proof], str | None]] = [
+_RULES: list[Callable[[Result, Proof], str | None]] = [
     _false_properties,
     _false_lemmas,
     _missing_lemmas,

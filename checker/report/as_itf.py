@@ -1,9 +1,10 @@
-"""A trace in Apalache's Informal Trace Format, which trace viewers and model-based tests read.
+"""Writes a trace in Apalache's Informal Trace Format, which trace viewers and model-based tests read.
 
-The variables are the fields of the state.  ITF has no actions: the one that led to a state, and its arguments, are in the
-`#meta` of that state.  A lasso has ITF's `loop`: the place of the state at which the loop starts; the last state is that state again.
+The variables are the fields of the state. ITF has no actions, so each state's `#meta` holds the action that
+led to it and its arguments. For a lasso, `loop` is the index of the state where the loop starts, and the last
+state repeats it.
 
-The rule it keeps: whatever stands in a `#meta` beside `index` is text, since readers take nothing else there.
+Invariant: every `#meta` value except `index` is a string, because ITF readers accept nothing else there.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from checker.result.result import PropertyResult, Result
 
 
 def render_trace(result: Result, prop: PropertyResult) -> str:
-    """The trace of one property as ITF text."""
+    """Render the trace of one property as ITF."""
     assert prop.trace is not None
     trace = prop.trace
     states = []

@@ -1,6 +1,6 @@
-"""A result as JSON, with the schema `quorate.result/1`; docs/results.md documents every key.
+"""Renders a result as JSON with the schema `quorate.result/1`; docs/results.md documents every key.
 
-The rule it keeps: a key never changes its meaning within a schema; new ones may be added.
+Within a schema, keys may be added but never change their meaning.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ from checker.traces.replay import RESULT_SCHEMA, RUN_SCHEMA, TRACE_SCHEMA
 
 
 def render(result: Result, exit_code: int | None = None) -> str:
-    """A result as JSON text; `exit_code` is what the process ends with, where options make that stricter."""
+    """Render a result as JSON. `exit_code` overrides that of the result, for --strict and --strict-bounds."""
     return dump(result_data(result, exit_code))
 
 
 def render_trace(result: Result, prop: PropertyResult) -> str:
-    """The trace of one property as a file of its own, which `quorate replay` reads."""
+    """Render the trace of one property as a trace file for `quorate replay`."""
     assert prop.trace is not None
     return trace_file(result.spec, result.constants, prop.name, prop.trace)
 
 
 def trace_file(spec: str, constants: Iterable[tuple[str, Any]], of: str | None, trace: Trace) -> str:
-    """A trace as a file of its own; `of` is the property that it is about, if it is about one."""
+    """Render a trace file. `of` is the property that the trace belongs to, if any."""
     head = {
         "schema": TRACE_SCHEMA,
         "spec": spec,
@@ -47,7 +47,9 @@ def trace_file(spec: str, constants: Iterable[tuple[str, Any]], of: str | None, 
 
 
 def render_run(result: Result, prop: PropertyResult) -> str:
-    """The run of one property as its actions alone, one a line: short, and no state to go out of date."""
+    """Render the trace of one property as its initial state and one action per line, with no later states to
+    go stale.
+    """
     assert prop.trace is not None
     head = {
         "schema": RUN_SCHEMA,
@@ -64,12 +66,12 @@ def render_run(result: Result, prop: PropertyResult) -> str:
 
 
 def dump(data: Any) -> str:
-    """JSON text in the layout of all our files."""
+    """Serialise data as JSON with the indentation that all of Quorate's files use."""
     return json.dumps(data, indent=2) + "\n"
 
 
 def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
-    """A result as what JSON can say."""
+    """Convert a result to JSON data."""
     return {
         "schema": RESULT_SCHEMA,
         "spec": result.spec,
@@ -128,13 +130,13 @@ def _states(states: Counts) -> dict[str, Any]:
     }
 
 
-def _unfinished(found: Unfinished) -> dict[str, Any]:
+def _unfinished(progress: Unfinished) -> dict[str, Any]:
     return {
-        "complete_depth": found.complete_depth or None,
-        "saved_in": found.saved_in or None,
-        "levels": list(found.levels),
-        "seen": None if found.seen is None else round(found.seen, 2),
-        "cheaper": {one.name: one.value for one in found.cheaper},
+        "complete_depth": progress.complete_depth or None,
+        "saved_in": progress.saved_in or None,
+        "levels": list(progress.levels),
+        "seen": None if progress.seen is None else round(progress.seen, 2),
+        "cheaper": {constant.name: constant.value for constant in progress.cheaper},
     }
 
 
@@ -206,7 +208,7 @@ def _property(prop: PropertyResult) -> dict[str, Any]:
 
 
 def trace_data(trace: Trace) -> dict[str, Any]:
-    """A trace as what JSON can say."""
+    """Convert a trace to JSON data."""
     steps = []
     before: Step | None = None
     for step in trace.steps:
@@ -235,7 +237,7 @@ def trace_data(trace: Trace) -> dict[str, Any]:
 
 
 def _beside(trace: Trace) -> dict[str, Any]:
-    """An abstract behaviour: also which steps the abstract model does have."""
+    """Convert the abstract behaviour of a refinement to JSON data, with the counterpart of each step."""
     data = trace_data(trace)
     for step, counterpart in zip(data["steps"], trace.counterparts, strict=True):
         step["counterpart"] = None if counterpart == "none" else counterpart
@@ -243,7 +245,7 @@ def _beside(trace: Trace) -> dict[str, Any]:
 
 
 def arguments_data(step: Step, *, itf: bool = False) -> dict[str, Any]:
-    """The arguments of a step, by the names of the parameters."""
+    """Convert the arguments of a step to JSON data, keyed by parameter name."""
     return {
         name: encode(value, kind, itf=itf)
         for (name, value), kind in zip(step.arguments, step.types, strict=True)
@@ -251,7 +253,7 @@ def arguments_data(step: Step, *, itf: bool = False) -> dict[str, Any]:
 
 
 def change_data(change: Change) -> dict[str, Any]:
-    """A change, with its values as the text report shows them: the states hold them in full."""
+    """Convert a change to JSON data. Values are display text; the states hold them in full."""
     if change.member:
         gained = change.before is ABSENT
         key, value = ("added", change.after) if gained else ("removed", change.before)

@@ -1,13 +1,13 @@
-"""A whole behaviour as text: lanes, steps, where a lasso goes round or stops, and why it is fair.
+"""Renders a whole trace as text: the lane diagram, the steps, and the loop and fairness of a lasso.
 
     1  ask(c1)
          at[c1]   IDLE → WAITING
     ── the loop begins here, in state 1
     2  grant(c2)
     ...
-    ── back in state 1, and so on for ever
+    ── back in state 1, and so on forever
 
-The steps of a refinement have those of the abstract model beside them: `checker.report.beside`.
+For a refinement, `checker.report.beside` adds the abstract steps.
 """
 
 from __future__ import annotations
@@ -21,22 +21,24 @@ from checker.report.trace import START, Line, line, step_lines, wrapped
 from checker.result.trace import KeptAssumption, Step, Trace
 
 NARROWEST_REASON = 36
-"""Columns that the reason needs beside an assumption of fairness; with less it stands below."""
+"""Minimum width of the explanation next to a fairness assumption. With less room it goes on the next line."""
 
 FEWEST_TOGETHER = 5
-"""Assumptions of one kind, satisfied in the same way, are shown as one if there are so many."""
+"""Minimum number of similar fairness assumptions that are merged into one row."""
 
-UNASSUMED = "no fairness is assumed: a behaviour may stop anywhere, and never take what it could take"
+UNASSUMED = "no fairness is assumed: a behaviour may stop in any state, even if an action is enabled"
 
 
 def size_of(trace: Trace) -> str:
-    """How long a behaviour is, and how it goes on: `of 3 steps`, `of 1 step, then a loop of 4`."""
+    """Describe the length of a trace: `of 3 steps`, or `of 1 step, then a loop of 4 forever`."""
     count = len(trace.steps) - 1
     if trace.loop is None:
         return f"of {_steps(count)}"
     if trace.stops:
-        return f"of {_steps(count)}, and there it stops for ever" if count else "of no step: it never begins"
-    return f"of {_steps(trace.loop)}, then a loop of {count - trace.loop} for ever"
+        return (
+            f"of {_steps(count)}, then stuttering forever" if count else "of 0 steps, then stuttering forever"
+        )
+    return f"of {_steps(trace.loop)}, then a loop of {count - trace.loop} forever"
 
 
 def _steps(count: int) -> str:
@@ -44,16 +46,16 @@ def _steps(count: int) -> str:
 
 
 def trace_lines(trace: Trace, width: int, start: str = START, *, brief: bool = False) -> list[Line]:
-    """A trace step by step, and its lane diagram first where it has lanes; `start` says where it begins.
+    """Format a trace step by step, after its lane diagram if it has one. `start` is the label of the first state.
 
-    A brief one has the diagram alone, or else the steps without the state in which it begins.
+    A brief trace has only the diagram or, without one, the steps without the first state.
     """
     lines: list[Line] = []
     diagram = draw(trace, width - 2)
     if diagram:
         lines += [line("  " + text, "dim" if not place else "") for place, text in enumerate(diagram)]
     if trace.undrawn:
-        lines += wrapped(f"note: not all is in lanes, since {trace.undrawn}", width, 2, "yellow")
+        lines += wrapped(f"note: the diagram is incomplete because {trace.undrawn}", width, 2, "yellow")
     if not (brief and diagram):
         lines += [line()] * bool(diagram)
         lines += _steps_of(trace, width, start, brief)
@@ -74,28 +76,28 @@ def _steps_of(trace: Trace, width: int, start: str, brief: bool) -> list[Line]:
         else:
             lines += step_lines(number, step, before, width, start)
         lines += _mark(trace, number, width)
-        if (late := of_decision(trace, number)) is not None:
-            lines += wrapped(f"── {late}", width, 2, "bold yellow", hang=3)
+        if (decision := of_decision(trace, number)) is not None:
+            lines += wrapped(f"── {decision}", width, 2, "bold yellow", hang=3)
         before = step
     return lines
 
 
 def _mark(trace: Trace, number: int, width: int) -> list[Line]:
-    """What is to be said of the loop after a step."""
+    """Return the marker after a step at which the loop of a lasso starts or ends."""
     if trace.loop is None:
         return []
     last = number == len(trace.steps) - 1
     if last and trace.stops:
-        return wrapped("── here it stops for ever", width, 2, "bold yellow", hang=3)
+        return wrapped("── stutters here forever", width, 2, "bold yellow", hang=3)
     if last:
-        return wrapped(f"── back in state {trace.loop}, and so on for ever", width, 2, "bold yellow", hang=3)
+        return wrapped(f"── back in state {trace.loop}, and so on forever", width, 2, "bold yellow", hang=3)
     if number == trace.loop:
         return wrapped(f"── the loop begins here, in state {number}", width, 2, "bold yellow", hang=3)
     return []
 
 
 def fairness_lines(fairness: Sequence[KeptAssumption], width: int) -> list[Line]:
-    """Why a lasso is fair: each assumption, and how the loop satisfies it."""
+    """Explain why a lasso is fair: list each assumption and how the loop satisfies it."""
     if not fairness:
         return wrapped(UNASSUMED, width, 2)
     lines = [line("  fair, because", "bold")]
@@ -113,18 +115,18 @@ def fairness_lines(fairness: Sequence[KeptAssumption], width: int) -> list[Line]
 
 
 def _together(fairness: Sequence[KeptAssumption]) -> list[tuple[str, str]]:
-    """Assumptions and how they are satisfied: where many of a kind are in the same way, as one."""
+    """Return (assumption, explanation) rows, merging assumptions of one kind that are satisfied in the same way."""
     of_kind = Counter(assumed.kind for assumed in fairness)
     alike = Counter((assumed.kind, assumed.how) for assumed in fairness)
     rows: dict[tuple[str, str], None] = {}
-    for one in fairness:
-        count = alike[one.kind, one.how]
-        title = one.assumption
-        if one.kind and count >= FEWEST_TOGETHER:
-            all_ = "all " if count == of_kind[one.kind] else ""
-            among = "" if all_ else f" of {of_kind[one.kind]:,}"
-            title = f"{one.kind} for {all_}{count:,}{among} values"
-        rows[title, one.how] = None
+    for assumption in fairness:
+        count = alike[assumption.kind, assumption.how]
+        title = assumption.assumption
+        if assumption.kind and count >= FEWEST_TOGETHER:
+            all_ = "all " if count == of_kind[assumption.kind] else ""
+            among = "" if all_ else f" of {of_kind[assumption.kind]:,}"
+            title = f"{assumption.kind} for {all_}{count:,}{among} values"
+        rows[title, assumption.how] = None
     return list(rows)
 
 

@@ -1,4 +1,4 @@
-"""The report of `check`, `simulate` and `prove`: results of one or several specs, and specs that could not be checked."""
+"""The report of `check`, `simulate` and `prove`, for one spec or several."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from checker.report.verdict_line import format_verdict_line
 from checker.result.result import Evidence, PropertyResult, Result
 
 WRONG = 2
-"""The exit code of a mistake in a spec or in the call."""
+"""The exit code for an error in a spec or on the command line."""
 
 
 @frozen
 class Checked:
-    """A result, and the exit code of its run, which options can make stricter than the verdicts are."""
+    """A result with its exit code, which --strict and --strict-bounds may have changed."""
 
     result: Result
     exit_code: int
@@ -37,13 +37,13 @@ class Checked:
 
     @property
     def verdict(self) -> str:
-        """The verdict on the whole spec."""
+        """The overall verdict, as text."""
         return str(self.result.verdict)
 
 
 @frozen
 class NotChecked:
-    """A spec that has no result because of a mistake."""
+    """A spec that has no result because of an error."""
 
     spec: str
     error: QuorateError
@@ -51,7 +51,7 @@ class NotChecked:
 
     @property
     def verdict(self) -> str:
-        """What a report says in place of a verdict."""
+        """The text that reports show instead of a verdict."""
         return "not checked"
 
 
@@ -59,14 +59,16 @@ Outcome = Checked | NotChecked
 
 
 def exit_code(outcomes: Iterable[Outcome]) -> int:
-    """The exit code for several specs: 1 if one is violated, else 2 for a mistake, else 3 if one is open, else 0."""
-    codes = {one.exit_code for one in outcomes}
+    """Combine the exit codes of several specs: 1 if any is violated, else 2 for an error, else 3 if any is
+    inconclusive, else 0.
+    """
+    codes = {outcome.exit_code for outcome in outcomes}
     return next((code for code in (1, WRONG, 3) if code in codes), 0)
 
 
 @frozen
 class CheckReport(Report):
-    """What became of each spec."""
+    """The outcomes of all specs of a run, with the options of the text report."""
 
     outcomes: tuple[Outcome, ...]
     witnesses: bool = False
@@ -75,7 +77,7 @@ class CheckReport(Report):
 
     @property
     def findings(self) -> Sequence[Finding]:
-        """The verdicts on all properties, then warnings and remarks, spec by spec."""
+        """The verdicts, warnings and notes of each spec."""
         return [finding for one in self.outcomes for finding in findings_of(one)]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
@@ -91,19 +93,19 @@ class CheckReport(Report):
             return escape(format_verdict_line(code, summarise_evidence(first.result, code)))
         return format_verdict_line(code, headline(self.outcomes))
 
-    def text_of(self, one: Outcome, width: int = WIDTH, *, colour: bool = False) -> str:
-        """The text for one spec."""
-        if isinstance(one, NotChecked):
-            return f"{one.spec}\nnot checked: {one.error.problem.what}\n"
+    def text_of(self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False) -> str:
+        """Return the text report of one spec, without the verdict line."""
+        if isinstance(outcome, NotChecked):
+            return f"{outcome.spec}\nnot checked: {outcome.error.problem.what}\n"
         if self.brief:
-            return text.render_brief(one.result, width=width, colour=colour, witnesses=self.witnesses)
+            return text.render_brief(outcome.result, width=width, colour=colour, witnesses=self.witnesses)
         return text.render(
-            one.result, width=width, colour=colour, witnesses=self.witnesses, verbose=self.verbose
+            outcome.result, width=width, colour=colour, witnesses=self.witnesses, verbose=self.verbose
         )
 
     @property
     def runs(self) -> Sequence[Run]:
-        """The counterexamples, and behind them the witnesses if they are asked for."""
+        """The counterexamples, followed by the witnesses if they were requested."""
         violated, reached = [], []
         for one in self.outcomes:
             for prop in one.result.properties if isinstance(one, Checked) else ():
@@ -114,7 +116,7 @@ class CheckReport(Report):
         return violated + reached
 
     def json(self) -> str:
-        """One result as ever; several in a list, with the exit code of the run."""
+        """Return a single result as one JSON object, or several as a list with the overall exit code."""
         if len(self.outcomes) == 1 and isinstance(self.outcomes[0], Checked):
             return as_json.render(self.outcomes[0].result, self.outcomes[0].exit_code)
         return as_json.dump(
@@ -126,7 +128,7 @@ class CheckReport(Report):
         )
 
     def junit(self) -> str:
-        """A suite for each spec."""
+        """Return JUnit XML with one test suite for each spec."""
         return junit.joined(
             [
                 junit.suite(one.result, one.exit_code)
@@ -137,22 +139,22 @@ class CheckReport(Report):
         )
 
 
-def _data(one: Outcome) -> dict[str, Any]:
-    if isinstance(one, Checked):
-        return as_json.result_data(one.result, one.exit_code)
-    problem = one.error.problem
+def _data(outcome: Outcome) -> dict[str, Any]:
+    if isinstance(outcome, Checked):
+        return as_json.result_data(outcome.result, outcome.exit_code)
+    problem = outcome.error.problem
     return {
-        "spec": one.spec,
-        "exit_code": one.exit_code,
+        "spec": outcome.spec,
+        "exit_code": outcome.exit_code,
         "error": {"code": problem.code, "what": problem.what, "instead": problem.instead},
     }
 
 
-def findings_of(one: Outcome) -> list[Finding]:
-    """The findings about one spec."""
-    if isinstance(one, NotChecked):
-        return [_mistake(one.spec, one.error.problem)]
-    return [*_verdicts(one.result), *_remarks(one)]
+def findings_of(outcome: Outcome) -> list[Finding]:
+    """Return the findings of one spec."""
+    if isinstance(outcome, NotChecked):
+        return [_mistake(outcome.spec, outcome.error.problem)]
+    return [*_verdicts(outcome.result), *_remarks(outcome)]
 
 
 def _mistake(spec: str, problem: Problem) -> Finding:
@@ -186,7 +188,9 @@ def _verdicts(result: Result) -> Iterator[Finding]:
 
 
 def _level(result: Result, prop: PropertyResult) -> Level:
-    """A property that stays open is a remark where a violation ended the run, and a warning otherwise."""
+    """Return the level of a property's finding. An undecided property is a note if a violation ended the run,
+    else a warning.
+    """
     if prop.verdict.evidence is Evidence.VIOLATED:
         return "error"
     if prop.holds:
@@ -195,14 +199,16 @@ def _level(result: Result, prop: PropertyResult) -> Level:
 
 
 def _place(result: Result, prop: PropertyResult) -> Location | None:
-    """The line of the property; for a deadlock, which no method defines, that of the last action; or else of the model."""
+    """Locate a property. A deadlock has no method, so it uses the last action of its trace; the fallback is
+    the model.
+    """
     places = dict(result.places)
     last = prop.trace.steps[-1].action if prop.trace is not None else None
     return places.get(prop.name) or places.get(last or "") or places.get("")
 
 
 def _counterexample(prop: PropertyResult) -> str:
-    """Why a property is violated, and the steps that lead there."""
+    """Format the reason for a violation, its trace and any hints."""
     parts = ["\n".join(prop.why)]
     if prop.trace is not None:
         parts.append(text.render_trace(prop.trace, title=f"{prop.trace.kind} {size_of(prop.trace)}"))
@@ -210,26 +216,26 @@ def _counterexample(prop: PropertyResult) -> str:
     return "\n\n".join(part.strip("\n") for part in parts if part)
 
 
-def _remarks(one: Checked) -> Iterator[Finding]:
-    """What limits a verdict, or puts it in doubt.  A doubt that changes the exit code is an error."""
-    result = one.result
+def _remarks(checked: Checked) -> Iterator[Finding]:
+    """Yield the caveats of a verdict as findings, with an error if they changed the exit code."""
+    result = checked.result
     file, line = place(dict(result.places).get(""))
-    if one.exit_code != result.exit_code:
-        why = "--strict or --strict-bounds does not accept the remarks on this pass"
+    if checked.exit_code != result.exit_code:
+        why = "--strict or --strict-bounds rejects this pass because of a warning or a reached bound"
         yield Finding(_subject(result), junit.STRICT, "error", "not accepted", why, file, line)
-    for label, said in reservations(result):
+    for label, message in reservations(result):
         level: Level = "warning" if label == "warning" else "note"
-        about_run = (label, said) in origin(result)
-        yield Finding(_subject(result), label, level, label, said, file, line, about_run=about_run)
+        about_run = (label, message) in origin(result)
+        yield Finding(_subject(result), label, level, label, message, file, line, about_run=about_run)
 
 
 def headline(outcomes: Sequence[Outcome]) -> str:
-    """The sum of several checks, in a line."""
+    """Summarise the outcomes of several specs in one line."""
     counts = {
-        "violated": sum(one.exit_code == 1 for one in outcomes),
-        "not checked because of a mistake": sum(one.exit_code == WRONG for one in outcomes),
-        "inconclusive": sum(one.exit_code == 3 for one in outcomes),
-        "without a violation": sum(one.exit_code == 0 for one in outcomes),
+        "violated": sum(outcome.exit_code == 1 for outcome in outcomes),
+        "not checked because of an error": sum(outcome.exit_code == WRONG for outcome in outcomes),
+        "inconclusive": sum(outcome.exit_code == 3 for outcome in outcomes),
+        "without a violation": sum(outcome.exit_code == 0 for outcome in outcomes),
     }
-    said = ", ".join(f"{number} {what}" for what, number in counts.items() if number)
-    return f"{counted(len(outcomes), 'spec')}: {said}"
+    summary = ", ".join(f"{number} {what}" for what, number in counts.items() if number)
+    return f"{counted(len(outcomes), 'spec')}: {summary}"

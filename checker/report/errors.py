@@ -1,4 +1,4 @@
-"""A mistake as a reader wants it: what is wrong, where, why, and what to write instead.
+"""Renders an error: what is wrong, where, why, and what to write instead.
 
     error[action/raises]: the action `ticks` of `Counter` raised KeyError: 3
       --> counter.py:20:16
@@ -6,10 +6,10 @@
     20 |         return s.table[3]
        |                ^^^^^^^^^^
     why: An action returns the next state, or None where it is not enabled; it never raises.
-    instead: Test for the case first and return None, or mend the expression shown here.
+    instead: Test for the case first and return None, or fix the expression shown here.
 
-Pure but for reading the source line.  Colours are plain escape codes, so that nothing heavy has to
-be imported to report that an import failed.
+The only I/O is reading the source line. Colours are plain escape codes, so that reporting a failed import needs no
+heavy imports.
 """
 
 from __future__ import annotations
@@ -24,19 +24,19 @@ from checker.lang.escaping import escape
 
 WIDTH = 100
 LONG = 400
-"""Letters of a source line that are shown at most."""
+"""Maximum number of characters shown of a source line."""
 MAX_TEXT = 10_000
-"""Characters of a message.  It may quote a name from an input file, which can have any length."""
+"""Maximum length of a message, which may quote an arbitrarily long name from an input file."""
 BOLD, RED, BLUE, GREEN = "1", "1;31", "1;34", "1;32"
 
 
 def render_error(error: QuorateError, *, colour: bool = False, width: int = WIDTH) -> str:
-    """The message of a mistake in a spec or a call, ready to print."""
+    """Render an error in a spec or a call for printing."""
     return render_problem(error.problem, colour=colour, width=width)
 
 
 def render_problem(problem: Problem, *, colour: bool = False, width: int = WIDTH) -> str:
-    """One problem as text; it ends with a line break."""
+    """Render one problem as text that ends with a newline."""
     pen = _Pen(colour)
     lines = [f"{pen(f'error[{problem.code}]', RED)}{pen(': ' + escape(_clip(problem.what)), BOLD)}"]
     if problem.at is not None:
@@ -52,7 +52,7 @@ def render_problem(problem: Problem, *, colour: bool = False, width: int = WIDTH
 
 
 class _Pen:
-    """Writes in colours, or not."""
+    """Applies ANSI styles if colours are enabled."""
 
     def __init__(self, colour: bool) -> None:
         self.colour = colour
@@ -62,7 +62,7 @@ class _Pen:
 
 
 def _place(at: Location, pen: _Pen) -> list[str]:
-    """Where it is, the source line, and carets under the culprit."""
+    """Format a location with its source line and carets under the offending code."""
     given = at.source is not None
     source = at.source if at.source is not None else _source_line(at)
     source = source.rstrip("\n")
@@ -74,14 +74,14 @@ def _place(at: Location, pen: _Pen) -> list[str]:
         return lines
     end = at.end if at.end is not None else at.column + 1
     column = at.column
-    if len(source) > LONG:  # a whole file may stand on one line
+    if len(source) > LONG:  # a whole file may be a single line
         cut = max(0, column - LONG // 4)
         source, column, end = source[cut : cut + LONG], column - cut, end - cut
     column, end = (
         len(escape(source[: max(0, each - 1)].ljust(min(each - 1, LONG + 1)))) + 1 for each in (column, end)
     )
     source = escape(source)
-    # Tabs stay tabs under tabs, so that the carets stand where the eye expects them.
+    # Keep tabs in the padding, so that the carets line up with the source.
     pad = "".join("\t" if letter == "\t" else " " for letter in source[: column - 1])
     carets = "^" * max(1, min(end, len(source) + 2) - column)
     bar = pen("|", BLUE)
@@ -94,7 +94,7 @@ def _place(at: Location, pen: _Pen) -> list[str]:
 
 
 def _source_line(at: Location) -> str:
-    """Only a regular file is opened again: a pipe would block."""
+    """Read the source line of a location. Only a regular file is reopened, since a pipe would block."""
     readable = at.file in linecache.cache or os.path.isfile(at.file)
     return linecache.getline(at.file, at.line) if readable else ""
 
@@ -106,7 +106,7 @@ def _clip(text: str) -> str:
 
 
 def _paragraph(label: str, style: str, text: str, pen: _Pen, width: int) -> list[str]:
-    """A labelled remark, wrapped under its first word, with paths as seen from here."""
+    """Wrap a labelled paragraph with a hanging indent, making paths relative to the working directory."""
     text = _clip(text).replace(f"{Path.cwd()}{os.sep}", "")
     indent = " " * (len(label) + 2)
     wrapped = [
@@ -121,7 +121,7 @@ def _paragraph(label: str, style: str, text: str, pen: _Pen, width: int) -> list
 
 
 def shorten(file: str) -> str:
-    """A path as seen from the current folder, where it lies below that."""
+    """Return a path relative to the working directory if it is inside it, and otherwise unchanged."""
     try:
         return str(Path(file).relative_to(Path.cwd()))
     except (ValueError, OSError):

@@ -1,7 +1,8 @@
-"""What reports for other programs need to know of a finding, whichever command found it.
+"""A command-independent form of results, for CI tools.
 
-A command turns its own results into findings.  Markdown, SARIF, JUnit and the annotations of GitHub are functions of these.
-Text and JSON say more, so each command writes them itself: `Report` joins the two.
+Each command converts its results to findings, from which Markdown, SARIF, JUnit and GitHub annotations are
+rendered. Text and JSON have more detail, so each command renders those itself. `Report` is the interface to
+both.
 """
 
 from __future__ import annotations
@@ -23,10 +24,12 @@ if TYPE_CHECKING:
     from checker.report.sequence import Run
 
 WIDTH = 100
-"""Columns of a text report that goes to a file."""
+"""The width of a text report that is written to a file."""
 
 Level = Literal["error", "warning", "note", "pass"]
-"""`error` is a violation or a mistake, `warning` a doubt or an open question, `note` a remark, `pass` a property that holds."""
+"""`error` is a violation or a spec error, `warning` a caveat or an undecided property, `note` information,
+and `pass` a property that holds.
+"""
 
 
 @frozen
@@ -50,7 +53,7 @@ class Finding:
 
 
 def place(at: Location | None) -> tuple[str | None, int | None]:
-    """The `file` and `line` of a finding at a location."""
+    """Convert a location to the `file` and `line` of a finding; both are None outside the repository."""
     if at is None:
         return None, None
     if not os.path.isfile(at.file):  # the command line, for example
@@ -71,7 +74,7 @@ def find_repository() -> Path:
 
 
 class Report(ABC):
-    """What a command found, in a form that can be written in every format."""
+    """The results of a command, which can be rendered in every format."""
 
     @property
     @abstractmethod
@@ -80,15 +83,15 @@ class Report(ABC):
 
     @abstractmethod
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
-        """The report for people in front of a terminal."""
+        """Render the report as text for a terminal."""
 
     @abstractmethod
     def json(self) -> str:
-        """Everything that the command found, for programs."""
+        """Render the full results as JSON."""
 
     @property
     def runs(self) -> Sequence[Run]:
-        """The runs that are worth a picture."""
+        """The traces that can be drawn as sequence diagrams."""
         return ()
 
     def junit(self) -> str:

@@ -1,6 +1,6 @@
-"""The formats of reports: one table, from which options and docs take the names.
+"""The table of report formats, which the options and the docs take their names from.
 
-`quorate --help` reads the names, so a writer is imported when it writes.
+`quorate --help` reads the names, so each renderer is imported only when it is used.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def _github(report: Report) -> str:
 def _mermaid(report: Report) -> str:
     from checker.report.sequence import mermaid
 
-    return "\n".join(mermaid(run) for run in report.runs[:1]) or "%% no run to draw\n"
+    return "\n".join(mermaid(run) for run in report.runs[:1]) or "%% no trace to draw\n"
 
 
 def _svg(report: Report) -> str:
@@ -43,8 +43,8 @@ def _svg(report: Report) -> str:
 
     for run in report.runs:
         return picture(run)
-    none = empty(320, 48, "no run to draw")
-    text(none, 16, 28, "no run to draw", "quiet")
+    none = empty(320, 48, "no trace to draw")
+    text(none, 16, 28, "no trace to draw", "quiet")
     return written(none)
 
 
@@ -58,4 +58,4 @@ FORMATS: dict[str, Callable[[Report], str]] = {
 }
 
 RUN_FORMATS: dict[str, Callable[[Report], str]] = {**FORMATS, "mermaid": _mermaid, "svg": _svg}
-"""With those for commands that find runs: the first one as a sequence diagram."""
+"""`FORMATS` plus the sequence diagrams, for commands that find traces. A diagram shows the first trace."""

@@ -1,6 +1,6 @@
 """Findings as workflow commands of GitHub Actions, which shows them beside the source lines of a pull request.
 
-`::error file=specs/lock.py,line=12,title=...::...` on a line of its own, in whatever a step prints.  Only errors and warnings
+A command is a line of output such as `::error file=specs/lock.py,line=12,title=...::...`. Only errors and warnings
 become annotations: GitHub shows at most ten of each for a step.  The format is that of
 https://docs.github.com/en/actions/reference/workflows-and-actions/workflow-commands
 """
@@ -14,8 +14,8 @@ from checker.report.findings import Finding
 
 
 def render(findings: Iterable[Finding]) -> str:
-    """A line for each error and warning; nothing where there is none."""
-    return "".join(f"{_command(one)}\n" for one in findings if one.level in ("error", "warning"))
+    """Render one workflow command for each error and warning."""
+    return "".join(f"{_command(finding)}\n" for finding in findings if finding.level in ("error", "warning"))
 
 
 def _command(finding: Finding) -> str:
@@ -26,10 +26,10 @@ def _command(finding: Finding) -> str:
 
 
 def _data(text: str) -> str:
-    """A message, in which a line break would end the command."""
+    """Escape the message of a command, which a line break would otherwise end."""
     return escape(text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A"))
 
 
 def _property(text: str) -> str:
-    """A value, which a colon or a comma would end."""
+    """Escape a property value of a command, which a colon or comma would otherwise end."""
     return _data(text).replace(":", "%3A").replace(",", "%2C")

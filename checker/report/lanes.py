@@ -5,11 +5,11 @@
       2    ○──────▶●       │     RequestVote t1          follower t1
       3    │       ●       │     request c1              leader t1         [c1 t1]
 
-Beside the words of a step stands what its node is after it, and the rows of boxes of all nodes, say logs, where there is room.
-A double line stands where the loop of a lasso begins, and where it ends, and after the step that was decisive.
+Next to each label is the state of the acting node after the step and, if there is room, the logs of all nodes.
+A double line marks the start and end of a lasso's loop, and the point of no return.
 
-The rule it keeps: a label is never cut, so labels stand to the right of the lanes, where they may
-wrap.  Lanes are drawn from `Step.event` and `Step.lanes`; what they mean is the model's to say.
+Labels are never truncated, so they go to the right of the lanes, where they can wrap. The model supplies the content
+through `Step.event` and `Step.lanes`.
 """
 
 from __future__ import annotations
@@ -22,13 +22,13 @@ from checker.report.lane_states import NONE, Beside, beside
 from checker.result.trace import Step, Trace
 
 GUTTER = 5
-"""Columns for the number of the step."""
+"""Width of the column of step numbers."""
 
 MIN_LANE, MAX_LANE, MIN_LABEL = 4, 10, 24
 
 
 def draw(trace: Trace, width: int = 100) -> list[str]:
-    """The lines of the diagram; none for a trace without lanes, or with too many for the width."""
+    """Return the lines of the diagram; empty if the trace has no lanes or too many for the width."""
     names = [show(lane) for lane in trace.lanes]
     room = width - GUTTER - MIN_LABEL
     if not names or room < MIN_LANE * len(names):
@@ -47,15 +47,15 @@ def draw(trace: Trace, width: int = 100) -> list[str]:
     for number, step in enumerate(trace.steps):
         if step.action is not None:
             lines += _row(number, step, columns, label_at, width, labels[number], states)
-        if (remark := of_loop(trace, number)) is not None:
-            lines += _rule(remark, columns, label_at, width)
-        if (remark := of_decision(trace, number)) is not None:
-            lines += _rule(remark, columns, label_at, width)
+        if (marker := of_loop(trace, number)) is not None:
+            lines += _rule(marker, columns, label_at, width)
+        if (marker := of_decision(trace, number)) is not None:
+            lines += _rule(marker, columns, label_at, width)
     return lines
 
 
 def said(number: int, step: Step) -> str:
-    """What a step is called: the words of its event, and from which step a message is that was long under way."""
+    """Return the label of a step. For a delayed message, it names the step that sent it."""
     event = step.event
     if event is None:
         return call(step.action or "", step.arguments)
@@ -65,27 +65,27 @@ def said(number: int, step: Step) -> str:
 
 
 def of_loop(trace: Trace, number: int) -> str | None:
-    """What a rule after a step says of the loop of a lasso."""
+    """Return the marker text if a lasso's loop starts or ends after this step, and otherwise None."""
     last = number == len(trace.steps) - 1
     if trace.loop is None or not (last or number == trace.loop):
         return None
     if not last:
         return f"the loop begins, in state {number}"
-    return "here it stops for ever" if trace.stops else f"back in state {trace.loop}, and so on"
+    return "stutters here forever" if trace.stops else f"back in state {trace.loop}, and so on"
 
 
 def of_decision(trace: Trace, number: int) -> str | None:
-    """What a rule after the decisive step says."""
-    found = trace.decisive
-    if found is None or found.step != number:
+    """Return the marker text if this step is the point of no return, and otherwise None."""
+    decisive = trace.decisive
+    if decisive is None or decisive.step != number:
         return None
-    return f"too late after step {number}: {found.instead}"
+    return f"point of no return at step {number}: {decisive.instead}"
 
 
-def _rule(said: str, columns: dict[Any, int], label_at: int, width: int) -> list[str]:
-    """A double line across all lanes, and what it means."""
+def _rule(label: str, columns: dict[Any, int], label_at: int, width: int) -> list[str]:
+    """Draw a labelled double line across all lanes."""
     crossed = "".join("╪" if place in columns.values() else "═" for place in range(label_at - 1))
-    return _labelled(list(crossed + " "), columns, label_at, width, said)
+    return _labelled(list(crossed + " "), columns, label_at, width, label)
 
 
 def _row(
@@ -117,14 +117,14 @@ def _row(
 
 
 def _labelled(row: list[str], columns: dict[Any, int], label_at: int, width: int, label: str) -> list[str]:
-    """A row with its label, which goes on beside the lanes where it is long."""
+    """Append a label to a row. A long label wraps onto further rows that continue the lanes."""
     indent = "".join("│" if place in columns.values() else " " for place in range(label_at))
     first, *rest = textwrap.wrap(label, max(width - label_at, 12), break_on_hyphens=False) or [""]
     return [("".join(row) + first).rstrip(), *((indent + line).rstrip() for line in rest)]
 
 
 def _arrow(row: list[str], start: int, end: int) -> None:
-    """A line between two columns, with a circle where it begins and a head where it arrives."""
+    """Draw an arrow between two columns, with a circle at the sender."""
     step = 1 if end > start else -1
     for place in range(start + step, end, step):
         row[place] = "┼" if row[place] == "│" else "─"
@@ -133,7 +133,7 @@ def _arrow(row: list[str], start: int, end: int) -> None:
 
 
 def _place_all(length: int, texts: list[tuple[int, str]]) -> str:
-    """Texts centred on columns."""
+    """Return a line with each text centred on its column."""
     row = [" "] * (length + MAX_LANE)
     for column, text in texts:
         start = max(0, column - (len(text) - 1) // 2)

@@ -11,44 +11,44 @@ from checker.result.larger import WithLarger
 from checker.result.result import Result
 
 _WORDS = {
-    "violated": "smaller ones hide this violation, which shows with",
+    "violated": "smaller bounds hide this violation, which appears with",
     "holds": "also holds with",
-    "not finished": "not finished (-c NAME=VALUE goes on) with",
+    "not finished": "not finished (use -c NAME=VALUE for a full check) with",
     "refused": "cannot be checked with",
 }
 
 
 def beyond(result: Result) -> list[tuple[str, str]]:
-    """Which larger bounds a model that passed was checked with, and what came of each, as a remark with its label."""
-    said = []
+    """Summarise the checks with larger bounds as one (label, text) pair, or none if there were no such checks."""
+    clauses = []
     for outcome, words in _WORDS.items():
-        found = {
-            _names(one): one for one in result.larger_bounds if one.outcome == outcome
+        largest = {
+            _names(attempt): attempt for attempt in result.larger_bounds if attempt.outcome == outcome
         }  # the largest of each
-        if found:
-            said.append(f"{words} {', or '.join(map(_constants, found.values()))}")
-    return [("larger bounds", "; ".join(said[:1] if result.violated else said))] if said else []
+        if largest:
+            clauses.append(f"{words} {', or '.join(map(_constants, largest.values()))}")
+    return [("larger bounds", "; ".join(clauses[:1] if result.violated else clauses))] if clauses else []
 
 
 def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
-    """The same for JSON."""
+    """Convert the checks with larger bounds to JSON data."""
     return [
         {
-            "constants": dict(one.constants),
-            "outcome": one.outcome,
-            "states": one.states,
-            "reason": one.said or None,
-            "stop_reason": stop_code(one.said) if one.outcome == "not finished" else None,
-            "reached": list(one.reached),
+            "constants": dict(attempt.constants),
+            "outcome": attempt.outcome,
+            "states": attempt.states,
+            "reason": attempt.said or None,
+            "stop_reason": stop_code(attempt.said) if attempt.outcome == "not finished" else None,
+            "reached": list(attempt.reached),
         }
-        for one in tried
+        for attempt in tried
     ]
 
 
-def _names(one: WithLarger) -> tuple[str, ...]:
-    return tuple(name for name, _ in one.constants)
+def _names(attempt: WithLarger) -> tuple[str, ...]:
+    return tuple(name for name, _ in attempt.constants)
 
 
-def _constants(one: WithLarger) -> str:
-    constants = " ".join(f"{name}={show(value)}" for name, value in one.constants)
-    return constants + (f", which reaches {', '.join(one.reached)}" if one.reached else "")
+def _constants(attempt: WithLarger) -> str:
+    constants = " ".join(f"{name}={show(value)}" for name, value in attempt.constants)
+    return constants + (f", which reaches {', '.join(attempt.reached)}" if attempt.reached else "")

@@ -1,7 +1,4 @@
-"""What all text reports are laid out with: styled lines, tables without rules, and how they become text.
-
-rich is imported by the text reports only, and they share this.  It knows no results.
-"""
+"""Layout helpers for text reports: styled lines, borderless tables and conversion to a string, all built on rich."""
 
 from __future__ import annotations
 
@@ -15,11 +12,11 @@ from rich.text import Text
 from checker.report.trace import Line
 
 GAP = 3
-"""Blanks between two columns."""
+"""Number of spaces between two columns."""
 
 
 def to_text(parts: Iterable[RenderableType], width: int, colour: bool) -> str:
-    """What rich draws, as a string without blanks at the ends of lines."""
+    """Render rich objects to a string without trailing spaces."""
     console = Console(
         file=StringIO(),
         width=width,
@@ -37,7 +34,7 @@ def to_text(parts: Iterable[RenderableType], width: int, colour: bool) -> str:
 
 
 def lines_of(lines: Iterable[Line]) -> RenderableType:
-    """Lines that are already laid out."""
+    """Wrap lines that are already laid out in a rich object that does not reflow them."""
     return Group(
         *(
             Text.assemble(*((text, style) for text, style in each.pieces), no_wrap=True, overflow="ignore")
@@ -47,7 +44,7 @@ def lines_of(lines: Iterable[Line]) -> RenderableType:
 
 
 def table_of(*columns: tuple[str, bool], gap: int = GAP) -> Table:
-    """A table without lines; columns are (title, whether it holds numbers)."""
+    """Create a borderless table. Each column is a pair of its title and whether it is right-aligned."""
     table = Table(box=None, pad_edge=False, padding=(0, gap, 0, 0), show_edge=False, header_style="dim")
     for title, numbers in columns:
         table.add_column(title, justify="right" if numbers else "left", overflow="fold")

@@ -1,4 +1,4 @@
-"""One line for each model of the library, when all are checked."""
+"""The output of `quorate check --all`: one line for each model of the library."""
 
 from __future__ import annotations
 
@@ -13,27 +13,35 @@ WIDTH = 160
 ID = 42
 
 
-def line_of(one: Checked, *, colour: bool = False) -> str:
-    """A mark, the spec, and what came out; for a difference, what was expected.  Below that, what puts a pass in doubt."""
-    good = one.difference is None
-    said = _said(one.result) if good and one.result is not None else f"NOT AS EXPECTED: {one.difference}"
+def line_of(checked: Checked, *, colour: bool = False) -> str:
+    """Format the outcome of one model, or how it differs from the manifest, followed by the warnings of a pass."""
+    good = checked.difference is None
+    outcome = (
+        _describe(checked.result)
+        if good and checked.result is not None
+        else f"NOT AS EXPECTED: {checked.difference}"
+    )
     mark = ("✓ ", "green") if good else ("✗ ", "bold red")
-    line = Line((mark, (one.spec.ljust(ID), ""), (" " + said, "")))
-    doubts = [Line(((f"  warning: {text}", "bold yellow"),)) for text in _doubts(one)]
-    return render_lines([line, *doubts], width=WIDTH, colour=colour)
+    line = Line((mark, (checked.spec.ljust(ID), ""), (" " + outcome, "")))
+    warnings = [Line(((f"  warning: {text}", "bold yellow"),)) for text in _warnings(checked)]
+    return render_lines([line, *warnings], width=WIDTH, colour=colour)
 
 
-def _doubts(one: Checked) -> tuple[str, ...]:
-    """The warnings of a model that holds."""
-    return () if one.result is None or one.result.violated else one.result.warnings
+def _warnings(checked: Checked) -> tuple[str, ...]:
+    """Return the warnings of a model that has no violation."""
+    return () if checked.result is None or checked.result.violated else checked.result.warnings
 
 
-def _said(result: Result) -> str:
+def _describe(result: Result) -> str:
     if not result.violated:
         return f"{result.verdict}, {_states(result):,} states, {result.seconds:.1f} s"
     (prop,) = result.violated
     assert prop.trace is not None
-    length = "for ever" if prop.trace.loop is not None else f"after {len(prop.trace.steps) - 1} steps"
+    length = (
+        "in an infinite behaviour"
+        if prop.trace.loop is not None
+        else f"after {len(prop.trace.steps) - 1} steps"
+    )
     return f"violated as expected: {prop.name}, {length}, {result.seconds:.1f} s"
 
 
@@ -42,12 +50,12 @@ def _states(result: Result) -> int:
     return result.states.represented or result.states.distinct
 
 
-def total(found: Sequence[Checked], seconds: float, *, interrupted: bool) -> str:
-    """How many there were, and how many were not as expected."""
-    wrong = sum(one.difference is not None for one in found)
-    doubted = sum(bool(_doubts(one)) for one in found)
-    doubts = f", {doubted} with warnings" if doubted else ""
+def total(results: Sequence[Checked], seconds: float, *, interrupted: bool) -> str:
+    """Summarise how many models were checked and how many differed from the manifest."""
+    wrong = sum(checked.difference is not None for checked in results)
+    warned = sum(bool(_warnings(checked)) for checked in results)
+    warnings = f", {warned} with warnings" if warned else ""
     outcome = f"{wrong} not as expected" if wrong else "all as expected"
-    return f"{len(found)} models, {outcome}{doubts}; {seconds:.0f} s" + (
+    return f"{len(results)} models, {outcome}{warnings}; {seconds:.0f} s" + (
         "; interrupted" if interrupted else ""
     )

@@ -24,8 +24,8 @@ def options_for(reasons: Iterable[str | None]) -> list[str]:
 
 def more_of(reasons: Iterable[str | None]) -> str:
     """Format the options as the end of a sentence: "more `--timeout` or `--memory`"; empty for none."""
-    found = [f"`{option}`" for option in options_for(reasons)]
-    return f"more {' or '.join(found)}" if found else ""
+    options = [f"`{option}`" for option in options_for(reasons)]
+    return f"more {' or '.join(options)}" if options else ""
 
 
 def stop_code(message: str | None) -> str | None:

@@ -1,7 +1,7 @@
-"""Findings as Markdown for the comment of a pull request: a table, and below it the details, folded.
+"""Renders findings as Markdown for a pull request comment: a table, followed by collapsed details.
 
-The rules it keeps: a report is short enough for a comment on GitHub, and says what it leaves out.  Text of users is shown as it is:
-it makes no markup, mentions nobody and links to no issue.
+The report fits in a GitHub comment and says what it omits. User text is shown literally: it cannot create
+markup, mentions or issue links.
 """
 
 from __future__ import annotations
@@ -14,55 +14,55 @@ from checker.lang.escaping import escape, escape_lines
 from checker.report.findings import Finding, Level
 
 MOST = 65_000
-"""Bytes of a report.  A comment on GitHub has fewer than 65,536 characters."""
+"""Maximum size of a report in bytes. A GitHub comment must have fewer than 65,536 characters."""
 
 ROWS = 20_000
-"""Bytes of the table, so that there is room for counterexamples."""
+"""Maximum size of the table in bytes, which leaves room for counterexamples."""
 
 LONGEST = 400
-"""Characters of a cell."""
+"""Maximum number of characters in a cell."""
 
 MARKS: dict[Level, str] = {"error": "❌", "warning": "⚠️", "note": "ℹ️", "pass": "✅"}  # noqa: RUF001
 ORDER: tuple[Level, ...] = ("error", "warning", "note", "pass")
 
 
 def render(findings: Sequence[Finding]) -> str:
-    """A headline with the counts, the table, and the details of each finding that has some.
+    """Render a headline with the counts, the table, and the details of each finding.
 
-    Where space is short, the worst findings come first.
+    The most severe findings come first, so they survive truncation.
     """
-    ranked = sorted(findings, key=lambda one: ORDER.index(one.level))
-    rows, left_out = _within([_row(one) for one in ranked], ROWS)
+    ranked = sorted(findings, key=lambda finding: ORDER.index(finding.level))
+    rows, omitted = _within([_row(finding) for finding in ranked], ROWS)
     parts = [f"### Quorate: {_headline(findings)}\n\n"]
     if rows:
         parts += ["| | spec | what | verdict | |\n|---|---|---|---|---|\n", *rows]
-    if left_out:
-        parts.append(f"\n{counted(left_out, 'row')} more did not fit into this comment.\n")
+    if omitted:
+        parts.append(f"\n{counted(omitted, 'row')} more did not fit into this comment.\n")
     spent = sum(len(part.encode()) for part in parts)
-    folded, left_out = _within([_folded(one) for one in ranked if one.details], MOST - spent - 200)
+    folded, omitted = _within([_folded(finding) for finding in ranked if finding.details], MOST - spent - 200)
     parts += folded
-    if left_out:
-        parts.append(f"\nThe details of {counted(left_out, 'finding')} did not fit into this comment.\n")
+    if omitted:
+        parts.append(f"\nThe details of {counted(omitted, 'finding')} did not fit into this comment.\n")
     return "".join(parts)
 
 
 def _headline(findings: Sequence[Finding]) -> str:
     names: dict[Level, str] = {"error": "error", "warning": "warning"}
-    said = [
+    counts = [
         counted(number, name)
         for level, name in names.items()
-        if (number := sum(one.level == level for one in findings))
+        if (number := sum(finding.level == level for finding in findings))
     ]
-    passed = sum(one.level == "pass" for one in findings)
-    return ", ".join([*said, f"{passed:,} passed"])
+    passed = sum(finding.level == "pass" for finding in findings)
+    return ", ".join([*counts, f"{passed:,} passed"])
 
 
-def _within(pieces: list[str], most: int) -> tuple[list[str], int]:
-    """The pieces that fit into so many bytes, and the number of the others."""
+def _within(pieces: list[str], max_bytes: int) -> tuple[list[str], int]:
+    """Return the leading pieces that fit in a number of bytes, and how many were dropped."""
     kept = []
     for piece in pieces:
-        most -= len(piece.encode())
-        if most < 0:
+        max_bytes -= len(piece.encode())
+        if max_bytes < 0:
             break
         kept.append(piece)
     return kept, len(pieces) - len(kept)
@@ -81,7 +81,7 @@ def _short(text: str) -> str:
 
 
 def _folded(finding: Finding) -> str:
-    """Details behind a triangle, in a block whose fence is longer than any in the text."""
+    """Render the details of a finding as a collapsed code block, with a fence longer than any in the text."""
     text = escape_lines(finding.details.strip("\n"))
     fence = "`" * max(3, 1 + max(map(len, re.findall("`+", text)), default=0))
     title = escaped(_short(f"{finding.subject}: {finding.title} ({finding.verdict})"))
@@ -89,9 +89,9 @@ def _folded(finding: Finding) -> str:
 
 
 def escaped(text: str) -> str:
-    """Text on one line that shows as it is, within a table and within HTML.
+    """Escape text so that it appears literally, on one line, in a table or in HTML.
 
-    GitHub looks for mentions and links after it has read the entities, so a space without width stands in their way.
+    GitHub finds mentions and links after decoding entities, so a zero-width space is inserted to break them.
     """
     line = escape(" ".join(text.split()))
     special = r"[&<>|\\`*~\[\]$!]|(?<![A-Za-z0-9])_+|_+(?![A-Za-z0-9])"

@@ -1,6 +1,6 @@
-"""Results as a notebook shows them: the verdict, a table of properties, and runs as pictures.
+"""Renders results as HTML for notebooks: the verdict, a table of properties, and traces as diagrams.
 
-The rule it keeps: no text of a spec is markup.  Pictures are images, so that their styles touch nothing else on the page.
+All text from a spec is escaped. Diagrams are embedded as images, so that their styles do not affect the page.
 """
 
 from __future__ import annotations
@@ -21,14 +21,14 @@ from checker.result.result import Evidence, PropertyResult, Result
 from checker.result.trace import Trace
 
 COLOURS = {True: "#24803c", False: "#c62828", None: "#a26200"}
-"""Of what holds, of what is violated, and of what stays open; readable on light and on dark pages."""
+"""The colours for holds, violated and undecided, readable on light and dark pages."""
 
 MOST_RUNS = 3
-"""So many runs are drawn; the table names all violations."""
+"""Maximum number of traces drawn. The table lists every violation."""
 
 
 def html(shown: Any) -> str:
-    """A result as HTML, for the classes that derive from `InNotebook`."""
+    """Render an instance of an `InNotebook` subclass as HTML."""
     match shown:
         case Result():
             return _result(shown)
@@ -55,7 +55,7 @@ def _result(result: Result) -> str:
 
 
 def _state(result: Result | PropertyResult) -> bool | None:
-    """Whether it holds, or is violated; None where that is open."""
+    """Return True if a result holds, False if it is violated, and None if it is undecided."""
     if result.verdict.evidence is Evidence.VIOLATED:
         return False
     return True if result.holds else None
@@ -66,7 +66,7 @@ def _row(prop: PropertyResult) -> tuple[str, str, str]:
 
 
 def _violation(prop: PropertyResult, spec: str) -> str:
-    """Why a property is violated, and the run."""
+    """Render the reason for a violation and its trace; empty if there is no counterexample."""
     if prop.trace is None or prop.verdict.evidence is not Evidence.VIOLATED:
         return ""
     why = "\n".join(outline(prop.why))
@@ -80,14 +80,14 @@ def _run(name: str, trace: Trace) -> str:
 
 
 def _difference(found: Difference) -> str:
-    said = difference.verdict(found)
+    summary = difference.verdict(found)
     state = {0: True, 1: False}.get(found.exit_code)
     rows = [
         (
             escape(prop.name),
             *(
-                "" if one is None else _coloured(str(one.verdict), _state(one))
-                for one in (prop.old, prop.new)
+                "" if version is None else _coloured(str(version.verdict), _state(version))
+                for version in (prop.old, prop.new)
             ),
             escape(prop.outcome),
         )
@@ -98,7 +98,7 @@ def _difference(found: Difference) -> str:
         lost.append(found.mixture.refuted)
     return "".join(
         [
-            _headline(f"{found.old} → {found.new}", said, state),
+            _headline(f"{found.old} → {found.new}", summary, state),
             _table(("property", found.old, found.new, ""), rows),
             *(_violation(prop, found.new) for prop in lost[:MOST_RUNS]),
         ]
@@ -125,7 +125,7 @@ def _plain(text: str) -> str:
 
 
 def _table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
-    """A table; the cells of its rows are HTML already."""
+    """Render a table whose cells are already HTML."""
     titles = _cells("th", map(escape, head))
     body = "".join(f"<tr>{_cells('td', row)}</tr>" for row in rows)
     return f"<table><tr>{titles}</tr>{body}</table>" if body else ""

@@ -1,9 +1,9 @@
-"""The obligations of a proof as a table, and the same table while a proof is looked for.
+"""Renders the obligations of a proof as a table, both in the report and live while the proof runs.
 
     conjunct           initial   rm_prepares   tm_commits
     no_disagreement    ✓ 0.01    ✓ 0.02        ✗ 0.11
 
-Where it would be too wide, each conjunct has its counts, its time and its slowest action instead.
+If that is too wide, each conjunct shows its counts, its total time and its slowest action instead.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ MARKS: dict[Outcome, tuple[str, str]] = {
     "refuted": ("✗", "bold red"),
     "unknown": ("?", "yellow"),
 }
-"""How outcomes look."""
+"""The symbol and style of each outcome."""
 
 WAITING = Text("·", "dim")
-"""The place of an obligation that is still expected."""
+"""Placeholder for a pending obligation."""
 
 
 @frozen
 class Cell:
-    """What is known of one conjunct and one action."""
+    """The outcome and solver time for one conjunct and one action."""
 
     outcome: Outcome
     seconds: float
@@ -47,25 +47,25 @@ class Cell:
 
 
 Cells = Mapping[tuple[str, str], Cell]
-"""What is known, by conjunct and action."""
+"""The cells of the table, keyed by conjunct and action."""
 
 
 def cells_of(obligations: Iterable[Obligation]) -> dict[tuple[str, str], Cell]:
-    """One cell for each conjunct and action: the worst outcome, and the time of all."""
+    """Merge obligations into one cell for each conjunct and action, with the worst outcome and the total time."""
     cells: dict[tuple[str, str], Cell] = {}
     for each in obligations:
-        place = (each.conjunct, each.action)
-        cell = cells.get(place, Cell("proved", 0.0))
+        key = (each.conjunct, each.action)
+        cell = cells.get(key, Cell("proved", 0.0))
         worst: Outcome = "proved"
         for outcome in ("unknown", "refuted"):
             worst = outcome if outcome in (cell.outcome, each.outcome) else worst
-        cells[place] = Cell(worst, cell.seconds + each.seconds)
+        cells[key] = Cell(worst, cell.seconds + each.seconds)
     return cells
 
 
 @frozen
 class Grid:
-    """Cells with the conjuncts and actions that they are laid out by; "" is the column `first`."""
+    """The cells with their rows (conjuncts) and columns (actions). The action "" is the base case, titled `first`."""
 
     cells: Cells
     conjuncts: Sequence[str]
@@ -74,20 +74,20 @@ class Grid:
     waiting: bool = False
 
     def titles(self) -> list[str]:
-        """The titles of all columns; names of actions are broken after underscores, down to one last line."""
+        """Return the column titles, with action names broken after underscores and aligned at the bottom."""
         broken = [name.replace("_", "_\n") if name else self.first for name in self.actions]
         deepest = max((title.count("\n") for title in broken), default=0)
         return ["\n" * (deepest - title.count("\n")) + title for title in ("conjunct", *broken)]
 
     def fits(self, width: int) -> bool:
-        """Whether every action can have a column."""
+        """True if a column for every action fits in the width."""
         shown = max((cell.text.cell_len for cell in self.cells.values()), default=1)
         titles = [max(map(len, title.split("\n"))) for title in self.titles()]
         wide = [max(titles[0], *map(len, self.conjuncts)), *(max(shown, title) for title in titles[1:])]
         return sum(wide) + GAP * len(self.actions) <= width
 
     def table(self, width: int) -> Table:
-        """A column for each action where they fit; otherwise what is to be said of each conjunct."""
+        """Return the full table if it fits, and otherwise a summary row for each conjunct."""
         return self._full() if self.fits(width) else self._compact()
 
     def _full(self) -> Table:
@@ -114,7 +114,7 @@ class Grid:
         return table
 
     def _counts(self, cells: Sequence[Cell]) -> Text:
-        """How often each outcome came, and how much is still expected."""
+        """Format the number of cells with each outcome, and the number still pending."""
         pieces = [
             (f"{number} {mark}", style)
             for outcome, (mark, style) in MARKS.items()
@@ -126,34 +126,33 @@ class Grid:
 
 
 def obligations_table(obligations: Sequence[Obligation], first: str, width: int) -> Table:
-    """The table of a proof; `first` is the title of what is to be shown from the initial states on."""
+    """Return the table of a finished proof. `first` is the title of the base-case column."""
     conjuncts = list(dict.fromkeys(each.conjunct for each in obligations))
     actions = sorted(dict.fromkeys(each.action for each in obligations), key=bool)
     return Grid(cells_of(obligations), conjuncts, actions, first).table(width)
 
 
 def progress_view(progress: ProofProgress, seconds: float, *, width: int, height: int) -> RenderableType:
-    """A live display of a proof: what is being done, and the table as far as it goes.
+    """Return the live display of a proof: the current phase and the table so far.
 
-    `seconds` is the time that has passed.  Where the rows are too many for the height, conjuncts of which
-    everything is proved are left out.
+    `seconds` is the elapsed time. If the rows exceed the height, fully proved conjuncts are hidden.
     """
-    known = progress.obligations
-    conjuncts = list(dict.fromkeys([*progress.conjuncts, *(each.conjunct for each in known)]))
-    actions = sorted(dict.fromkeys([*progress.actions, *(each.action for each in known)]), key=bool)
-    grid = Grid(cells_of(known), conjuncts, actions, "initial", waiting=True)
-    rows, left_out = conjuncts, 0
+    finished = progress.obligations
+    conjuncts = list(dict.fromkeys([*progress.conjuncts, *(each.conjunct for each in finished)]))
+    actions = sorted(dict.fromkeys([*progress.actions, *(each.action for each in finished)]), key=bool)
+    grid = Grid(cells_of(finished), conjuncts, actions, "initial", waiting=True)
+    rows, hidden = conjuncts, 0
     if len(conjuncts) + 6 > height:
         rows = [name for name in conjuncts if not _done(grid, name)]
-        left_out = len(conjuncts) - len(rows)
+        hidden = len(conjuncts) - len(rows)
     expected = len(progress.conjuncts) * len(progress.actions)
-    text = f"{progress.phase}   {len(known)}{f' of {expected}' if expected else ''} obligations"
+    text = f"{progress.phase}   {len(finished)}{f' of {expected}' if expected else ''} obligations"
     text += f"   memory {progress.memory_mib:,.0f} MiB   {seconds:.0f} s"
     parts: list[RenderableType] = [lines_of(wrapped(text, width, 0, "dim"))]
     if rows:
         parts.append(Grid(grid.cells, rows, actions, grid.first, waiting=True).table(width))
-    if left_out:
-        parts.append(Text(f"{left_out} more proved", "dim"))
+    if hidden:
+        parts.append(Text(f"{hidden} more proved", "dim"))
     return Group(*parts)
 
 

@@ -1,7 +1,7 @@
-"""A history as a picture: operations as intervals, a lane for each process, what is impossible in red.
+"""Draws a history as SVG: one lane for each process, operations as intervals, and the impossible operation in red.
 
-One SVG that needs nothing else, for light and dark pages; as HTML it is the same in a page.  Texts come from a
-history, so they are escaped, and characters that XML does not allow are replaced.
+The SVG is self-contained and suits light and dark pages. Text comes from the history, so it is escaped, and
+characters that XML forbids are replaced.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from checker.report.history import roles_of
 from checker.report.timeline import Bar, Role, Timeline, timeline
 
 LETTER, LANE, HEIGHT = 7.3, 40, 26
-"""Pixels: the width of a letter, from lane to lane, the height of an interval."""
+"""In pixels: the width of a character, the distance between lanes, and the height of an interval."""
 
 TOP, LEFT, LINE, NARROWEST = 24, 24, 18, 720
 
 MOST = 16
-"""Operations that are drawn beside those that contradict each other: the last ones."""
+"""Maximum number of operations drawn as context for the conflicting ones."""
 
 ORDER = "only the order of calls and returns is drawn"
 LEGEND = f"red: impossible; orange: what it contradicts; {ORDER}"
@@ -47,19 +47,19 @@ text { fill: currentColor }
 
 
 def render(judgement: Judgement, name: str) -> str:
-    """The picture of a history, as SVG."""
+    """Render a history as SVG."""
     with written_as(judgement.notation):
         return _picture(judgement, name)
 
 
 def _picture(judgement: Judgement, name: str) -> str:
     shown = _shown(judgement)
-    found = judgement.violation
-    drawn = timeline(shown, roles_of(found) if found else {})
+    violation = judgement.violation
+    drawn = timeline(shown, roles_of(violation) if violation else {})
     label_width = max(len(lane) for lane in drawn.lanes) + len("process ") + 2
     width = max(NARROWEST, 2 * LEFT + (label_width + drawn.length + 1) * LETTER)
-    remarks = list(_remarks(judgement, name, len(shown), int((width - 2 * LEFT) / LETTER)))
-    top = TOP + LINE * (len(remarks) + 1)
+    captions = list(_captions(judgement, name, len(shown), int((width - 2 * LEFT) / LETTER)))
+    top = TOP + LINE * (len(captions) + 1)
     height = top + LANE * len(drawn.lanes) + 2 * LINE
     svg = ET.Element(
         "svg", xmlns="http://www.w3.org/2000/svg", role="img", width=f"{width:.0f}", height=f"{height:.0f}",
@@ -67,34 +67,36 @@ def _picture(judgement: Judgement, name: str) -> str:
     )  # fmt: skip
     ET.SubElement(svg, "title").text = _clean(f"{name}: {judgement.words}")
     ET.SubElement(svg, "style").text = STYLE
-    for number, (words, kind) in enumerate(remarks):
+    for number, (words, kind) in enumerate(captions):
         _text(svg, LEFT, TOP + LINE * number, words, kind)
     _draw(svg, drawn, LEFT + label_width * LETTER, top, width)
-    _text(svg, LEFT, height - LINE / 2, LEGEND if found else ORDER, "quiet")
+    _text(svg, LEFT, height - LINE / 2, LEGEND if violation else ORDER, "quiet")
     return ET.tostring(svg, encoding="unicode") + "\n"
 
 
 def render_page(judgement: Judgement, name: str) -> str:
-    """The same as a page of its own."""
+    """Render a history as an HTML page that contains the SVG."""
     head = '<!doctype html>\n<html lang="en"><meta charset="utf-8"><title>History</title>\n'
     return f'{head}<body style="margin:0;overflow:auto">\n{render(judgement, name)}</body></html>\n'
 
 
 def _shown(judgement: Judgement) -> list[Operation]:
-    """What contradicts each other, and the last operations of the same key around it."""
-    found = judgement.violation
-    there = sorted(judgement.operations, key=lambda each: each.called)
-    if found is None:
-        return there[:MOST]
-    must = {id(each) for each in (*found.operations[-MOST:], *found.helpers[-MOST:], found.failed)}
-    if found.culprit is not None:
-        end = found.culprit.until
-        there = [each for each in there if each.key == found.key and each.called <= end]
-    near = {id(each) for each in there[-MOST:]}
-    return [each for each in judgement.operations if id(each) in must or id(each) in near]
+    """Select the operations to draw: the conflicting ones, and the most recent others on the same key."""
+    violation = judgement.violation
+    candidates = sorted(judgement.operations, key=lambda each: each.called)
+    if violation is None:
+        return candidates[:MOST]
+    required = {
+        id(each) for each in (*violation.operations[-MOST:], *violation.helpers[-MOST:], violation.failed)
+    }
+    if violation.culprit is not None:
+        end = violation.culprit.until
+        candidates = [each for each in candidates if each.key == violation.key and each.called <= end]
+    near = {id(each) for each in candidates[-MOST:]}
+    return [each for each in judgement.operations if id(each) in required or id(each) in near]
 
 
-def _remarks(judgement: Judgement, name: str, shown: int, columns: int) -> Iterator[tuple[str, str]]:
+def _captions(judgement: Judgement, name: str, shown: int, columns: int) -> Iterator[tuple[str, str]]:
     for number, piece in enumerate(textwrap.wrap(judgement.words, int(columns * 0.7))):
         yield piece, f"title {judgement.verdict.value}" if number == 0 else judgement.verdict.value
     for piece in textwrap.wrap(name, columns):
@@ -108,7 +110,7 @@ def _remarks(judgement: Judgement, name: str, shown: int, columns: int) -> Itera
         where = (
             "the first"
             if judgement.verdict is not Verdict.VIOLATED
-            else "those that matter, and the last before them"
+            else "the conflicting ones and those just before them"
         )
         yield f"{shown} of {len(judgement.operations):,} operations are drawn: {where}", "quiet"
 
@@ -150,5 +152,5 @@ def _text(parent: ET.Element, x: float, y: float, words: str, kind: str, *, midd
 
 
 def _clean(words: str) -> str:
-    """A text without the characters that XML does not allow."""
+    """Replace the characters that XML forbids."""
     return FORBIDDEN.sub("\N{REPLACEMENT CHARACTER}", words)

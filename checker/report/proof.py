@@ -1,6 +1,6 @@
-"""A proof as text: what was done, its obligations, what refuted it, and what to do next.
+"""Renders a proof as text: the method, the obligations, the counterexamples to induction and the next steps.
 
-The rule it keeps: every word follows from the data of the result, and no verdict is decided here.
+This module only formats the result and decides no verdict.
 """
 
 from __future__ import annotations
@@ -21,11 +21,11 @@ from checker.result.proof import InductionFailure, Method, Obligation, Proof
 from checker.result.result import Result
 
 FIRST: dict[Method, str] = {"induction": "initial", "k-induction": "first steps", "bmc": "all steps"}
-"""The title of the column of what is to be shown from the initial states on."""
+"""The title of the base-case column for each method."""
 
 
 def proof_parts(result: Result, proof: Proof, width: int, *, verbose: bool) -> list[RenderableType]:
-    """What a proof rests on, its obligations, and the lemmas that were found."""
+    """Return the summary of a proof, the lemmas found and, if `verbose`, the table of obligations."""
     parts: list[RenderableType] = [lines_of(_summary(result, proof, width))]
     if proof.obligations and verbose:
         parts += [Text(), obligations_table(proof.obligations, FIRST[proof.method], width)]
@@ -34,7 +34,7 @@ def proof_parts(result: Result, proof: Proof, width: int, *, verbose: bool) -> l
 
 
 def failures_of(result: Result, proof: Proof, width: int) -> list[Line]:
-    """The counterexamples to induction."""
+    """Format the counterexamples to induction."""
     return [
         each
         for failure in proof.failures
@@ -43,14 +43,14 @@ def failures_of(result: Result, proof: Proof, width: int) -> list[Line]:
 
 
 def next_lines(result: Result, proof: Proof, width: int) -> list[Line]:
-    """What to do next, at the end of a report."""
-    found = advice(result, proof)
-    if not found:
+    """Format the suggested next steps."""
+    suggestions = advice(result, proof)
+    if not suggestions:
         return []
     return [
         line(),
         line("what to do next", "bold"),
-        *(each for text in found for each in wrapped(text, width, 2)),
+        *(each for text in suggestions for each in wrapped(text, width, 2)),
     ]
 
 
@@ -59,21 +59,21 @@ def next_lines(result: Result, proof: Proof, width: int) -> list[Line]:
 
 def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
     method = proof.method if proof.depth is None else f"{proof.method}, depth {proof.depth}"
-    asked = ", ".join(proof.solvers) or result.engine
+    solvers = ", ".join(proof.solvers) or result.engine
     counts = [
         f"{number:,} {'hold that far' if (proof.method, outcome) == ('bmc', 'proved') else outcome}"
         for outcome in OUTCOMES
         if (number := sum(each.outcome == outcome for each in proof.obligations))
     ]
     text = (
-        f"{method} by {asked}: {counted(len(proof.obligations), 'obligation')}"
+        f"{method} by {solvers}: {counted(len(proof.obligations), 'obligation')}"
         f"{', ' if counts else ''}{', '.join(counts)}; {result.seconds:.2f} s, "
         f"{counted(proof.queries, 'query')}, {proof.memory_mib:,.0f} MiB, seed {proof.seed}"
     )
     lines = wrapped(text, width)
     if proof.invariant:
         lines += wrapped(f"inductive invariant: {', '.join(proof.invariant)}", width)
-    lines += [each for said in _agreed(proof.obligations) for each in wrapped(said, width)]
+    lines += [each for agreement in _agreed(proof.obligations) for each in wrapped(agreement, width)]
     if proof.candidates:
         lines += wrapped(
             f"lemmas: {counted(proof.candidates, 'candidate')} tried, {len(proof.found)} kept", width
@@ -84,7 +84,7 @@ def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
 
 
 def _agreed(obligations: Sequence[Obligation]) -> list[str]:
-    """Which solvers agreed on what they found out, and how often."""
+    """Return one line for each group of solvers, with the number of obligations on which they agreed."""
     groups: dict[tuple[str, ...], int] = {}
     for each in obligations:
         if len(each.solvers) > 1 and each.outcome != "unknown":
@@ -96,7 +96,7 @@ def _agreed(obligations: Sequence[Obligation]) -> list[str]:
 
 
 def _open(obligations: Iterable[Obligation], width: int) -> list[Line]:
-    """What is not known, and why."""
+    """List the undecided obligations with the reasons."""
     lines = []
     for each in obligations:
         if each.outcome == "unknown":
@@ -106,7 +106,7 @@ def _open(obligations: Iterable[Obligation], width: int) -> list[Line]:
 
 
 def _found(proof: Proof) -> list[Line]:
-    """Lemmas that were found, as source that can be pasted."""
+    """Format the discovered lemmas as source code to paste into the spec."""
     if not proof.found:
         return []
     kept = counted(len(proof.found), "lemma")
@@ -120,7 +120,7 @@ def _found(proof: Proof) -> list[Line]:
 def _bounds(proof: Proof, width: int) -> list[Line]:
     if not proof.bounds:
         return []
-    title = "bounds that a step can leave: behaviours end there, and the proof is about states within them"
+    title = "bounds that a step can exceed: the proof covers only states within them"
     lines = [line(), *wrapped(title, width, 0, "bold yellow")]
     return lines + [each for text in proof.bounds for each in wrapped(text, width, 2)]
 
@@ -129,9 +129,10 @@ def _bounds(proof: Proof, width: int) -> list[Line]:
 
 
 def failure_lines(failure: InductionFailure, width: int, repeated: bool = False) -> list[Line]:
-    """A counterexample to induction: why it is one, its states, and whether it can happen.
+    """Format a counterexample to induction: the reason, its states, and whether it is reachable.
 
-    One that is `repeated` is the end of a behaviour that the report shows anyway.
+    If it is `repeated`, it is the end of a counterexample that the report shows anyway, and its states are
+    omitted.
     """
     lines = [line(), *wrapped(f"{failure.trace.kind}: {_claim(failure)}", width, 0, "bold yellow")]
     if failure.why:
@@ -144,8 +145,10 @@ def failure_lines(failure: InductionFailure, width: int, repeated: bool = False)
         start = "a state that satisfies the invariant" if failure.action else "an initial state"
         lines += trace_lines(failure.trace, width, start)
         lines += [line(), *wrapped(_size(failure), width, 2)] if failure.action else [line()]
-    told = {True: "reachable: yes", False: "reachable: no", None: "reachable: not known"}[failure.reachable]
-    return [*lines, *wrapped(f"{told}. {failure.explanation}".rstrip(". ") + ".", width, 2, "bold")]
+    reachability = {True: "reachable: yes", False: "reachable: no", None: "reachable: not known"}[
+        failure.reachable
+    ]
+    return [*lines, *wrapped(f"{reachability}. {failure.explanation}".rstrip(". ") + ".", width, 2, "bold")]
 
 
 def _claim(failure: InductionFailure) -> str:
@@ -157,12 +160,12 @@ def _claim(failure: InductionFailure) -> str:
 
 
 def _size(failure: InductionFailure) -> str:
-    fewest = "; none differs in fewer" if failure.minimal else ""
+    fewest = ", which is the minimum" if failure.minimal else ""
     return f"its first state differs from the initial state in {counted(failure.differing, 'part')}{fewest}"
 
 
 def _repeated(failure: InductionFailure, result: Result) -> bool:
-    """Whether a counterexample of the report ends with the steps of this one."""
+    """True if a counterexample in the report ends with the states of this counterexample to induction."""
     size = len(failure.trace.steps)
     states = [step.state for step in failure.trace.steps]
     return any(

@@ -1,4 +1,4 @@
-"""What a short report must not leave out: the bounds, doubts and obstacles behind a verdict that is no violation."""
+"""The caveats of a verdict that even a short report must show: warnings, reached bounds and engine fallbacks."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from checker.result.result import Result
 
 
 def reservations(result: Result) -> list[tuple[str, str]]:
-    """Remarks with their labels, those that put a pass in doubt first."""
-    remarks: list[tuple[str, str]] = [*origin(result), *(("warning", text) for text in result.warnings)]
-    remarks += list_bounds(result.limits)
-    if result.compaction is not None:  # the user has not asked to leave these properties out
-        remarks += [("note", note) for note in result.notes if note.code is NoteCode.PROPERTIES_SKIPPED]
-    remarks += beyond(result)
-    remarks += outlook(result)
+    """Return the caveats of a result as (label, text) pairs, with warnings before notes."""
+    notes: list[tuple[str, str]] = [*origin(result), *(("warning", text) for text in result.warnings)]
+    notes += list_bounds(result.limits)
+    if result.compaction is not None:  # --compact skips these properties without the user asking for that
+        notes += [("note", note) for note in result.notes if note.code is NoteCode.PROPERTIES_SKIPPED]
+    notes += beyond(result)
+    notes += outlook(result)
     if result.not_native is not None:
-        remarks.append(("note", result.not_native))
-    return remarks
+        notes.append(("note", result.not_native))
+    return notes
 
 
 def list_bounds(bounds: Sequence[str]) -> list[tuple[str, str]]:
@@ -31,5 +31,5 @@ def list_bounds(bounds: Sequence[str]) -> list[tuple[str, str]]:
 
 
 def origin(result: Result) -> list[tuple[str, str]]:
-    """That a result is one of an earlier run."""
+    """Return a (label, text) pair if the result came from the cache, and otherwise nothing."""
     return [("from the cache", result.from_cache)] if result.from_cache else []

@@ -18,11 +18,11 @@ from checker.report.findings import Finding, find_repository
 
 SCHEMA = "https://json.schemastore.org/sarif-2.1.0.json"
 FINGERPRINT = "quorate/v1"
-"""The name of our fingerprints.  It changes where they are computed in another way."""
+"""The key of our fingerprints. Change it whenever their computation changes."""
 
 
 def render(findings: Sequence[Finding]) -> str:
-    """A log with one run."""
+    """Render findings as a SARIF log with one run."""
     findings = [finding for finding in findings if finding.level != "pass" and not finding.about_run]
     titles = list(dict.fromkeys(one.title for one in findings))
     driver = {
@@ -51,7 +51,7 @@ def _result(finding: Finding, rule: int) -> dict[str, Any]:
 
 
 def _plain(text: str) -> str:
-    """Text as section 3.11 of the standard writes it: braces are doubled, and no brackets look like a link."""
+    """Escape text as section 3.11 of the standard requires: double the braces, and keep brackets from forming links."""
     return text.replace("{", "{{").replace("}", "}}").replace("](", "\\](")
 
 
@@ -83,8 +83,8 @@ def _locate_in_project(subject: str) -> tuple[str, int]:
 
 
 def _fingerprint(finding: Finding) -> str:
-    """The same for the same claim about the same subject, also when its line moves within the file."""
+    """Return a hash that identifies a finding even if its line moves within the file."""
     claim = [finding.subject, finding.title, finding.level, finding.file or ""]
-    if finding.verdict == "survives":  # several of one kind, told apart by what they say
+    if finding.verdict == "survives":  # surviving mutants differ only in their messages
         claim.append(finding.message)
     return hashlib.sha256("\0".join(claim).encode(errors="backslashreplace")).hexdigest()[:32]

@@ -1,7 +1,7 @@
-"""A run as a sequence diagram: for Mermaid, which GitHub and many wikis draw, and as a picture of its own in SVG.
+"""Draws a trace as a sequence diagram, in Mermaid syntax or as SVG.
 
-Both say of each step what the chart in a terminal says: `checker.report.lanes` has the words.  In the picture an arrow
-begins at the step that sent the message.  A model without lanes has one for all its steps.
+Both use the step labels of the terminal diagram in `checker.report.lanes`. In the SVG, an arrow starts at the
+step that sent the message. A model without lanes gets a single lane for all steps.
 """
 
 from __future__ import annotations
@@ -20,25 +20,25 @@ from checker.report.lanes import of_decision, of_loop, said
 from checker.result.trace import Event, Step, Trace
 
 ROW, TOP, LEFT, PITCH = 26, 64, 44, 96
-"""Pixels: from step to step, above the first, left of the lanes, from lane to lane."""
+"""In pixels: the distance between steps, the top margin, the left margin, and the distance between lanes."""
 
 ROOM = 10_000
-"""Columns beside the lanes: a picture is as wide as it has to be."""
+"""The width available for lane states. It is effectively unlimited, since an SVG grows as needed."""
 
 LONGEST_NOTE = 60
-"""Letters of a line in a note of Mermaid."""
+"""Maximum line length of a Mermaid note."""
 
 
 @frozen
 class Run:
-    """A behaviour that is worth a picture, and what it shows."""
+    """A trace to draw, with its title."""
 
     title: str
     trace: Trace
 
 
 def _laned(run: Run) -> Trace:
-    """The trace, with a lane for all steps where the model has none."""
+    """Return the trace, adding a single lane for all steps if the model defines none."""
     trace = run.trace
     if trace.lanes:
         return trace
@@ -57,8 +57,8 @@ def _lane_name(lane: Any) -> str:
     return lane if isinstance(lane, str) else show(lane)
 
 
-def _remarks(trace: Trace, number: int) -> list[str]:
-    """What is to be said after a step of a loop, and of what was decisive."""
+def _markers(trace: Trace, number: int) -> list[str]:
+    """Return the markers after a step: the start or end of a loop, and the point of no return."""
     return [remark for remark in (of_loop(trace, number), of_decision(trace, number)) if remark is not None]
 
 
@@ -66,7 +66,7 @@ def _remarks(trace: Trace, number: int) -> list[str]:
 
 
 def mermaid(run: Run) -> str:
-    """The diagram as text for Mermaid."""
+    """Render a trace as a Mermaid sequence diagram."""
     trace = _laned(run)
     ids = {lane: f"p{place}" for place, lane in enumerate(trace.lanes)}
     across = ",".join(dict.fromkeys((ids[trace.lanes[0]], ids[trace.lanes[-1]])))
@@ -75,23 +75,23 @@ def mermaid(run: Run) -> str:
     for number, step in enumerate(trace.steps):
         if step.action is not None:
             lines += _mermaid_step(trace, number, step, ids, across)
-        lines += [f"    Note over {across}: {_noted(remark)}" for remark in _remarks(trace, number)]
+        lines += [f"    Note over {across}: {_noted(marker)}" for marker in _markers(trace, number)]
     return "\n".join(lines) + "\n"
 
 
 def _mermaid_step(trace: Trace, number: int, step: Step, ids: dict[Any, str], across: str) -> list[str]:
-    event, told = step.event, f"{number}. {said(number, step)}"
+    event, label = step.event, f"{number}. {said(number, step)}"
     if event is None or event.at not in ids:
-        return [f"    Note over {across}: {_noted(told)}"]
+        return [f"    Note over {across}: {_noted(label)}"]
     state = _state(trace, step)
     if event.sender in ids and event.sender != event.at:
-        arrow = f"    {ids[event.sender]}->>{ids[event.at]}: {_escaped(told)}"
+        arrow = f"    {ids[event.sender]}->>{ids[event.at]}: {_escaped(label)}"
         return [arrow, *([f"    Note over {ids[event.at]}: {_noted(state)}"] if state else [])]
-    return [f"    Note over {ids[event.at]}: {_noted(told)}{f'<br/>{_noted(state)}' if state else ''}"]
+    return [f"    Note over {ids[event.at]}: {_noted(label)}{f'<br/>{_noted(state)}' if state else ''}"]
 
 
 def _state(trace: Trace, step: Step) -> str:
-    """What matters of the lane of a step after it."""
+    """Format the state of the acting lane after a step."""
     if step.event is None or not step.lanes:
         return ""
     state = step.lanes[trace.lanes.index(step.event.at)]
@@ -103,13 +103,13 @@ def _noted(words: str) -> str:
 
 
 def _escaped(words: str) -> str:
-    """Text that Mermaid takes for nothing else: it has marks of its own, and HTML is one of them."""
+    """Escape the characters and keywords that Mermaid would read as syntax or HTML."""
     coded = re.sub(r"[#;<>&\"%{}`\\]", lambda found: f"#{ord(found[0])};", " ".join(words.split()))
     return re.sub(r"\bend\b", "e#110;d", coded, flags=re.IGNORECASE)
 
 
 def _quoted(words: str) -> str:
-    """A string of YAML."""
+    """Quote text as a YAML string."""
     return '"' + " ".join(words.split()).replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
@@ -117,7 +117,7 @@ def _quoted(words: str) -> str:
 
 
 def picture(run: Run) -> str:
-    """The diagram as a picture."""
+    """Render a trace as an SVG sequence diagram."""
     trace = _laned(run)
     labels = [
         step.event.label if step.event and _is_sent(step.event) else said(number, step)
@@ -128,17 +128,17 @@ def picture(run: Run) -> str:
         f"{label.ljust(states.label + states.gap)}{state}".rstrip()
         for label, state in zip(labels, states.rows or [""] * len(labels), strict=True)
     ]
-    remarks = [[*_remarks(trace, number)] for number in range(len(labels))]
+    markers = [[*_markers(trace, number)] for number in range(len(labels))]
     places = {lane: LEFT + PITCH * (place + 0.5) for place, lane in enumerate(trace.lanes)}
-    beyond = LEFT + PITCH * len(trace.lanes) + 8
+    label_x = LEFT + PITCH * len(trace.lanes) + 8
     longest = max(
-        map(len, [*texts[1:], states.header, *(text for each in remarks for text in each)]), default=0
+        map(len, [*texts[1:], states.header, *(text for each in markers for text in each)]), default=0
     )
-    rows, height = _rows(remarks)
-    width = max(beyond + longest * svg.LETTER + 16, 16 + len(run.title) * 10)
+    rows, height = _rows(markers)
+    width = max(label_x + longest * svg.LETTER + 16, 16 + len(run.title) * 10)
     drawing = svg.picture(width, height, run.title)
     svg.text(drawing, 16, 24, run.title, "title")
-    svg.text(drawing, beyond, TOP - 16, states.header, "quiet")
+    svg.text(drawing, label_x, TOP - 16, states.header, "quiet")
     for lane, x in places.items():
         svg.text(drawing, x, TOP - 16, _lane_name(lane), middle=True)
         svg.line(drawing, (x, TOP - 8), (x, height - 12), "lane")
@@ -146,23 +146,23 @@ def picture(run: Run) -> str:
         if step.action is not None:
             _draw_step(drawing, number, step, places, rows)
             svg.text(drawing, 12, rows[number] + 4, f"{number:>3}", "quiet")
-            svg.text(drawing, beyond, rows[number] + 4, texts[number])
-        for place, remark in enumerate(remarks[number], start=1):
+            svg.text(drawing, label_x, rows[number] + 4, texts[number])
+        for place, marker in enumerate(markers[number], start=1):
             y = rows[number] + ROW * place
-            svg.line(drawing, (LEFT, y), (beyond - 8, y), "late")
-            svg.text(drawing, beyond, y + 4, remark, "bad")
+            svg.line(drawing, (LEFT, y), (label_x - 8, y), "late")
+            svg.text(drawing, label_x, y + 4, marker, "bad")
     return svg.written(drawing)
 
 
 def _is_sent(event: Event) -> bool:
-    """Whether an arrow shows where a message is from."""
+    """True if an event receives a message from another lane, which is drawn as an arrow."""
     return event.sender is not None and event.sender != event.at
 
 
-def _rows(remarks: list[list[str]]) -> tuple[list[float], float]:
-    """How far down each step is, with room for the remarks after it, and where the picture ends."""
+def _rows(markers: list[list[str]]) -> tuple[list[float], float]:
+    """Return the y coordinate of each step, leaving room for its markers, and the total height."""
     rows, y = [], float(TOP - ROW / 2)
-    for each in remarks:
+    for each in markers:
         rows.append(y)
         y += ROW * (1 + len(each))
     return rows, y + 8
@@ -175,7 +175,7 @@ def _draw_step(
     if event is None or event.at not in places:
         return
     if event.sender in places and event.sender != event.at:
-        begun = y if event.sent is None else rows[event.sent]
-        svg.arrow(drawing, (places[event.sender], begun), (places[event.at], y), "arrow", "head")
+        start_y = y if event.sent is None else rows[event.sent]
+        svg.arrow(drawing, (places[event.sender], start_y), (places[event.at], y), "arrow", "head")
     dot = {"class": "dot", "cx": f"{places[event.at]:.1f}", "cy": f"{y:.1f}", "r": "4"}
     ET.SubElement(drawing, "circle", dot)

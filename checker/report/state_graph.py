@@ -1,7 +1,7 @@
-"""The graph of all states of a small model as a picture: a row for each number of steps from the start, violations in red.
+"""Draws the state graph of a small model as SVG, with one row for each depth and violations in red.
 
-A state shows its fields where there are few states, and its number otherwise; a tooltip on each state and step shows
-the full text.  Within a row states are ordered so that few steps cross.
+A state shows its fields if the graph is small, and otherwise its number. Tooltips show each state and step in
+full. States within a row are ordered to reduce edge crossings.
 """
 
 from __future__ import annotations
@@ -16,39 +16,39 @@ from checker.lang.show import show
 from checker.report import svg
 from checker.result.state_graph import StateGraph
 
-TOLD = 24
-"""States that show their fields; of more there are only numbers."""
+MAX_DETAILED_STATES = 24
+"""Maximum number of states for which fields are shown instead of numbers."""
 
 LINE, GAP, ROUNDS, LONGEST = 15, 28, 8, 40
-"""Pixels of a line of text and between two states; passes that order the rows; letters of a line."""
+"""Line height and gap between states in pixels, number of ordering passes, and maximum line length."""
 
 
 def render(graph: StateGraph) -> str:
-    """The picture of a graph."""
+    """Render a state graph as SVG."""
     texts = [_text_of(graph, number) for number in range(len(graph.nodes))]
     boxes = [(max(map(len, text)) * svg.LETTER + 16, len(text) * LINE + 10.0) for text in texts]
     rows = _rows(graph)
     places, width, height = _places(rows, boxes)
     title = f"{graph.spec}: {len(graph.nodes)} state{'s' * (len(graph.nodes) != 1)}"
-    remark = "blue: initial states; red: what is written there is violated"
+    legend = "blue: initial states; red: states that violate the named property"
     if graph.beyond:
-        remark += f"; {graph.beyond} steps leave the bounds, and are left out"
-    drawing = svg.picture(max(width, 32 + len(remark) * svg.LETTER), height + 40, title)
+        legend += f"; {graph.beyond} steps out of bounds are omitted"
+    drawing = svg.picture(max(width, 32 + len(legend) * svg.LETTER), height + 40, title)
     svg.text(drawing, 16, 24, title, "title")
     for start, end, words in graph.steps:
         _draw_step(drawing, places[start], places[end], boxes[start], boxes[end], words)
     for number, node in enumerate(graph.nodes):
         kind = "node violates" if node.violated else "node first" if node.depth == 0 else "node"
         _draw_state(drawing, places[number], boxes[number], texts[number], kind, show(node.state))
-    svg.text(drawing, 16, height + 28, remark, "quiet")
+    svg.text(drawing, 16, height + 28, legend, "quiet")
     return svg.written(drawing)
 
 
 def _text_of(graph: StateGraph, number: int) -> list[str]:
-    """The lines of a state: its fields, those that every state has in common left out, and what is violated."""
+    """Return the label of a state: the fields that vary between states, and the violated properties."""
     node = graph.nodes[number]
     lines = [str(number)]
-    if len(graph.nodes) <= TOLD:
+    if len(graph.nodes) <= MAX_DETAILED_STATES:
         first = graph.nodes[0].state
         differing = {
             change.path.partition(".")[0].partition("[")[0]
@@ -65,7 +65,7 @@ def _short(text: str) -> str:
 
 
 def _rows(graph: StateGraph) -> list[list[int]]:
-    """The states of each depth, each near those that it is connected with."""
+    """Group the states by depth, placing each near its neighbours."""
     net: nx.Graph[int] = nx.Graph((start, end) for start, end, _ in graph.steps)
     net.add_nodes_from(range(len(graph.nodes)))
     rows: list[list[int]] = [[] for _ in range(1 + max(node.depth for node in graph.nodes))]
@@ -85,7 +85,7 @@ def _rows(graph: StateGraph) -> list[list[int]]:
 def _places(
     rows: list[list[int]], boxes: list[tuple[float, float]]
 ) -> tuple[dict[int, tuple[float, float]], float, float]:
-    """The middle of each state, and the size of the whole."""
+    """Return the centre of each state, and the width and height of the graph."""
     widths = [sum(boxes[number][0] + GAP for number in row) for row in rows]
     width = max(widths) + GAP
     places: dict[int, tuple[float, float]] = {}
@@ -103,19 +103,19 @@ def _draw_step(
     drawing: ET.Element,
     start: tuple[float, float],
     end: tuple[float, float],
-    begun: tuple[float, float],
-    met: tuple[float, float],
+    start_box: tuple[float, float],
+    end_box: tuple[float, float],
     words: tuple[str, ...],
 ) -> None:
     group = ET.SubElement(drawing, "g")
     ET.SubElement(group, "title").text = svg.clean("\n".join(words))
-    svg.arrow(group, _border(start, end, begun), _border(end, start, met), "edge", "tip")
+    svg.arrow(group, _border(start, end, start_box), _border(end, start, end_box), "edge", "tip")
 
 
 def _border(
     middle: tuple[float, float], towards: tuple[float, float], box: tuple[float, float]
 ) -> tuple[float, float]:
-    """Where the line from the middle of a box to another point leaves the box."""
+    """Return the point where the line from the centre of a box to another point leaves the box."""
     dx, dy = towards[0] - middle[0], towards[1] - middle[1]
     part = min(box[0] / 2 / abs(dx) if dx else 1.0, box[1] / 2 / abs(dy) if dy else 1.0, 1.0)
     return middle[0] + dx * part, middle[1] + dy * part

@@ -1,6 +1,6 @@
-"""The parts that all our pictures are made of: texts without forbidden characters, lines, and colours for light and dark.
+"""Building blocks for self-contained SVG pictures: text, lines, arrows, and a style for light and dark pages.
 
-A picture is one SVG that needs nothing else.  ElementTree escapes texts, which come from specs and histories.
+ElementTree escapes all text, which comes from specs and histories.
 """
 
 from __future__ import annotations
@@ -9,7 +9,7 @@ import re
 from xml.etree import ElementTree as ET
 
 LETTER = 7.3
-"""Pixels that a letter is wide."""
+"""The width of a character in pixels."""
 
 FORBIDDEN = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
@@ -31,7 +31,7 @@ text { fill: currentColor; white-space: pre } .title { font-size: 16px; font-wei
 
 
 def picture(width: float, height: float, title: str) -> ET.Element:
-    """An empty picture of this size."""
+    """Create an empty SVG of the given size."""
     svg = ET.Element(
         "svg", xmlns="http://www.w3.org/2000/svg", role="img", width=f"{width:.0f}", height=f"{height:.0f}",
         viewBox=f"0 0 {width:.0f} {height:.0f}",
@@ -42,7 +42,7 @@ def picture(width: float, height: float, title: str) -> ET.Element:
 
 
 def text(parent: ET.Element, x: float, y: float, words: str, kind: str = "", *, middle: bool = False) -> None:
-    """A text that begins at a point, or has its middle there."""
+    """Add text that starts at a point, or is centred on it."""
     attributes = {"x": f"{x:.1f}", "y": f"{y:.1f}"}
     attributes |= {"class": kind} if kind else {}
     attributes |= {"text-anchor": "middle"} if middle else {}
@@ -50,7 +50,7 @@ def text(parent: ET.Element, x: float, y: float, words: str, kind: str = "", *, 
 
 
 def line(parent: ET.Element, start: tuple[float, float], end: tuple[float, float], kind: str) -> None:
-    """A line between two points."""
+    """Add a line between two points."""
     (x1, y1), (x2, y2) = start, end
     ends = {"x1": f"{x1:.1f}", "y1": f"{y1:.1f}", "x2": f"{x2:.1f}", "y2": f"{y2:.1f}"}
     ET.SubElement(parent, "line", {"class": kind, **ends})
@@ -59,7 +59,7 @@ def line(parent: ET.Element, start: tuple[float, float], end: tuple[float, float
 def arrow(
     parent: ET.Element, start: tuple[float, float], end: tuple[float, float], kind: str, tip: str
 ) -> None:
-    """A line with a head at its end."""
+    """Add a line with an arrowhead at its end."""
     (x1, y1), (x2, y2) = start, end
     length = max(((x2 - x1) ** 2 + (y2 - y1) ** 2) ** 0.5, 1.0)
     dx, dy = (x2 - x1) / length, (y2 - y1) / length
@@ -71,10 +71,10 @@ def arrow(
 
 
 def written(svg: ET.Element) -> str:
-    """The picture as a file."""
+    """Serialise an SVG element."""
     return ET.tostring(svg, encoding="unicode") + "\n"
 
 
 def clean(words: str) -> str:
-    """A text without the characters that XML does not allow."""
+    """Replace the characters that XML forbids."""
     return FORBIDDEN.sub("\N{REPLACEMENT CHARACTER}", words)

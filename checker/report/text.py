@@ -1,7 +1,6 @@
-"""A result as text for people: the verdict first, then what stands behind it, then the violations.
+"""Renders a result as text: the verdict first, then the evidence, then the violations.
 
-`render` is pure.  The same layout serves terminals, where it has colours, and files, where it is
-plain; it fits the width it is given.
+The same layout serves terminals, with colours, and files, without. It fits the given width.
 """
 
 from __future__ import annotations
@@ -31,15 +30,15 @@ from checker.result.trace import Trace
 WIDTH = 100
 
 NARROWEST_EVIDENCE = 30
-"""Columns that the evidence of a property needs in a table."""
+"""Minimum width of the evidence column in the table of properties."""
 
 _GOOD, _BAD, _OPEN = "green", "bold red", "yellow"
 
 _COMPLETE = (Evidence.EXHAUSTIVE, Evidence.WITHIN_BOUNDS)
-"""What only a search says that came to its end."""
+"""The verdicts that only a finished search can give."""
 
 _NAMED = {"temporal": "the temporal property ", "refinement": "the refinement "}
-"""How a property is introduced where its name alone would not say what it is."""
+"""Prefixes for the kinds of property whose name alone would not show the kind."""
 
 
 def render(
@@ -69,14 +68,14 @@ def render(
 
 
 def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, witnesses: bool = False) -> str:
-    """The verdict, and of each violation why it is one, and the steps that lead there; with `witnesses`, those too.
+    """Render the verdict, and the reason and steps of each violation. `witnesses` adds the witness traces.
 
-    Where nothing is violated: what puts the verdict in doubt, or stood in the way of a better one.  Otherwise the
-    warnings come last: a slip that they name may be why something is violated.
+    Without a violation, the caveats of the verdict follow. With one, the warnings come last, since they may
+    point to its cause.
     """
     parts = _headline(result, width, brief=True)
-    remarks = [*origin(result), *beyond(result)] if result.violated else reservations(result)
-    parts.append(lines_of(_labelled(remarks, width)))
+    notes = [*origin(result), *beyond(result)] if result.violated else reservations(result)
+    parts.append(lines_of(_labelled(notes, width)))
     for prop in result.violated:
         parts.append(lines_of(_violation(prop, width, brief=True)))
     for prop in result.properties if witnesses else ():
@@ -89,17 +88,17 @@ def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, wi
 
 
 def render_trace(trace: Trace, *, title: str, width: int = WIDTH, colour: bool = False) -> str:
-    """A trace on its own, under a title."""
+    """Render a single trace under a title."""
     return render_lines([line(title, "bold"), *trace_lines(trace, width)], width=width, colour=colour)
 
 
 def render_lines(lines: Iterable[Line], *, width: int = WIDTH, colour: bool = False) -> str:
-    """Lines that are already laid out."""
+    """Render lines that are already laid out."""
     return to_text([lines_of(lines)], width, colour)
 
 
 def verdict_style(result: PropertyResult | Result) -> str:
-    """The colour of a verdict: of a violation, of what holds, or of what stays open."""
+    """Return the style of a verdict: red if violated, green if it holds, and otherwise yellow."""
     if result.verdict.evidence is Evidence.VIOLATED:
         return _BAD
     return _GOOD if result.holds else _OPEN
@@ -109,7 +108,7 @@ def verdict_style(result: PropertyResult | Result) -> str:
 
 
 def _headline(result: Result, width: int, *, brief: bool = False) -> list[RenderableType]:
-    """The spec and the verdict; in a brief report, where no table follows, what is open as well."""
+    """Return the spec with its constants, and the verdict. A brief report also names the undecided properties here."""
     constants = _constants(result)
     style = verdict_style(result)
     names = ", ".join(prop.name for prop in result.violated)
@@ -119,7 +118,7 @@ def _headline(result: Result, width: int, *, brief: bool = False) -> list[Render
         and result.proof
         and result.proof.bounds
     ):
-        verdict += ", but only for states within bounds that steps can leave"
+        verdict += ", but only within bounds that some steps exceed"
     if result.stopped and not names:
         verdict += f" ({result.stopped})"
     elif brief and not names:
@@ -130,7 +129,7 @@ def _headline(result: Result, width: int, *, brief: bool = False) -> list[Render
 
 
 def _constants(result: Result) -> str:
-    """The constants with their values, after those that a proof for any size leaves free."""
+    """Format the constants, starting with those that a proof for any size leaves free."""
     proof = result.proof
     sizes, bounds = ((), ()) if proof is None else (proof.any_size, proof.any_bound)
     free = [f"any number of {listed(sizes)}"] if sizes else []
@@ -141,12 +140,12 @@ def _constants(result: Result) -> str:
 
 
 def listed(names: Sequence[str]) -> str:
-    """Names as a part of a sentence: `nodes, values and clients`."""
+    """Join names for use in a sentence: `nodes, values and clients`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
 
 
 def _left_open(result: Result) -> str:
-    """The properties that a search did not decide, and why."""
+    """List the undecided properties with the reasons."""
     left = [prop for prop in result.properties if prop.verdict.evidence is Evidence.UNKNOWN]
     if not left:
         return ""
@@ -195,16 +194,16 @@ def _outcome(prop: PropertyResult, result: Result) -> str:
     return "holds" if prop.verdict == result.verdict else f"holds ({prop.verdict})"
 
 
-def _properties(judged: Sequence[PropertyResult], title: str, width: int) -> RenderableType:
-    """A table, or a list where the names leave too little room for the evidence."""
-    rows = [(prop.name, prop.kind, str(prop.verdict)) for prop in judged]
-    taken = sum(max(len(row[place]) for row in rows) + GAP for place in range(3))
+def _properties(properties: Sequence[PropertyResult], title: str, width: int) -> RenderableType:
+    """Return a table of properties, or a list if the names leave too little room for the evidence."""
+    rows = [(prop.name, prop.kind, str(prop.verdict)) for prop in properties]
+    taken = sum(max(len(row[column_index]) for row in rows) + GAP for column_index in range(3))
     if width - taken < NARROWEST_EVIDENCE:
-        return lines_of(each for prop in judged for each in _property_lines(prop, width))
+        return lines_of(each for prop in properties for each in _property_lines(prop, width))
     table = table_of((title, False), ("kind", False), ("verdict", False), ("evidence", False))
     for column in table.columns[:3]:
         column.no_wrap = True
-    for prop in judged:
+    for prop in properties:
         verdict = Text(str(prop.verdict), verdict_style(prop))
         table.add_row(Text(prop.name), Text(prop.kind), verdict, Text(prop.evidence))
     return table
@@ -231,7 +230,7 @@ def _engine(result: Result) -> str:
 
 
 def _compaction(result: Result, width: int) -> list[Line]:
-    """That states were told apart by fingerprints, and what that means."""
+    """Return the line about hash compaction and its risk of missing a state, if it was used."""
     used = result.compaction
     if used is None:
         return []
@@ -243,19 +242,17 @@ def _compaction(result: Result, width: int) -> list[Line]:
 
 
 def _symmetry(result: Result, states: Counts, width: int) -> list[Line]:
-    """What was left out because it differs in names only, and how that was checked."""
+    """Return the line about symmetry reduction and how it was verified, if it was used."""
     used = result.symmetry
     if used is None:
         return []
     sorts = " and ".join(f"{name} ({size})" for name, size in used.sorts)
-    stand_for = (
-        "more states than 128 bits count"
-        if states.represented is None
-        else counted(states.represented, "state")
+    represented = (
+        "at least 2^128 states" if states.represented is None else counted(states.represented, "state")
     )
-    verb = "stands" if states.distinct == 1 else "stand"
+    verb = "represents" if states.distinct == 1 else "represent"
     text = (
-        f"symmetry over {sorts}: {counted(states.distinct, 'orbit')} {verb} for {stand_for}; "
+        f"symmetry over {sorts}: {counted(states.distinct, 'orbit')} {verb} {represented}; "
         f"verified on {counted(used.samples, 'sample state')}"
     )
     return wrapped(text, width)
@@ -289,19 +286,19 @@ def _bounds(result: Result, width: int) -> list[RenderableType]:
 
 
 def _notes(result: Result, width: int, *, verbose: bool) -> list[RenderableType]:
-    remarks: list[tuple[str, str]] = [("stopped", result.stopped)] if result.stopped else []
+    notes: list[tuple[str, str]] = [("stopped", result.stopped)] if result.stopped else []
     if not verbose:
-        remarks += list_bounds([bound.bound for bound in result.bounds_reached])
-    remarks += [*origin(result), *beyond(result), *outlook(result)]
-    remarks += [("warning" if note in result.warnings else "note", note) for note in result.notes]
-    return [Text(), lines_of(_labelled(remarks, width))] if remarks else []
+        notes += list_bounds([bound.bound for bound in result.bounds_reached])
+    notes += [*origin(result), *beyond(result), *outlook(result)]
+    notes += [("warning" if note in result.warnings else "note", note) for note in result.notes]
+    return [Text(), lines_of(_labelled(notes, width))] if notes else []
 
 
-def _labelled(remarks: Iterable[tuple[str, str]], width: int) -> list[Line]:
-    """Remarks behind their labels; a warning stands out."""
+def _labelled(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
+    """Format (label, text) pairs as lines, with warnings in bold."""
     return [
         each
-        for label, text in remarks
+        for label, text in notes
         for each in wrapped(f"{label}: {text}", width, 0, "bold yellow" if label == "warning" else "yellow")
     ]
 
@@ -323,7 +320,7 @@ def _violation(prop: PropertyResult, width: int, *, brief: bool = False) -> list
 
 
 def outline(why: Iterable[str]) -> list[str]:
-    """A reason without what lies deeper than its first parts, and without values."""
+    """Shorten the explanation of a violation to its top two levels, without the values."""
     shallow = [text for text in why if len(text) - len(text.lstrip()) <= 2]
     return [text for text in shallow if not text.lstrip().startswith("where ")]
 
@@ -338,7 +335,7 @@ def _witness(prop: PropertyResult, trace: Trace, width: int, *, brief: bool = Fa
 
 @frozen
 class Section:
-    """A titled list of rows, for `list` and `show`, with a remark under the title."""
+    """A titled list of rows for `list` and `show`, with an optional note under the title."""
 
     title: str
     rows: tuple[tuple[str, str], ...]
@@ -348,7 +345,7 @@ class Section:
 def render_sections(
     title: str, doc: str, sections: Iterable[Section], *, width: int = WIDTH, colour: bool = False
 ) -> str:
-    """A title, a text, and sections of two columns each."""
+    """Render a title, a description and two-column sections."""
     parts: list[Any] = [Text(title, "bold")]
     parts.append(lines_of(_paragraphs(doc, width)))
     for section in sections:
@@ -364,5 +361,5 @@ def render_sections(
 
 
 def _paragraphs(text: str, width: int) -> list[Line]:
-    """A text whose own lines are kept, and wrapped where they are too long."""
+    """Wrap a text, keeping its own line breaks."""
     return [piece for each in text.splitlines() for piece in wrapped(each, width, hang=0) or [line()]]

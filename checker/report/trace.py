@@ -1,4 +1,4 @@
-"""The steps of a trace as text: per step the action with its parameters, and only what changed.
+"""Renders the steps of a trace as text: each action with its arguments, and the fields that it changed.
 
     0  an initial state
          phase     {rm1: WORKING, rm2: WORKING}
@@ -39,14 +39,14 @@ class Line:
 
 
 def line(text: str = "", style: str = "") -> Line:
-    """A line in one style."""
+    """Create a line in a single style."""
     return Line(((text, style),))
 
 
 def wrapped(text: str, width: int, indent: int = 0, style: str = "", hang: int = 2) -> list[Line]:
-    """A text as lines of at most `width`, indented, with its rest hanging further in.
+    """Wrap text to `width`, with continuation lines indented by a further `hang`.
 
-    Spaces at the beginning of the text count as indentation.
+    Leading spaces in the text add to the indentation.
     """
     bare = text.lstrip(" ")
     indent += len(text) - len(bare)
@@ -67,7 +67,7 @@ START = "an initial state"
 
 
 def step_lines(number: int, step: Step, before: Step | None, width: int, start: str = START) -> list[Line]:
-    """One step: its action, and what it changed; the whole state for the first."""
+    """Format one step: its action and its changes, or the whole state for the first step."""
     prefix = f"{number:>4}  "
     first, *rest = wrapped(called(step, start), width, len(prefix), "bold") or [line()]
     lines = [Line(((prefix, "dim"), (first.text.lstrip(), "bold"))), *rest]
@@ -82,7 +82,7 @@ def step_lines(number: int, step: Step, before: Step | None, width: int, start: 
 
 
 def called(step: Step, start: str = START) -> str:
-    """What a step is called: as in the lanes where it shows there, and else as a call of its action."""
+    """Return the title of a step: its lane label if the model gives one, and otherwise the action call."""
     event = step.event
     if event is None or not _has_words(step):
         return start if step.action is None else call(step.action, step.arguments)
@@ -97,7 +97,7 @@ def called(step: Step, start: str = START) -> str:
 
 
 def _has_words(step: Step) -> bool:
-    """Whether the model has words of its own for a step, and not just the name of the action."""
+    """True if the model gives a step a label other than the name of its action."""
     return step.event is not None and step.event.label.split(" ")[0] != step.action
 
 
@@ -105,12 +105,12 @@ def _has_words(step: Step) -> bool:
 
 
 def parts_lines(value: Any, width: int, indent: int) -> list[Line]:
-    """A record or a map, part by part."""
+    """Format a record field by field, or a map key by key."""
     return named_lines(_parts(value), width, indent)
 
 
 def named_lines(parts: Sequence[tuple[str, Any]], width: int, indent: int) -> list[Line]:
-    """Named values: each on one line if it fits, otherwise taken apart."""
+    """Format named values, each on one line if it fits and otherwise split into its parts."""
     lines: list[Line] = []
     rows: list[tuple[str, list[tuple[str, str]]]] = []
     column = max((len(name) for name, _ in parts), default=0) + 2
@@ -126,7 +126,7 @@ def named_lines(parts: Sequence[tuple[str, Any]], width: int, indent: int) -> li
 
 
 def _parts(value: Any) -> list[tuple[str, Any]]:
-    """What a record or a map consists of; keys with the same value together."""
+    """Return the fields of a record or the entries of a map, merging keys that have the same value."""
     if isinstance(value, Map):
         alike: dict[Any, list[str]] = {}
         for key, item in value.items():
@@ -144,14 +144,14 @@ def _parts(value: Any) -> list[tuple[str, Any]]:
 
 @frozen
 class _Node:
-    """A part of the state: the changes to it, and the parts below it."""
+    """A node in the tree of changed paths: its own changes and its children."""
 
     changes: list[Change] = field(factory=list)
     below: dict[str, _Node] = field(factory=dict)
 
 
 def change_lines(found: Sequence[Change], width: int, indent: int) -> list[Line]:
-    """Changes as lines, nested under their common prefixes."""
+    """Format changes, nested under their common path prefixes."""
     root = _Node()
     for change in found:
         node = root
@@ -177,7 +177,7 @@ def _node_lines(node: _Node, width: int, indent: int) -> list[Line]:
 
 
 def _collapse(part: str, node: _Node) -> tuple[str, _Node]:
-    """A part with the only parts below it, joined."""
+    """Merge a chain of nodes with one child each into a single path."""
     while not node.changes and len(node.below) == 1:
         ((more, node),) = node.below.items()
         part += more if more.startswith("[") else f".{more}"
@@ -196,7 +196,7 @@ def _change(change: Change) -> tuple[str, str]:
 
 
 def _grows(change: Change) -> bool:
-    """Whether a sequence with items gains some at its end."""
+    """True if a change only appends items to a non-empty sequence."""
     before, after = change.before, change.after
     return (
         isinstance(before, tuple) and isinstance(after, tuple) and 0 < len(before) < len(after)
@@ -204,7 +204,7 @@ def _grows(change: Change) -> bool:
 
 
 def _columns(rows: Iterable[tuple[str, list[tuple[str, str]]]], indent: int, width: int) -> list[Line]:
-    """Names and values in two aligned columns; long values wrap in theirs."""
+    """Format names and values in two aligned columns, wrapping long values."""
     rows = list(rows)
     if not rows:
         return []
@@ -225,7 +225,7 @@ def _columns(rows: Iterable[tuple[str, list[tuple[str, str]]]], indent: int, wid
 
 
 def path_parts(path: str) -> list[str]:
-    """`servers[n1].log` in parts: `servers`, `[n1]`, `log`; keys may hold dots and brackets."""
+    """Split a path such as `servers[n1].log` into `servers`, `[n1]` and `log`. Keys may contain dots and brackets."""
     parts: list[str] = []
     depth, current = 0, ""
     for letter in path:

@@ -117,11 +117,11 @@ def decisive(model: Model[Account], violated: str = "is_fine") -> Decisive | Non
 
 def test_a_step_with_another_outcome_is_decisive_and_says_which() -> None:
     """The first two steps differ too, but after them the purse could still have stopped."""
-    assert decisive(Finds()) == Decisive(3, "purse", "in purse, money is 1, not 2")
+    assert decisive(Finds()) == Decisive(3, "purse", "in the correct purse, money is 1, not 2")
 
 
 def test_an_action_that_the_correct_protocol_lacks_is_decisive() -> None:
-    assert decisive(Steals()) == Decisive(1, "purse", "purse has no such step")
+    assert decisive(Steals()) == Decisive(1, "purse", "the correct purse has no such action")
 
 
 def test_a_broken_variant_is_not_what_others_are_compared_with() -> None:
@@ -142,4 +142,6 @@ def test_a_run_of_a_node_protocol_tells_the_first_difference() -> None:
 
     trace = check(RaftFirstVoteLeads(crashes=0), properties=["election_safety"])["election_safety"].trace
     assert trace is not None
-    assert trace.decisive == Decisive(2, "raft", "in raft, nodes[n2].role is CANDIDATE, not LEADER")
+    assert trace.decisive == Decisive(
+        2, "raft", "in the correct raft, nodes[n2].role is CANDIDATE, not LEADER"
+    )

@@ -95,7 +95,7 @@ def test_a_violation_beyond_the_bounds_is_the_result() -> None:
     assert [prop.name for prop in found.violated] == ["small"]
     assert dict(found.constants)["most"] == 3
     assert found.exit_code == 1
-    assert "smaller ones hide this violation, which shows with most=3" in render_brief(found)
+    assert "smaller bounds hide this violation, which appears with most=3" in render_brief(found)
 
 
 def test_a_violation_may_need_two_larger_bounds() -> None:

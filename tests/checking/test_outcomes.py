@@ -381,4 +381,4 @@ def test_what_was_found_stays_when_a_budget_ends_the_rebuilding(
     assert found.stopped == "interrupted"
     assert (str(result.verdict), result.trace, result.holds) == ("bounded to depth 901", None, True)
     assert result.evidence == "reached at depth 901"
-    assert any(note.startswith("how `arrives` was reached is left out: interrupted") for note in found.notes)
+    assert any(note.startswith("the witness of `arrives` is omitted: interrupted") for note in found.notes)

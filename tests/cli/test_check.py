@@ -25,7 +25,7 @@ def test_symmetry_is_on_by_default_and_stands_for_as_many_states(quorate):
     assert data["states"] == {"distinct": 314, "generated": 2048, "depth": 17, "represented": 8832}
     assert data["symmetry"] == {"sorts": {"RM": 5}, "samples": 102}
     text = quorate("check", "two-phase-commit", "-c", "rms=5").stdout
-    assert "314 orbits stand for 8,832 states" in " ".join(text.split())
+    assert "314 orbits represent 8,832 states" in " ".join(text.split())
 
 
 def test_json_has_every_documented_key(quorate, specs):
@@ -96,13 +96,13 @@ def test_output_goes_to_the_file_and_nothing_to_standard_output(quorate, specs, 
 
 
 def test_a_bound_that_was_reached_is_told(quorate, specs):
-    result = quorate("check", specs / "counter.py", "-c", "jump=9", "--property", "only_grows")
+    result = quorate("check", specs / "counter.py", "-c", "jump=9", "--property", "only_grows", "--verbose")
     assert "exhaustive within bounds" in result.stdout
     assert "count: 0..5 (0 .. limit + 1)   once, first at depth 2 by jumps()" in result.stdout
 
 
 def test_an_action_never_taken_is_loud(quorate, specs):
-    assert "NEVER TAKEN" in quorate("check", specs / "counter.py").stdout
+    assert "NEVER TAKEN" in quorate("check", specs / "counter.py", "--verbose").stdout
 
 
 def test_witnesses_are_shown_on_request_only(quorate, specs):
@@ -171,7 +171,9 @@ def test_simulation_shows_a_behaviour(quorate, specs):
     assert [line.split()[0] for line in story.splitlines() if "ticks" in line] == ["1", "2"]
 
 
-@pytest.mark.parametrize(("there", "end"), [(True, "; the file that is there is from before"), (False, "")])
+@pytest.mark.parametrize(
+    ("there", "end"), [(True, "; the existing file is from an earlier run"), (False, "")]
+)
 def test_without_a_counterexample_an_old_trace_file_is_named(quorate, specs, tmp_path, there, end):
     """Nothing is removed, and nobody takes the old trace for a new one."""
     file = tmp_path / "trace.json"

@@ -10,7 +10,10 @@ pytestmark = pytest.mark.slow
 def test_a_brief_report_says_what_compact_leaves_out(quorate) -> None:
     """Otherwise a model that violates a temporal property would pass without a word."""
     found = quorate("check", "two-phase-commit", "--compact", "64", "--brief")
-    assert (found.exit_code, "note: left out: `everyone_decides`" in found.stdout) == (0, True)
+    assert (found.exit_code, "note: liveness was not checked (`everyone_decides`" in found.stdout) == (
+        0,
+        True,
+    )
 
 
 def test_an_option_that_a_resumed_search_refuses_is_named_as_it_was_typed(quorate, tmp_path) -> None:

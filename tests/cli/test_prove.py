@@ -22,7 +22,7 @@ def test_help_names_every_option(quorate):
     told = quorate("prove", "--help").stdout
     for option in (
         "--constant", "--property", "--method", "--depth", "--timeout", "--query-timeout", "--memory", "--seed",
-        "--find-lemmas / --no-find-lemmas", "--emit", "--recheck", "--format", "--output", "--trace",
+        "--find-lemmas / --no-find-lemmas", "--emit", "--recheck", "--format", "--output", "--save-trace",
     ):  # fmt: skip
         assert option in told
     assert "prove" in quorate("--help").stdout
@@ -36,7 +36,7 @@ def test_help_names_every_option(quorate):
         (["--method", "bmc", "--find-lemmas"], "--find-lemmas goes with"),
         (["--depth", "0"], "0 is not in the range x>=1"),
         (["--query-timeout", "0"], "0.0 is not in the range x>0"),
-        (["--timeout", "nan"], "no finite number"),
+        (["--timeout", "nan"], "not a finite number"),
         (["--emit", "no/such/folder"], "the folder `no/such/folder` cannot be written to"),
         (["--output", "no/such/file"], "the file `no/such/file` cannot be written"),
         (["--trace", "no/such/file"], "the file `no/such/file` cannot be written"),

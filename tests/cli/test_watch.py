@@ -89,7 +89,7 @@ def test_ctrl_c_ends_an_action_that_does_not_return():
     """Pressed once the action runs; the report says where the spec was, and has what was found before."""
     command = [sys.executable, "-c", PRESSED, "check", str(SPEC), "--format", "json"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
-    assert "Ctrl-C again ends at once" in done.stderr
+    assert "Press Ctrl-C again to quit immediately" in done.stderr
     data = json.loads(done.stdout)
     assert data["stopped"].startswith("interrupted in `walks` (without_end.py, line ")
     assert any("with s = State(at=3), steps = " in note for note in data["notes"])
@@ -125,7 +125,10 @@ def test_ctrl_c_may_come_while_progress_is_written(monkeypatch, capfd):
     with watch.listening() as seen:
         stream.write("12 states\n")
         stream.flush()
-    assert capfd.readouterr().err == "stopping; the report follows. Ctrl-C again ends at once.\n12 states\n"
+    assert (
+        capfd.readouterr().err
+        == "stopping; the report follows. Press Ctrl-C again to quit immediately.\n12 states\n"
+    )
 
 
 @pytest.mark.slow

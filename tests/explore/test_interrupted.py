@@ -614,7 +614,7 @@ def test_a_violation_stays_though_its_behaviour_cannot_be_found_again(
     assert result.exit_code == 1
     violated = result["is_small"]
     assert violated.trace is None
-    assert violated.evidence.startswith("a counterexample of 3 steps, left out: interrupted in ")
+    assert violated.evidence.startswith("a counterexample of 3 steps, omitted: interrupted in ")
 
 
 class Waiting:

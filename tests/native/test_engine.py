@@ -109,8 +109,8 @@ def test_more_states_than_can_be_counted_are_no_fault() -> None:
     assert found.states.distinct == 41
     assert found["deadlock_freedom"].verdict.evidence is Evidence.VIOLATED
     assert found.states.represented is None
-    assert any("more states than 128 bits count" in note for note in found.notes)
-    assert "41 orbits stand for more states than 128 bits count" in " ".join(render(found).split())
+    assert any("at least 2^128 states" in note for note in found.notes)
+    assert "41 orbits represent at least 2^128 states" in " ".join(render(found).split())
     assert check(Queueing(nodes=20), engine="native").states.represented == sum(
         factorial(20) // factorial(left) for left in range(21)
     )
@@ -404,8 +404,8 @@ def test_a_witness_that_takes_too_long_is_left_out_and_the_verdict_stays(
     top = found["top"]
     assert (top.verdict.evidence, top.trace) == (Evidence.WITHIN_BOUNDS, None)
     assert top.evidence == "reached at depth 19"
-    (note,) = [text for text in found.notes if text.startswith("how `top` was reached is left out: ")]
-    assert "the time budget of 3600 s ran out before the 19 states were found again that lead there." in note
+    (note,) = [text for text in found.notes if text.startswith("the witness of `top` is omitted: ")]
+    assert "the time budget of 3600 s ran out before its 19 states were reconstructed." in note
     assert "left out" in " ".join(render(found).split())
 
 

@@ -369,4 +369,4 @@ class Retrying(Model[Attempts]):
 def test_the_headline_says_that_steps_can_leave_the_bounds(any_size: bool) -> None:
     result = prove(Retrying(), any_size=any_size, deadlock=False)
     headline = render(result).splitlines()[1]
-    assert headline == f"{result.verdict}, but only for states within bounds that steps can leave"
+    assert headline == f"{result.verdict}, but only within bounds that some steps exceed"

@@ -48,7 +48,7 @@ def test_time_that_ends_the_search_for_lemmas_loses_nothing(
     assert [one.conjunct for one in found.proof.failures] == ["mutual_exclusion"]
     assert (found.proof.candidates, found.proof.cut) == (0, SPENT)
     text = flat(found)
-    assert f"The search for lemmas did not come to its end ({SPENT}): allow more `--timeout`." in text
+    assert f"The search for lemmas did not finish ({SPENT}): allow more `--timeout`." in text
     assert "are not enough" not in text
 
 

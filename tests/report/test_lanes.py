@@ -94,7 +94,7 @@ def test_a_message_that_was_long_under_way_says_from_which_step_it_is():
 
 def test_a_rule_stands_after_the_decisive_step():
     late = evolve(trace(Event(Node.A, "asks"), Event(Node.B, "errs")), decisive=Decisive(1, "it", "it waits"))
-    assert draw(late, 80)[2] == "═══════╪═══════╪═══════╪══════ too late after step 1: it waits"
+    assert draw(late, 80)[2] == "═══════╪═══════╪═══════╪══════ point of no return at step 1: it waits"
 
 
 def test_a_long_label_wraps_and_is_not_cut():
@@ -147,7 +147,9 @@ def test_a_verdict_stands_where_the_model_fails_to_draw_its_trace(request):
     text = render_brief(result)
     assert "    1    ○──────▶●       ball" in text
     assert "    2    │       │       node_hits(node=n2, to=n1)" in text
-    assert "note: not all is in lanes, since at step 2 `lane_event` raised ValueError: not enough" in text
+    assert (
+        "note: the diagram is incomplete because at step 2 `lane_event` raised ValueError: not enough" in text
+    )
 
     @frozen
     class Unstated(ping_pong):
@@ -158,10 +160,10 @@ def test_a_verdict_stands_where_the_model_fails_to_draw_its_trace(request):
     assert str(result.verdict) == "violated"
     text = render_brief(result)
     assert "    1    ○──────▶●       ball" in text
-    assert "note: not all is in lanes, since at step 0 `lane_state` raised AttributeError" in text
+    assert "note: the diagram is incomplete because at step 0 `lane_state` raised AttributeError" in text
 
     result = check(Nowhere(rallies=8), symmetry=False)
     assert str(result.verdict) == "violated"
     text = render_brief(result)
-    assert "note: not all is in lanes, since `lanes` raised AttributeError" in text
+    assert "note: the diagram is incomplete because `lanes` raised AttributeError" in text
     assert "node_hits(node=n2, to=n1)" in text

@@ -104,7 +104,7 @@ def test_the_loop_stands_between_its_two_marks():
     marks = [number for number, line in enumerate(lines) if "──" in line]
     assert [lines[number].strip() for number in marks] == [
         "── the loop begins here, in state 1",
-        "── back in state 1, and so on for ever",
+        "── back in state 1, and so on forever",
     ]
     inside = [line.strip() for line in lines[marks[0] : marks[1]]]
     heads = [line for line in inside if line[:1].isdigit()]
@@ -115,20 +115,20 @@ def test_a_loop_that_begins_at_the_start_is_marked_after_the_initial_state():
     lines = story(attrs.evolve(GOES_ROUND, loop=0))
     heads = [line.strip() for line in lines if "──" in line or line.strip()[:1].isdigit()]
     assert heads[:3] == ["0  an initial state", "── the loop begins here, in state 0", "1  ask(C1)"]
-    assert lines[0] == "  counterexample of 0 steps, then a loop of 3 for ever"
+    assert lines[0] == "  counterexample of 0 steps, then a loop of 3 forever"
 
 
 def test_a_lasso_that_stops_says_so_and_has_no_loop():
     lines = story(STOPS)
-    assert lines[0] == "  counterexample of 3 steps, and there it stops for ever"
-    assert [line.strip() for line in lines if "──" in line] == ["── here it stops for ever"]
+    assert lines[0] == "  counterexample of 3 steps, then stuttering forever"
+    assert [line.strip() for line in lines if "──" in line] == ["── stutters here forever"]
     assert "back in" not in "\n".join(lines)
 
 
 def test_a_behaviour_that_stops_at_once_is_a_lasso_of_one_state():
     lines = story(attrs.evolve(STOPS, steps=STEPS[:1], loop=0))
-    assert lines[0] == "  counterexample of no step: it never begins"
-    assert "  ── here it stops for ever" in lines
+    assert lines[0] == "  counterexample of 0 steps, then stuttering forever"
+    assert "  ── stutters here forever" in lines
 
 
 def test_a_lasso_without_assumptions_says_that_nothing_is_assumed():
@@ -223,7 +223,7 @@ def test_lanes_have_a_rule_before_and_after_the_loop():
 def test_lanes_of_a_behaviour_that_stops_end_with_a_rule():
     lines = draw(attrs.evolve(STOPS, lanes=tuple(Client)), 80)
     assert [line for line in lines if "═" in line] == [lines[-1]]
-    assert lines[-1].endswith(" here it stops for ever")
+    assert lines[-1].endswith(" stutters here forever")
 
 
 # -- refinement -----------------------------------------------------------------------------------
@@ -338,5 +338,5 @@ def test_itf_has_the_loop_of_a_lasso_and_of_nothing_else():
 
 def test_junit_tells_of_the_loop_the_fairness_and_the_hint():
     failure = ET.fromstring(junit.render(result(GOES_ROUND, hints=(HINT,)))).find(".//failure")
-    for text in ("then a loop of 2 for ever", "back in state 1", "strong fairness of leave", f"hint: {HINT}"):
+    for text in ("then a loop of 2 forever", "back in state 1", "strong fairness of leave", f"hint: {HINT}"):
         assert text in failure.text

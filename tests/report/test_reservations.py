@@ -52,7 +52,7 @@ def test_a_bound_that_was_reached_is_named_in_short_reports() -> None:
     """A small bound must not look like a pass."""
     found = checked("Clipped")
     assert found.exit_code == 0
-    named = "bounds reached: rounds: 0..3 (0 .. top). What lies beyond them was not explored."
+    named = "bounds reached: rounds: 0..3 (0 .. top). States beyond them were not explored."
     assert named in flat(render_brief(found))
     assert named in junit.render(found)
 
@@ -111,7 +111,7 @@ def test_a_strict_run_says_in_each_report_that_it_is_no_pass(
     assert Destination("json", str(file), strict_bounds=True).write(found) == 0
     assert Destination("json", str(file), strict=True).write(found) == 3
     assert json.loads(file.read_text())["exit_code"] == 3
-    assert "--strict counts warnings" in capsys.readouterr().err
+    assert "--strict rejects warnings" in capsys.readouterr().err
     assert Destination("junit", str(file), strict=True).write(found) == 3
     (error,) = ET.fromstring(file.read_text()).iter("error")
     assert NEVER in str(error.text)

@@ -84,8 +84,8 @@ def test_no_text_of_a_spec_is_markup(lanes: tuple[Node, ...]) -> None:
 def test_the_decisive_step_is_marked_in_both() -> None:
     told = run(Event(Node.A, "errs"), Event(Node.B, "ends"))
     late = Run("x", evolve(told.trace, decisive=Decisive(1, "raft", "raft waits")))
-    assert "    Note over p0,p1: too late after step 1: raft waits" in mermaid(late)
-    assert "too late after step 1: raft waits" in texts(picture(late))
+    assert "    Note over p0,p1: point of no return at step 1: raft waits" in mermaid(late)
+    assert "point of no return at step 1: raft waits" in texts(picture(late))
 
 
 def test_a_model_without_lanes_has_one_for_all_steps() -> None:

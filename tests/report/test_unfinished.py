@@ -86,7 +86,9 @@ def test_a_search_that_shrinks_says_how_much_was_seen() -> None:
     found = cut_off(SHRINKS, 7)
     assert found.unfinished is not None
     assert found.unfinished.seen == pytest.approx(497 / (497 + 20 * 0.25 / 0.75))
-    assert "If they go on to shrink so, 99% of all were seen." in " ".join(render(found).split())
+    assert "If they keep shrinking at this rate, 99% of the total has been explored." in " ".join(
+        render(found).split()
+    )
     assert json.loads(as_json.render(found))["unfinished"]["seen"] == 0.99
 
 

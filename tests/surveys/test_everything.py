@@ -51,8 +51,8 @@ def test_what_holds_holds_and_what_is_broken_fails(jobs: str) -> None:
     assert [line.split()[:2] for line in lines[:-1]] == [["✓", spec] for spec in FEW]
     assert "288 states" in lines[0]
     assert "violated as expected: no_disagreement, after 9 steps" in lines[1]
-    assert "violated as expected: ac5_everyone_decides, for ever" in lines[2]
-    assert lines[-1].startswith("3 models, none not as expected")
+    assert "violated as expected: ac5_everyone_decides, in an infinite behaviour" in lines[2]
+    assert lines[-1].startswith("PASS: 3 models, all as expected")
 
 
 def test_the_warnings_of_a_model_that_holds_stand_below_its_line() -> None:
@@ -60,7 +60,7 @@ def test_the_warnings_of_a_model_that_holds_stand_below_its_line() -> None:
     doubted = evolve(check(find(FEW[0])(rms=2)), warnings=("never taken: `x`.",))
     one = Checked(FEW[0], doubted, None)
     assert line_of(one).splitlines()[1:] == ["  warning: never taken: `x`."]
-    assert total([one], 1.0, interrupted=False).startswith("1 models, none not as expected, 1 with warnings;")
+    assert total([one], 1.0, interrupted=False).startswith("1 models, all as expected, 1 with warnings;")
 
 
 @pytest.mark.slow
@@ -79,7 +79,7 @@ def test_a_model_that_gives_something_else_is_told(monkeypatch: pytest.MonkeyPat
     assert "NOT AS EXPECTED: states: expected 289, found 288" in text
     assert "NOT AS EXPECTED: steps: expected 8, found 9" in text
     assert "NOT AS EXPECTED: goes round: expected False, found True" in text
-    assert "3 models, 3 not as expected" in text
+    assert "FAIL: 3 models, 3 not as expected" in text
 
 
 @pytest.mark.slow

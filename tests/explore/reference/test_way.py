@@ -65,7 +65,7 @@ def test_an_initial_state_needs_no_steps() -> None:
 def test_of_a_long_way_the_end_is_shown() -> None:
     """With the number of steps that are left out."""
     lines = notes(action_at=45)[-1].splitlines()
-    assert lines[1:3] == ["(the first 5 steps are left out)", "6. up()"]
+    assert lines[1:3] == ["(the first 5 steps are omitted)", "6. up()"]
     assert lines[-1] == "45. up()"
 
 
@@ -78,4 +78,4 @@ def test_code_that_was_not_ready_in_time_is_named(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(native_search, "compiled", late)
     found = check(Climbs())
     assert found.not_native == native_search.NOT_READY
-    assert "its code was still being made" in " ".join(render_brief(found).split())
+    assert "while the spec was being compiled" in " ".join(render_brief(found).split())

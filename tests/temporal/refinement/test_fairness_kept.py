@@ -278,7 +278,7 @@ def test_the_whole_includes_its_steps() -> None:
 @pytest.mark.parametrize("run", [check, prove])
 def test_fairness_alone_cannot_be_asked_for(run: Callable[..., Result]) -> None:
     """What it would mean without the steps is not said anywhere."""
-    with pytest.raises(CallError, match=r"`as_light\.fairness` cannot be asked for alone") as raised:
+    with pytest.raises(CallError, match=r"`as_light\.fairness` cannot be checked on its own") as raised:
         run(FairBattery(), properties=["as_light.fairness"])
     assert "`as_light`" in (raised.value.problem.instead or "")
 
