@@ -84,7 +84,7 @@ def test_a_slip_in_an_option_does_nothing(given_: list[str]) -> None:
 def test_help_is_the_first_word() -> None:
     for word in ("-h", "--help"):
         done = CliRunner().invoke(put, [word])
-        assert (done.exit_code, "taken as it is" in " ".join(done.output.split())) == (0, True)
+        assert (done.exit_code, "is an argument unless" in " ".join(done.output.split())) == (0, True)
 
 
 def test_an_argument_that_may_be_left_out_has_no_hyphen_by_chance() -> None:

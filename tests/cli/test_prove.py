@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import os
 import pty
 import signal
@@ -95,9 +96,15 @@ def test_json_has_every_documented_key(quorate):
 def test_exit_codes_follow_the_verdict(quorate):
     proved = quorate("prove", "two-phase-commit", "-c", "rms=2", "--property", "no_disagreement")
     assert proved.exit_code == 0
-    assert "proved for this size" in proved.stdout
+    assert re.fullmatch(r"PASS: \d+ propert\w+ holds?, proved for this size", proved.stdout.splitlines()[-1])
     broken = quorate(
-        "prove", "two-phase-commit-unilateral-abort", "-c", "rms=2", "--property", "no_disagreement"
+        "prove",
+        "two-phase-commit-unilateral-abort",
+        "-c",
+        "rms=2",
+        "--property",
+        "no_disagreement",
+        "--verbose",
     )
     assert broken.exit_code == 1
     assert "proved for this size" not in broken.stdout.split("lemma")[0]

@@ -133,7 +133,7 @@ def test_a_behaviour_that_stops_at_once_is_a_lasso_of_one_state():
 
 def test_a_lasso_without_assumptions_says_that_nothing_is_assumed():
     text = "\n".join(story(STOPS))
-    assert "no fairness is assumed: a behaviour may stop anywhere" in text
+    assert "no fairness is assumed: a behaviour may stop in any state" in text
     assert "fair, because" not in text
 
 

@@ -18,7 +18,7 @@ counterexample to induction: rm_learns_abort does not preserve no_disagreement
    1  rm_learns_abort(rm2)
          phase[rm2]  WORKING &#8594; ABORTED
 
-  its first state differs from the initial state in 2 parts; none differs in fewer
+  its first state differs from the initial state in 2 parts, which is the minimum
   reachable: no. A lemma is missing that excludes it.</error>
     </testcase>
     <testcase classname="two-phase-commit" name="deadlock_freedom (rms=2)" time="0.720">
