@@ -15,6 +15,7 @@ from click.testing import CliRunner
 
 from checker.changes.discovery import discover
 from checker.cli.app import group
+from checker.report.verdict_line import format_verdict_line
 from tests.changes.test_versions import git
 from tests.library.scenarios import HEADER, HERE, SCENARIOS, link, model, spec, write
 
@@ -39,6 +40,8 @@ def commit() -> None:
 def diff(*arguments: str) -> tuple[int, str]:
     importlib.invalidate_caches()  # as in a new process
     done = CliRunner().invoke(group, ["diff", *(arguments or ["HEAD"])])
+    if done.stdout and "--format" not in arguments:
+        assert done.stdout.splitlines()[-1].startswith(format_verdict_line(done.exit_code, ""))
     return done.exit_code, done.stdout
 
 

@@ -34,7 +34,9 @@ def test_what_survives_has_an_exit_code_of_its_own(quorate: Quorate, tmp_path: P
             "[[accepted]]\n" + "".join(f"{key} = {json.dumps(one[key])}\n" for key in keys) for one in entries
         )
     )
-    assert quorate("mutate", TURNS, "--jobs", 1, "--baseline", baseline).exit_code == 0
+    accepted = quorate("mutate", TURNS, "--jobs", 1, "--baseline", baseline)
+    assert accepted.exit_code == 0
+    assert accepted.stdout.splitlines()[-1].startswith("PASS: ")
 
 
 @pytest.mark.slow

@@ -214,6 +214,7 @@ def test_the_timeout_ends_the_wait_for_a_pipe(
     result = CliRunner().invoke(group, [*command, str(fifo), "--timeout", "0.01"])
     assert result.exit_code == 3
     assert "the input was not read to its end: the time budget of 0.01 s ran out" in result.stderr
+    assert result.stderr.splitlines()[-1].startswith("INCONCLUSIVE: ")
 
 
 @pytest.mark.parametrize(
