@@ -1,1 +1,1 @@
-"""The native engine: C from the IR, compiled, loaded and run."""
+"""The native engine: generates C from the IR, then compiles, loads and runs it."""

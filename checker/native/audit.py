@@ -1,8 +1,8 @@
-"""The audit: compares generated code with CPython on sampled states while a native search runs.
+"""Compares generated code with CPython on sampled states while a native search runs.
 
-Random behaviours are walked; in each of their states the generated code and the spec's own
-functions must agree on every transition and every predicate.  Where they do not, the fault is ours,
-and the search ends with it.  With symmetry the same states are checked against its law.
+States are sampled by random walks. In each state, the generated code and the spec's own functions must agree
+on every transition and predicate. A disagreement is a bug in Quorate and aborts the search. With symmetry,
+the same states are used to check that the model really is symmetric.
 """
 
 from __future__ import annotations
@@ -16,16 +16,15 @@ from checker.lang.errors import InternalError
 from checker.native.host import Host
 from checker.native.library import Kind, Words
 
-AT_LEAST, MOMENT_S = 20, 0.5
-"""So many states are looked at before a verdict, however short the search, or as many as a moment has
-time for."""
+MIN_STATES, MIN_STATES_TIMEOUT_S = 20, 0.5
+"""Minimum number of states to audit before a verdict, and the time limit for reaching that number."""
 
 AT_FIRST_S = 0.25
 SHARE = 0.02
-"""Beyond those, the audit takes this part of the time of a search, after a first quarter second."""
+"""Fraction of the search time that the audit may use, on top of its initial allowance."""
 
 LENGTH = 60
-"""States of one random behaviour."""
+"""Maximum number of states in one random walk."""
 
 
 class Audit:
@@ -45,18 +44,18 @@ class Audit:
         ]  # fmt: skip
 
     def go_on(self, until: float, elapsed: float) -> None:
-        """Look at some states, not longer than until a moment (of `time.monotonic`) or its share."""
+        """Audit states until the deadline `until` (in `time.monotonic`) or until the audit's time share is used up."""
         while time.monotonic() < until and self._spent < AT_FIRST_S + SHARE * elapsed:
             if not self.look():
                 return
 
     def complete(self) -> None:
-        """Look at as many as must be."""
-        while self.states < AT_LEAST and self._spent < MOMENT_S and self.look():
+        """Audit the minimum number of states that a verdict requires."""
+        while self.states < MIN_STATES and self._spent < MIN_STATES_TIMEOUT_S and self.look():
             pass
 
     def look(self) -> bool:
-        """Look at the next state; False where there is none."""
+        """Audit one more state. Return False if none is left."""
         began = time.monotonic()
         words = self._next()
         if words is None:
@@ -67,7 +66,7 @@ class Audit:
         return True
 
     def _next(self) -> Words | None:
-        """A state that was not looked at yet, some random steps on; None where none is found."""
+        """Walk on to a state that has not been audited yet. Return None if none is found."""
         for _ in range(LENGTH):
             words = self._step()
             if words is None or words not in self._seen:
@@ -77,15 +76,14 @@ class Audit:
         return None
 
     def _step(self) -> Words | None:
-        """The next state of the behaviour that is walked, one not seen before if there is any; or the
-        first of another behaviour."""
+        """Take one random step, preferring unseen states, or start a new walk."""
         if self._walk and self._length < LENGTH:
             reached = {t.words for t in self._host.library.successors(self._walk) if t.bound == 0}
             reached.discard(self._walk)
-            fresh = sorted(reached - self._seen) or sorted(reached)
-            if fresh:
+            candidates = sorted(reached - self._seen) or sorted(reached)
+            if candidates:
                 self._length += 1
-                self._walk = self._random.choice(fresh)
+                self._walk = self._random.choice(candidates)
                 return self._walk
         if not self._starts:
             return None
@@ -104,10 +102,10 @@ class Audit:
             self._symmetry.expanded(state)
 
     def _compare_transitions(self, state: State, words: Words) -> set[Words]:
-        """Compare the transitions out of a state; the successors within their bounds."""
+        """Compare the transitions from a state, and return its in-bounds successors."""
         host = self._host
         listed = host.library.successors(words)
-        escaped = {each.action for each in listed if each.bound < 0}
+        escaped = {transition.action for transition in listed if transition.bound < 0}
         native = Counter((t.action, t.bound, _kept(t.bound, t.words, host)) for t in listed if t.bound >= 0)
         python = Counter(
             (action, bound, successor)
@@ -116,8 +114,8 @@ class Audit:
             for bound, successor in host.transitions(words, action)
         )
         if native != python:
-            wrong = [*(native - python), *(python - native)]
-            name = host.system.action_names[wrong[0][0]]
+            mismatches = [*(native - python), *(python - native)]
+            name = host.system.action_names[mismatches[0][0]]
             raise self._differs(state, f"the steps by `{name}`", native - python, python - native)
         return {successor for _, bound, successor in native if bound == 0}
 
@@ -151,5 +149,5 @@ class Audit:
 
 
 def _kept(bound: int, words: Words, host: Host) -> Words:
-    """The words of a listed transition; those of a successor out of bounds mean nothing."""
+    """Return a successor's words, or zeros if it is out of bounds and so has no packed form."""
     return words if bound in (0, host.library.facts.bounds + 1) else (0,) * len(words)

@@ -1,9 +1,9 @@
-"""From stored states to behaviours: which real states follow upon each other, by which action and arguments.
+"""Turns a path of stored states into a trace of concrete states, actions and arguments.
 
-Generated code finds the states and the actions; with symmetry a step from the form of an orbit may lead
-to another member of the next orbit than its form.  The arguments are found by CPython, which runs that one
-action: so every step that is shown was taken by the spec's own functions.  Nothing here knows what a
-behaviour is to show, but for its last state.
+Generated code finds the states and actions. With symmetry, a step from a canonical form may lead to a
+non-canonical member of the next orbit. CPython then reruns each action to find its arguments, so every
+reported step has been taken by the spec's own functions. Only the last state is checked against what the
+trace is meant to show.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from checker.native.library import Library, Words
 
 
 class Following:
-    """A behaviour through stored states: its states, packed, and the action that led to each."""
+    """Follows a path of stored states in generated code, recording each concrete state and its action."""
 
     def __init__(self, library: Library, stored: Sequence[Words], symmetry: bool) -> None:
         width, count = library.facts.words, len(stored)
@@ -36,32 +36,32 @@ class Following:
         self.known = 0
 
     def go_on(self) -> None:
-        """Follow as far as generated code can."""
-        places = self._stored, self._count, self.known, self._words, self._actions
-        self.known = int(self._library.call("follow", self._symmetry, *places))
+        """Extend the trace as far as generated code can."""
+        arguments = self._stored, self._count, self.known, self._words, self._actions
+        self.known = int(self._library.call("follow", self._symmetry, *arguments))
 
     def put(self, words: Words) -> None:
-        """Say which state is the next, where generated code finds none."""
+        """Append the next state, for a step that generated code could not find."""
         width = self._library.facts.words
         self._words[self.known * width : (self.known + 1) * width] = words
         self.known += 1
 
-    def at(self, place: int) -> tuple[Words, int]:
-        """A state that is known, and the action that led to it."""
+    def at(self, index: int) -> tuple[Words, int]:
+        """Return the state at an index of the trace, and the action that led to it."""
         width = self._library.facts.words
-        return tuple(self._words[place * width : (place + 1) * width]), self._actions[place]
+        return tuple(self._words[index * width : (index + 1) * width]), self._actions[index]
 
 
 @define
 class Rebuilder:
-    """Rebuilds the behaviours of one search; `poll` is asked at every step and may end it by raising."""
+    """Rebuilds the traces of one search. `poll` is called at every step and may raise to abort."""
 
     host: Host
     symmetry: Symmetry | None
     poll: Callable[[], None]
 
     def to(self, stored: Sequence[Words], shows: Shows) -> tuple[Move, ...]:
-        """A behaviour through stored states, the last of which, or a member of its orbit, shows something."""
+        """Return a trace along `stored` whose last state, or a member of its orbit, satisfies `shows`."""
         if len(stored) > 1:
             return self.beyond(stored[:-1], stored[-1], shows)
         moves = self.through(stored)
@@ -70,47 +70,47 @@ class Rebuilder:
         return tuple(moves)
 
     def beyond(self, stored: Sequence[Words], last: Words | None, shows: Shows) -> tuple[Move, ...]:
-        """A behaviour through stored states, and one step on to a state that is perhaps not stored.
+        """Return a trace along `stored`, plus one step to the state `last`, which need not be stored.
 
-        `last` is None for a state that leaves the bounds of its types.
+        `last` is None for a state that exceeds the bounds of its types.
         """
         moves = self.through(stored)
         before, form = moves[-1].state, None if last is None else self._stored(last)
         steps = [step for step in self.host.system.successors(before) if self._stored_as(step[2]) == form]
         if not steps:
             raise self._lost(stored[-1], before)
-        found = next((step for step in steps if shows(before, step[2])), None)
-        if found is None:
+        last_step = next((step for step in steps if shows(before, step[2])), None)
+        if last_step is None:
             raise self._unshown(stored[-1], before) if form is None else self._unshown(form, steps[0][2])
-        action, arguments, successor = found
+        action, arguments, successor = last_step
         return (*moves, Move(successor, action, arguments))
 
     def through(self, stored: Sequence[Words]) -> list[Move]:
-        """A behaviour through stored states."""
-        following = Following(self.host.library, stored, self.symmetry is not None)
-        following.go_on()
-        if following.known == 0:
+        """Return a concrete trace along a path of stored states."""
+        follower = Following(self.host.library, stored, self.symmetry is not None)
+        follower.go_on()
+        if follower.known == 0:
             raise InternalError(f"the search began with {self._decoded(stored[0])!r}, no initial state")
-        moves = [Move(self._decoded(following.at(0)[0]))]
+        moves = [Move(self._decoded(follower.at(0)[0]))]
         with uncollected():
-            self._go_through(stored, following, moves)
+            self._go_through(stored, follower, moves)
         return moves
 
-    def _go_through(self, stored: Sequence[Words], following: Following, moves: list[Move]) -> None:
-        """Add the steps to the first state of a behaviour."""
-        for place in range(1, len(stored)):
+    def _go_through(self, stored: Sequence[Words], follower: Following, moves: list[Move]) -> None:
+        """Append the remaining steps to `moves`, which holds the initial state."""
+        for index in range(1, len(stored)):
             self.poll()
             before = moves[-1].state
-            if place < following.known:
-                moves.append(self._step(before, *following.at(place)))
+            if index < follower.known:
+                moves.append(self._step(before, *follower.at(index)))
                 continue
-            action, arguments, successor = self._by_python(before, stored[place - 1], stored[place])
+            action, arguments, successor = self._by_python(before, stored[index - 1], stored[index])
             moves.append(Move(successor, action, arguments))
-            following.put(self._packed(successor))
-            following.go_on()
+            follower.put(self._packed(successor))
+            follower.go_on()
 
     def _step(self, before: State, words: Words, action: int) -> Move:
-        """The step by an action to a state, with its arguments."""
+        """Find the arguments with which `action` leads from `before` to the packed state `words`."""
         after = self._decoded(words)
         for arguments, successor in self.host.system.transitions(action, before):
             if successor == after:
@@ -118,13 +118,13 @@ class Rebuilder:
         raise not_repeated(before)
 
     def _by_python(self, before: State, stored: Words, form: Words) -> Transition:
-        """The first step from a state to one that is stored as told, where generated code knows none."""
+        """Find with CPython the first step from `before` to a state whose stored form is `form`."""
         for step in self.host.system.successors(before):
             if self._stored_as(step[2]) == form:
                 return step
         raise self._lost(stored, before)
 
-    # -- states and words --
+    # -- packing --
 
     def _decoded(self, words: Words) -> State:
         return self.host.codec.decode(words)
@@ -136,16 +136,16 @@ class Rebuilder:
         return words
 
     def _stored(self, words: Words) -> Words:
-        """What a state is stored as."""
+        """Return the stored form of a packed state: its canonical form if symmetry is on."""
         return words if self.symmetry is None else self.host.library.canonical(words)[0]
 
     def _stored_as(self, state: State) -> Words | None:
-        """What a state is stored as; None for one that leaves the bounds of its types."""
+        """Return the stored form of a state, or None if the state exceeds the bounds of its types."""
         if self.host.system.fault(state, None) is not None:
             return None
         return self._stored(self._packed(state))
 
-    # -- what may go wrong --
+    # -- errors --
 
     def _lost(self, stored: Words, state: State) -> Exception:
         if self.symmetry is None:

@@ -1,4 +1,4 @@
-"""Sets of bits between Python, which has them as one number, and C, which has them as words."""
+"""Converts bit sets between Python integers and C arrays of 64-bit words."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from typing import Any
 
 
 def bits_of(words: Sequence[int]) -> int:
-    """Words of 64 bits as one number."""
-    return sum(int(word) << 64 * place for place, word in enumerate(words))
+    """Combine 64-bit words, least significant first, into one integer."""
+    return sum(int(word) << 64 * index for index, word in enumerate(words))
 
 
 def words_of(bits: int, count: int) -> Any:
-    """A number as so many words of 64 bits, as C wants them."""
-    return (c_uint64 * count)(*(bits >> 64 * place & 2**64 - 1 for place in range(count)))
+    """Split an integer into a C array of `count` 64-bit words."""
+    return (c_uint64 * count)(*(bits >> 64 * index & 2**64 - 1 for index in range(count)))
 
 
 def words_for(bits: int) -> int:
-    """How many words hold so many bits; never none."""
+    """Return the number of words needed for `bits` bits, at least one."""
     return max(1, (bits + 63) // 64)

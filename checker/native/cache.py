@@ -1,8 +1,8 @@
-"""Compiled models, kept by content: the same C, compiler and processor, the same library.
+"""Cache of compiled models, keyed by the C source, the compiler and the processor.
 
-The folder is that of the environment variable QUORATE_CACHE, or `quorate` in the user's folder of
-caches.  Entries that were not used for long are removed.  Where the folder cannot be written, a
-temporary one serves for the life of the process.
+The cache lives in QUORATE_CACHE, or else in `quorate` under the user's cache directory. Entries that have not
+been used for a long time are evicted. If the folder is not writable, a temporary one is used until the
+process exits.
 """
 
 from __future__ import annotations
@@ -24,21 +24,21 @@ from attrs import frozen
 from checker.native.compiler import WAIT_S, Compiler
 
 RUNTIME = Path(__file__).with_name("runtime")
-"""The hand-written part of every compiled model."""
+"""Folder of the C runtime, which every compiled model includes."""
 
 SHARED = (RUNTIME.parent / "cycles" / "graph_view.h", RUNTIME / "rules.h")
-"""Headers that are included from another folder than their own."""
+"""Headers that are also included from outside their own folder."""
 
 UNUSED_DAYS = 30
-"""Libraries that were not used for so long are removed."""
+"""Number of days after which an unused library is evicted."""
 
 BUILDING_DAYS = 1
-"""What was killed in the midst of a build has left a folder: removed after so long."""
+"""Number of days after which the folder left by a killed build is removed."""
 
 
 @frozen
 class Source:
-    """Generated code, from which every machine can make its own library; `identity` covers the runtime too."""
+    """Generated C that any machine can compile. `identity` is a hash of this text and the runtime."""
 
     text: str
     name: str
@@ -46,11 +46,11 @@ class Source:
 
 
 def folder() -> Path:
-    """Where compiled models are kept; OSError where the user's home is unknown."""
-    named = os.environ.get("QUORATE_CACHE")
-    if named:
+    """Return the cache folder. Raises OSError if the user's home directory is unknown."""
+    configured = os.environ.get("QUORATE_CACHE")
+    if configured:
         return (
-            Path(named).expanduser().absolute()
+            Path(configured).expanduser().absolute()
         )  # a bare name would be looked up among the system's libraries
     if sys.platform == "darwin":
         return _home() / "Library" / "Caches" / "quorate"
@@ -65,30 +65,30 @@ def _home() -> Path:
         raise FileNotFoundError(str(error)) from error
 
 
-def library(text: str, name: str, compiler: Compiler, parts: Path | None = None) -> Path:
-    """The shared library of a C text, compiled now unless it is there already.
+def library(text: str, name: str, compiler: Compiler, include: Path | None = None) -> Path:
+    """Return the path of the shared library for a C source, compiling it on a cache miss.
 
-    `parts` is the folder of the files that it includes: the runtime, unless another is named.
+    `include` is the include folder, by default the runtime.
     """
-    parts = parts or RUNTIME
-    name = re.sub(r"[^A-Za-z0-9_]", "_", name)  # not every system has a name for every letter
-    file = f"{name}-{_key(text, compiler, parts)}.so"
+    include = include or RUNTIME
+    name = re.sub(r"[^A-Za-z0-9_]", "_", name)  # some file systems reject other characters
+    file = f"{name}-{_key(text, compiler, include)}.so"
     with suppress(OSError):
-        known = folder() / file
-        if _is_whole(known):
-            _touch(known)
-            return known
+        cached = folder() / file
+        if _is_whole(cached):
+            _touch(cached)
+            return cached
     path = _writable() / file
     with _alone(path):
         if not _is_whole(path):
-            _build(text, name, compiler, parts, path)
+            _build(text, name, compiler, include, path)
             _sweep(path.parent)
     return path
 
 
 @contextmanager
 def _alone(path: Path) -> Iterator[None]:
-    """Wait while another process builds the same library; where no file can be locked, both build it."""
+    """Wait while another process builds the same library. Without file locks, both processes build it."""
     lock = path.with_suffix(".lock")
     file = None
     with suppress(OSError, ImportError):
@@ -99,7 +99,7 @@ def _alone(path: Path) -> Iterator[None]:
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                time.sleep(WAIT_S)  # and not in a call that no time limit ends
+                time.sleep(WAIT_S)  # poll, because a time limit cannot interrupt a blocking flock
             else:
                 break
     try:
@@ -110,25 +110,25 @@ def _alone(path: Path) -> Iterator[None]:
             file.close()
 
 
-def _build(text: str, name: str, compiler: Compiler, parts: Path, path: Path) -> None:
-    with tempfile.TemporaryDirectory(dir=path.parent, prefix="building-") as workshop:
-        source = Path(workshop, f"{name}.c")
+def _build(text: str, name: str, compiler: Compiler, include: Path, path: Path) -> None:
+    with tempfile.TemporaryDirectory(dir=path.parent, prefix="building-") as build_dir:
+        source = Path(build_dir, f"{name}.c")
         source.write_text(text, encoding="utf-8")
-        built = Path(workshop, "built.so")
-        compiler.run(source, built, parts)
-        size = Path(workshop, "size")
+        built = Path(build_dir, "built.so")
+        compiler.run(source, built, include)
+        size = Path(build_dir, "size")
         size.write_text(str(built.stat().st_size), encoding="ascii")
-        built.replace(path)  # in one step: another process may compile the same at the same time
+        built.replace(path)  # atomic: another process may be building the same library
         size.replace(_size_of(path))
 
 
 def _size_of(path: Path) -> Path:
-    """Where the size of a library is kept, to tell one that was cut off."""
+    """Return the file that records a library's size, which is used to detect truncation."""
     return path.with_suffix(".size")
 
 
 def _is_whole(path: Path) -> bool:
-    """Whether a library is there, as large as it was made."""
+    """True if the library exists and has its recorded size."""
     try:
         return path.stat().st_size == int(_size_of(path).read_text(encoding="ascii"))
     except (OSError, ValueError):
@@ -136,19 +136,19 @@ def _is_whole(path: Path) -> bool:
 
 
 def content(text: str) -> str:
-    """What identifies a model's code on every machine: its text, and the runtime that it includes."""
+    """Return a machine-independent hash of a model's C source and the runtime it includes."""
     return _digest((text,), RUNTIME)
 
 
-def _key(text: str, compiler: Compiler, parts: Path) -> str:
-    return _digest((text, compiler.identity, *compiler.flags), parts)
+def _key(text: str, compiler: Compiler, include: Path) -> str:
+    return _digest((text, compiler.identity, *compiler.flags), include)
 
 
-def _digest(texts: Sequence[str], parts: Path) -> str:
+def _digest(texts: Sequence[str], include: Path) -> str:
     content = hashlib.sha256()
-    for part in texts:
-        content.update(part.encode(errors="surrogateescape") + b"\0")
-    for file in (*sorted(parts.glob("*.[ch]")), *SHARED):
+    for text in texts:
+        content.update(text.encode(errors="surrogateescape") + b"\0")
+    for file in (*sorted(include.glob("*.[ch]")), *SHARED):
         content.update(file.read_bytes() + b"\0")
     return content.hexdigest()[:24]
 
@@ -157,18 +157,18 @@ _temporary: list[Path] = []
 
 
 def _writable() -> Path:
-    """The folder of the cache, made if need be; a temporary one where nothing can be written there."""
+    """Create and return the cache folder, or a temporary folder if the cache is not writable."""
     try:
-        wanted = folder()
-        wanted.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=wanted, prefix="building-"):
-            return wanted
+        preferred = folder()
+        preferred.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=preferred, prefix="building-"):
+            return preferred
     except OSError:
         pass
     if not _temporary:
-        made = Path(tempfile.mkdtemp(prefix="quorate-"))
-        atexit.register(shutil.rmtree, made, ignore_errors=True)
-        _temporary.append(made)
+        fallback = Path(tempfile.mkdtemp(prefix="quorate-"))
+        atexit.register(shutil.rmtree, fallback, ignore_errors=True)
+        _temporary.append(fallback)
     return _temporary[0]
 
 
@@ -176,11 +176,11 @@ def _touch(path: Path) -> None:
     try:
         path.touch()
     except OSError:
-        return  # a cache that may only be read
+        return  # read-only cache
 
 
 def _sweep(cache: Path) -> None:
-    """Remove what was not used for long, and what an interrupted build has left."""
+    """Evict old libraries and the leftovers of interrupted builds."""
     now, day = time.time(), 24 * 3600
     for entry in (*cache.glob("*.so"), *cache.glob("building-*")):
         try:

@@ -1,4 +1,4 @@
-"""A model compiled for the native engine: its library, and what the numbers in it mean."""
+"""Compiles and loads a model for the native engine, and maps its bounds and properties to their numbers in C."""
 
 from __future__ import annotations
 
@@ -27,8 +27,11 @@ from checker.temporal.refinement.program import with_refinements
 
 @frozen
 class NativeModel:
-    """A loaded library; `bounds` gives the number of each bound by its text, and the tuples of names
-    the number of each property by its place."""
+    """A compiled and loaded model.
+
+    `bounds` maps the text of each bound to its number in C. A property's number is its index in `always`,
+    `steps` or `sometimes`.
+    """
 
     library: Library
     codec: Codec
@@ -42,10 +45,10 @@ class NativeModel:
 def compiled(
     declaration: Declaration, sorts: Sequence[SortType] = (), letters: Letters | None = None
 ) -> NativeModel:
-    """The model as a loaded library, compiled now or before.
+    """Compile and load a model, using the cache if possible.
 
-    It has symmetry over these sorts, and with `letters` the graph of its states can be made.  Raises SpecError
-    `subset/...` or `native/...` for a spec that cannot be compiled, CallError `native/...` where the machine has no
+    The code supports symmetry over `sorts`, and with `letters` it can build the state graph. Raises SpecError
+    `subset/...` or `native/...` if the spec cannot be compiled, and CallError `native/...` if there is no C
     compiler.
     """
     compiler = needed_compiler()
@@ -53,58 +56,58 @@ def compiled(
     if key is not None and key in _last:
         return _given(_last[key], declaration)
     program = with_refinements(compile_model(declaration, letters), declaration, letters)
-    found = native_model(optimised(program), compiler, sorts, declaration.first)
+    model = native_model(optimised(program), compiler, sorts, declaration.first)
     if key is not None:
         _last.clear()
-        _last[key] = found
-    return found
+        _last[key] = model
+    return model
 
 
 _last: dict[Any, NativeModel] = {}
-"""The last model whose constant `running_mutant` its code is given when it runs: the next one may be of its family."""
+"""The most recent model that reads `running_mutant` at run time, kept so that the next mutant can reuse its code."""
 
 
 def _family(declaration: Declaration, sorts: Sequence[SortType]) -> Any:
-    """What models have in common that differ only in that constant; None for a model without it."""
-    constants = tuple((one.name, one.value) for one in declaration.constants if one.name != RUNNING)
+    """Return a key shared by models that differ only in `running_mutant`, or None if the code cannot be shared."""
+    constants = tuple((item.name, item.value) for item in declaration.constants if item.name != RUNNING)
     if len(constants) == len(declaration.constants) or declaration.refinements:
         return None
-    actions = tuple(one.name for one in declaration.actions)
-    asked = (*declaration.properties, *declaration.lemmas, *declaration.final, *declaration.boundary)
-    asked_names = tuple(one.name for one in asked)
-    return type(declaration.model), constants, actions, asked_names, tuple(sorts), flags.of_effort()
+    actions = tuple(item.name for item in declaration.actions)
+    predicates = (*declaration.properties, *declaration.lemmas, *declaration.final, *declaration.boundary)
+    predicate_names = tuple(item.name for item in predicates)
+    return type(declaration.model), constants, actions, predicate_names, tuple(sorts), flags.of_effort()
 
 
 def _given(model: NativeModel, declaration: Declaration) -> NativeModel:
-    """A model of the same family, whose code is given its constant."""
-    for one in declaration.constants:
-        if one.name == RUNNING:
-            model.library.give(RUNNING, one.value)
+    """Set `running_mutant` in an already loaded model to the value in `declaration`."""
+    for constant in declaration.constants:
+        if constant.name == RUNNING:
+            model.library.give(RUNNING, constant.value)
     return model
 
 
 def native_model(
     program: Program, compiler: Compiler, sorts: Sequence[SortType] = (), first: State | None = None
 ) -> NativeModel:
-    """Generate, compile and load a program; SpecError `native/...` for one that C cannot hold.
+    """Generate, compile and load a program. Raises SpecError `native/...` if it cannot be represented in C.
 
-    Searches with symmetry need to be told over which sorts; without, the code is faster for none.  They begin with
-    `first`, if it is given.
+    Pass `sorts` only for a search with symmetry, since the code is faster without them. If `first` is given,
+    searches start from that state instead of the initial states.
     """
-    made = generated(program, sorts)
-    path = cache.library(made.text, program.name, compiler)
+    code = generated(program, sorts)
+    path = cache.library(code.text, program.name, compiler)
 
-    bounds = {text: number for number, text in enumerate(made.packed.bounds, start=1)}
-    loaded = Library(path) if first is None else _beginning_with(first, path, made.codec)
+    bounds = {text: number for number, text in enumerate(code.packed.bounds, start=1)}
+    loaded = Library(path) if first is None else _beginning_with(first, path, code.codec)
     for name, _, value in program.constants:
         if name == RUNNING:
             loaded.give(name, value)
-    source = cache.Source(made.text, program.name, cache.content(made.text))
-    return NativeModel(loaded, made.codec, bounds, made.always, made.steps, made.sometimes, source)
+    source = cache.Source(code.text, program.name, cache.content(code.text))
+    return NativeModel(loaded, code.codec, bounds, code.always, code.steps, code.sometimes, source)
 
 
 def _beginning_with(first: State, path: Path, codec: Codec) -> Library:
-    """A library of its own for searches that begin with a state: another search may use the same code."""
+    """Load a private copy of a library whose searches start from `first`. Other searches may use the original."""
     words = codec.encode(first)
     if words is None:
         raise InternalError(f"{first!r} has no packed form")
@@ -125,18 +128,18 @@ class _Orbit:
 
 @frozen
 class NativeSymmetry:
-    """The symmetry of a model with the orbits of generated code; the law is checked by another."""
+    """Symmetry reduction with orbits computed by generated code. `law` checks that the model is symmetric."""
 
     model: NativeModel
     law: Symmetry
 
     @property
     def samples(self) -> int:
-        """How many states were checked against the law."""
+        """Number of states on which symmetry was checked."""
         return self.law.samples
 
     def orbit(self, state: State) -> Orbit:
-        """The orbit of a state that lies within its types."""
+        """Return the orbit of a state that is within the bounds of its types."""
         words = self.model.codec.encode(state)
         if words is None:
             raise InternalError(f"{state!r} has no packed form")
@@ -144,13 +147,13 @@ class NativeSymmetry:
         return _Orbit(self.model.codec.decode(form), size)
 
     def begun(self) -> None:
-        """Check that exchanging identities in an initial state gives an initial state."""
+        """Check that the set of initial states is closed under permutation."""
         self.law.begun()
 
     def expanded(self, state: State) -> None:
-        """Check a state against the law, if its turn has come."""
+        """Check symmetry on a state, if the state is sampled."""
         self.law.expanded(state)
 
     def lost(self, form: State, state: State) -> Exception:
-        """The error for a step from the form of an orbit that another state of it does not have."""
+        """Return the error for a step that an orbit's canonical form has but another of its members lacks."""
         return self.law.lost(form, state)

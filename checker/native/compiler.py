@@ -1,8 +1,7 @@
-"""The C compiler: which one there is, and how it is called.
+"""Finds and runs the C compiler.
 
-In this order: what the environment variable CC names, `cc`, `gcc` or `clang` of the machine, and the
-one that the wheel `ziglang` brings (the extra `compiler`).  What CFLAGS names is added to
-the flags.  Nothing here knows what is compiled.
+The candidates are, in order: the environment variable CC, `cc`, `gcc`, `clang`, and the `ziglang` wheel (the
+extra `compiler`). CFLAGS is appended to the flags.
 """
 
 from __future__ import annotations
@@ -29,33 +28,34 @@ from checker.native.remedies import how_to_get_one, installed, remedy
 _ZIG_FLAGS = ("-fno-sanitize=undefined",)  # which its debug builds would turn on
 
 WAIT_S = 0.1
-"""So long a wait for the compiler lasts before Python gets a turn."""
+"""Polling interval while waiting for the compiler, so that Python can handle interrupts."""
 
 FIRST_ERRORS = 3
-"""So many lines of what a compiler complains about are shown."""
+"""Maximum number of compiler error lines to show."""
 
 _taken: dict[tuple[str, ...], tuple[str, ...]] = {}
-"""The flags that a compiler takes, where it was asked because it refused some."""
+"""The supported flags of each compiler that has rejected some of the default flags."""
 
 
 @frozen
 class Compiler:
-    """A C compiler: the command that runs it, and the file behind it."""
+    """A C compiler: its command line and the path of its executable."""
 
     command: tuple[str, ...]
     binary: str
 
     @property
     def identity(self) -> str:
-        """What changes when the compiler or the machine that it makes code for does."""
+        """A string that changes whenever the compiler or the target processor does."""
         file = Path(self.binary).stat()
         return f"{self.command} {file.st_size} {file.st_mtime_ns} {_processor()}"
 
     @property
     def flags(self) -> tuple[str, ...]:
-        """The flags for a shared library that is as fast as this machine allows, and then the user's.
+        """The flags for an optimised shared library, followed by the user's CFLAGS.
 
-        Those that the compiler refuses are among them: the same question has the same flags, asked or not.
+        Flags that the compiler rejects are included, so that the cache key is the same before and after
+        probing.
         """
         return (*flags.ALL, *self._own_flags, *flags.of_effort(), *flags.of_user())
 
@@ -64,55 +64,62 @@ class Compiler:
         return _ZIG_FLAGS if "ziglang" in self.command else ()
 
     def run(self, source: Path, library: Path, include: Path) -> None:
-        """Compile one file to a shared library; CallError with what the compiler said if it fails.
+        """Compile one file to a shared library. Raises CallError with the compiler's errors on failure.
 
-        Ctrl-C at a terminal does not reach the compiler; whatever ends this call ends that too.
+        Ctrl-C at a terminal does not reach the compiler, but any exception that ends this call kills it.
         """
 
         def compiled() -> subprocess.CompletedProcess[str]:
-            given = (*_taken.get(self.command, flags.ALL), *self._own_flags)
-            given = (*given, *flags.of_effort(), *flags.of_user())
+            arguments = (*_taken.get(self.command, flags.ALL), *self._own_flags)
+            arguments = (*arguments, *flags.of_effort(), *flags.of_user())
             return _run(
-                [*self.command, *given, f"-I{include}", str(source), "-o", str(library)], library.parent
+                [*self.command, *arguments, f"-I{include}", str(source), "-o", str(library)], library.parent
             )
 
-        done = compiled()
-        if _has_failed(done, library) and self.command not in _taken:
-            taken = flags.taken(partial(self.compiles, library.parent))
-            if taken is not None and taken != flags.ALL:
-                _taken[self.command] = taken
-                done = compiled()
-        if _has_failed(done, library):
+        process = compiled()
+        if _has_failed(process, library) and self.command not in _taken:
+            supported = flags.taken(partial(self.compiles, library.parent))
+            if supported is not None and supported != flags.ALL:
+                _taken[self.command] = supported
+                process = compiled()
+        if _has_failed(process, library):
             raise CallError(
                 "native/compiler-fails",
                 f"the C compiler `{shlex.join(self.command)}` does not compile the generated code",
-                why=_first_errors(done.stderr) or f"It ended with {done.returncode} and said nothing.",
-                instead=remedy(self.command, lambda one: partial(Compiler(one, "").compiles, library.parent)),
+                why=_first_errors(process.stderr)
+                or f"It exited with status {process.returncode} and printed nothing.",
+                instead=remedy(
+                    self.command, lambda command: partial(Compiler(command, "").compiles, library.parent)
+                ),
             )
 
-    def compiles(self, folder: Path, text: str, given: Sequence[str]) -> bool:
-        """Whether a small program compiles to a shared library, with these flags and no others of the user."""
-        with tempfile.TemporaryDirectory(dir=folder) as room:
-            source, library = Path(room, "small.c"), Path(room, "small.so")
+    def compiles(self, folder: Path, text: str, arguments: Sequence[str]) -> bool:
+        """True if a small test program compiles to a shared library with the given flags, ignoring CFLAGS."""
+        with tempfile.TemporaryDirectory(dir=folder) as scratch:
+            source, library = Path(scratch, "small.c"), Path(scratch, "small.so")
             source.write_text(text, encoding="utf-8")
-            command = [*self.command, *given, *self._own_flags, str(source), "-o", str(library)]
-            return not _has_failed(_run(command, Path(room)), library)
+            command = [*self.command, *arguments, *self._own_flags, str(source), "-o", str(library)]
+            return not _has_failed(_run(command, Path(scratch)), library)
 
 
-def _has_failed(done: subprocess.CompletedProcess[str], library: Path) -> bool:
-    return done.returncode != 0 or not library.exists()
+def _has_failed(process: subprocess.CompletedProcess[str], library: Path) -> bool:
+    return process.returncode != 0 or not library.exists()
 
 
-def _first_errors(said: str) -> str:
-    """The first complaints of a compiler; whatever it says first where none of it is called an error."""
-    lines = [line.strip() for line in said.splitlines() if line.strip()]
+def _first_errors(output: str) -> str:
+    """Return the first error lines of compiler output, or its first lines if none mentions an error."""
+    lines = [line.strip() for line in output.splitlines() if line.strip()]
     errors = [line for line in lines if "error" in line.lower()]
     return "; ".join((errors or lines)[:FIRST_ERRORS])
 
 
 def _run(command: Sequence[str], folder: Path) -> subprocess.CompletedProcess[str]:
-    """Run a compiler, which keeps what it needs meanwhile in a folder, and wait so that the waiting can be ended."""
-    environment = {**os.environ, "TMPDIR": str(folder), "LC_ALL": "C"}  # complaints are read, in English
+    """Run a compiler with its temporary files in `folder`, and wait for it interruptibly."""
+    environment = {
+        **os.environ,
+        "TMPDIR": str(folder),
+        "LC_ALL": "C",
+    }  # errors are parsed, so keep them in English
     try:
         process = subprocess.Popen(  # noqa: S603
             command,
@@ -123,20 +130,20 @@ def _run(command: Sequence[str], folder: Path) -> subprocess.CompletedProcess[st
             start_new_session=True,
             env=environment,
         )
-    except OSError as error:  # a program for another system, or a script that does not say what runs it
+    except OSError as error:  # a binary for another platform, or a script without a shebang
         return subprocess.CompletedProcess(command, 127, "", f"{command[0]}: {error.strerror}")
     try:
         while True:
             with suppress(subprocess.TimeoutExpired):
-                _, said = process.communicate(timeout=WAIT_S)
-                return subprocess.CompletedProcess(command, process.returncode, "", said)
+                _, stderr = process.communicate(timeout=WAIT_S)
+                return subprocess.CompletedProcess(command, process.returncode, "", stderr)
     finally:
         if process.poll() is None:
             _kill(process)
 
 
 def _kill(process: subprocess.Popen[str]) -> None:
-    """End a compiler and the programs that it runs."""
+    """Kill a compiler and its child processes."""
     if hasattr(os, "killpg"):
         os.killpg(process.pid, signal.SIGKILL)
     else:
@@ -145,7 +152,7 @@ def _kill(process: subprocess.Popen[str]) -> None:
 
 
 def find_compiler() -> Compiler | None:
-    """The compiler to use, or None where there is none.
+    """Return the compiler to use, or None if there is none.
 
     Raises CallError if CC names a command that does not exist.
     """
@@ -159,12 +166,12 @@ def find_compiler() -> Compiler | None:
                 instead="Unset CC to use the machine's own compiler, or set it to one that exists.",
             )
         return Compiler(command, binary)
-    at_hand = next(installed(), None)
-    return None if at_hand is None else Compiler(at_hand, shutil.which(at_hand[0]) or at_hand[0])
+    default = next(installed(), None)
+    return None if default is None else Compiler(default, shutil.which(default[0]) or default[0])
 
 
 def needed_compiler() -> Compiler:
-    """The compiler to use; CallError where there is none, or where what it makes could not run."""
+    """Return the compiler to use. Raises CallError if there is none, or on Windows."""
     if sys.platform == "win32":
         raise CallError(
             "native/no-system",
@@ -177,7 +184,7 @@ def needed_compiler() -> Compiler:
         raise CallError(
             "native/no-compiler",
             "there is no C compiler on this machine",
-            why="The native engine makes C of a spec.",
+            why="The native engine compiles a spec to C.",
             instead=f"Install one: {how_to_get_one()}, or anywhere `{install_command('compiler')}`. Or run with --engine python.",
         )
     return compiler

@@ -1,8 +1,8 @@
-"""The native engine: one search by generated code, from the options to an `Exploration`.
+"""Runs one search in generated code and returns its `Exploration`.
 
-The search runs in threads of its own.  Meanwhile this one watches the budgets, shows progress,
-answers what generated code leaves to CPython, and audits.  The stored states can be read until the search is
-closed.  Nothing here knows how code is generated, what is made of the states, or how a result is shown.
+The search runs in its own C threads. Meanwhile the calling thread enforces the budgets, reports progress,
+evaluates whatever generated code hands back to CPython, and runs the audit. The stored states stay readable
+until the search is closed.
 """
 
 from __future__ import annotations
@@ -26,29 +26,29 @@ from checker.native.library import Counts, Options, Order, Progress, Reason, Run
 from checker.native.outcome import Outcome
 
 PATIENCE_MS = 20
-"""How long this thread sleeps before it looks again."""
+"""Polling interval of the thread that supervises a search."""
 
 
 class CannotStart(Exception):
-    """Generated code cannot compute the initial states: the reference engine has to do."""
+    """Generated code cannot compute the initial states, so the reference engine must be used."""
 
 
 def _c_limit(limit: float | None) -> int:
     return int(min(limit or 0, 2**62))
 
 
-def share_of_level(seen: Progress) -> float | None:
-    """Which part of its level a search has expanded; None where it has no levels."""
-    return seen.level_done / seen.level if seen.level else None
+def share_of_level(progress: Progress) -> float | None:
+    """Return the fraction of the current BFS level that is expanded, or None if the search has no levels."""
+    return progress.level_done / progress.level if progress.level else None
 
 
 @define
 class NativeSearch:
-    """One search of a compiled model: `with NativeSearch(...) as search: found = search.run()`.
+    """One search of a compiled model: `with NativeSearch(...) as search: exploration = search.run()`.
 
-    `system` is the reference system, which is asked about single actions and for traces.  `symmetry`
-    checks the law and says how it is broken; the orbits are the generated code's own.  `running` holds the
-    stored states until the end of the `with`.
+    `system` is the reference system, used to rerun single actions and to rebuild traces. `symmetry` checks
+    that the model is symmetric and explains any asymmetry; generated code computes the orbits. `running`
+    holds the stored states until the `with` block ends.
     """
 
     model: NativeModel
@@ -80,17 +80,17 @@ class NativeSearch:
         return int(self.options.seed or 0) % 2**64
 
     def has_all_states(self) -> bool:
-        """Whether all states are in memory, so that a graph can be made of them."""
+        """True if all states are in memory, so that the state graph can be built."""
         return True
 
-    def leave(self, found: Exploration) -> Exploration:
-        """End the search, of which this is known; the same with where it can be resumed."""
-        return found
+    def leave(self, exploration: Exploration) -> Exploration:
+        """Finalise the search, and return its exploration with the folder to resume from, if there is one."""
+        return exploration
 
     def run(self) -> Exploration:
-        """Search until every state is expanded, a property is refuted, or a budget runs out.
+        """Search until every state is expanded, a property is violated, or a budget runs out.
 
-        Raises CannotStart, SpecError for what the spec does wrong, InternalError for what we do.
+        Raises CannotStart, SpecError for an error in the spec, and InternalError for a bug in Quorate.
         """
         symmetry = NativeSymmetry(self.model, self.symmetry) if self.symmetry else None
         if symmetry is not None:
@@ -109,12 +109,12 @@ class NativeSearch:
         return Reason(self.running.call("reason"))
 
     def _questions(self) -> Questions:
-        """The predicates to ask, with their numbers in the generated code."""
+        """Pair each predicate to check with its number in the generated code."""
 
         def numbered(
-            names: tuple[str, ...], asked: tuple[Predicate, ...]
+            names: tuple[str, ...], predicates: tuple[Predicate, ...]
         ) -> tuple[tuple[int, Predicate], ...]:
-            return tuple((names.index(predicate.name), predicate) for predicate in asked)
+            return tuple((names.index(predicate.name), predicate) for predicate in predicates)
 
         return Questions(
             numbered(self.model.always, self.checks.always),
@@ -148,7 +148,7 @@ class NativeSearch:
         )
 
     def _watch(self, audit: Audit) -> Diagnostic | None:
-        """Start the search and watch it until it has finished; why it was stopped from here, if it was."""
+        """Start the search and supervise it until it finishes. Return the stop reason if Python stopped it."""
         running = self.running
         stopped: Diagnostic | None = None
         began = time.monotonic()
@@ -157,9 +157,9 @@ class NativeSearch:
             if status is Status.NEEDS_HOST:
                 try:
                     self.host.answer(running)
-                except OutOfBudget as spent:
+                except OutOfBudget as error:
                     running.must("leave")
-                    return stopped or spent.reason
+                    return stopped or error.reason
                 running.must("resume")
             now = time.monotonic()
             if stopped is None:
@@ -168,12 +168,12 @@ class NativeSearch:
         return stopped
 
     def _look(self) -> Diagnostic | None:
-        """Ask the meter, if it is time; the reason for which the search was told to stop."""
+        """Report progress and check the budgets when due. If one has run out, stop the search and return why."""
         if not self.meter.due():
             return None
-        seen = self.running.progress()
-        self.meter.level_done = share_of_level(seen)
-        reason = self.meter.look(seen.states, seen.generated, seen.depth, seen.queue)
+        progress = self.running.progress()
+        self.meter.level_done = share_of_level(progress)
+        reason = self.meter.look(progress.states, progress.generated, progress.depth, progress.queue)
         if reason is not None:
             self.running.call("stop")
         return reason
@@ -210,7 +210,10 @@ class NativeSearch:
         )
 
     def _cannot_start(self) -> CannotStart:
-        """What to raise where the initial states are not computed; SpecError if the spec is to blame."""
+        """Return the error for initial states that generated code cannot compute.
+
+        Raises SpecError instead if the spec is at fault.
+        """
         try:
             for state in self.system.initial():
                 self.meter.poll()
@@ -222,7 +225,7 @@ class NativeSearch:
         return CannotStart()
 
     def _must_begin(self) -> None:
-        """SpecError where there is no initial state: a check of nothing would hold."""
+        """Raise SpecError if there is no initial state, because every property would hold vacuously."""
         for state in self.system.initial():
             raise InternalError(f"generated code does not know the initial state {state!r}")
 
@@ -244,13 +247,13 @@ class NativeSearch:
                 raise InternalError(f"a native search finished for no reason ({reason.name})")
 
     def _compaction(self, counts: Counts) -> Compaction | None:
-        """By the union bound over the fingerprints that new states were compared with: `table.c`."""
+        """Bound the probability that hash compaction missed a state. `table.c` derives the formula."""
         bits = self.options.compact_bits
         if bits is None:
             return None
-        alike = (2**bits + 2) / 4**bits
-        return Compaction(bits, min(1.0, counts.compared * alike))
+        collision_probability = (2**bits + 2) / 4**bits
+        return Compaction(bits, min(1.0, counts.compared * collision_probability))
 
     def _represented(self, counts: Counts) -> int | None:
-        """How many states the orbits stand for; None also for more than 128 bits can count."""
+        """Return the total size of the stored orbits, or None without symmetry or if it overflows 128 bits."""
         return None if self.symmetry is None or counts.saturated else counts.represented

@@ -1,4 +1,4 @@
-"""The input for building a state graph: a finished search that is still open, and CPython's answers on its states."""
+"""The input for building a state graph: a finished search whose states are still in memory."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from checker.temporal.steps import steps_from
 
 @frozen(eq=False)
 class FinishedSearch:
-    """A search that has finished and is not closed, with its model, and letters."""
+    """A finished but still open search, with the atoms and marks that label its graph."""
 
     running: Running
     host: Host
@@ -25,18 +25,20 @@ class FinishedSearch:
 
     @property
     def library(self) -> Library:
-        """The functions of the compiled model."""
+        """The loaded library of the model."""
         return self.host.library
 
     def steps_of(self, state: State) -> list[tuple[Words | None, int]]:
-        """What CPython makes of a state: for each step that changes it, where that leads (None where it leaves
-        bounds or boundary) and its marks."""
-        found: list[tuple[Words | None, int]] = []
+        """Compute with CPython the successor and the marks of each step that changes `state`.
+
+        The successor is None if it exceeds a bound or the boundary.
+        """
+        steps: list[tuple[Words | None, int]] = []
         for step in steps_from(self.host.system, self.letters, state):
             bound, words = self.host.admitted(step.after, state, step.action, step.arguments)
-            found.append((words if bound == 0 else None, step.marks))
-        return found
+            steps.append((words if bound == 0 else None, step.marks))
+        return steps
 
     def stored(self, words: Words) -> Words:
-        """What a state is stored as."""
+        """Return the stored form of a packed state: its canonical form if symmetry is on."""
         return self.library.canonical(words)[0] if self.symmetry else words

@@ -1,7 +1,7 @@
-"""Which flags a compiler is given: those that make a search faster are left out where the compiler refuses them.
+"""Chooses the C compiler flags, dropping optimisation flags that the compiler rejects.
 
-The rule it keeps: no flag depends on the name of a compiler.  The compiler itself is asked, with a small program, and
-only after something did not compile with all flags; so the question costs nothing with a compiler that takes them.
+No flag depends on the compiler's name. The compiler is probed with a small program, and only after a build
+with all flags has failed, so probing costs nothing if it accepts them all.
 """
 
 from __future__ import annotations
@@ -15,31 +15,31 @@ from contextvars import ContextVar
 from checker.lang.errors import CallError
 
 NEEDED = ("-O2", "-std=gnu11", "-shared", "-fPIC", "-pthread", "-w")
-"""Without these there is no library.  -O3 takes half as long again, for a search that is a few per cent faster at most."""
+"""Required flags. -O3 takes 50% longer to compile and speeds up a search by a few per cent at most."""
 
 TUNING = (("-fpeel-loops",), ("-funswitch-loops",), ("-march=native", "-mcpu=native"))
-"""What makes a search faster; of each group a compiler is given the first that it takes."""
+"""Optional optimisation flags. A compiler gets the first flag of each group that it accepts."""
 
 ALL = (*NEEDED, *(group[0] for group in TUNING))
 
 QUICK = ("-Og",)
-"""After all others: a library in a third of the time, for a search that takes half as long again.
+"""Overrides the optimisation level: compiling takes a third of the time, and the search 50% longer.
 
-That pays off below some hundred thousand states.
+This pays off below a few hundred thousand states.
 """
 
 _quick: ContextVar[bool] = ContextVar("quick", default=False)
 
 SMALL = "int quorate_small(void) { return 0; }\n"
-"""A program that every compiler takes whose flags are right."""
+"""A test program that any compiler accepts if its flags are valid."""
 
 Compiles = Callable[[str, Sequence[str]], bool]
-"""Whether a text compiles with some flags."""
+"""Tests whether a C source compiles with the given flags."""
 
 
 @contextmanager
 def quickly(wanted: bool = True) -> Iterator[None]:
-    """Let what is compiled meanwhile be compiled in little time, and run more slowly."""
+    """Favour compile time over search speed inside the `with` block."""
     before = _quick.set(wanted)
     try:
         yield
@@ -48,17 +48,17 @@ def quickly(wanted: bool = True) -> Iterator[None]:
 
 
 def of_effort() -> tuple[str, ...]:
-    """What is added where compiling takes longer than searching."""
+    """Return the extra flags for a quick build, if one was requested."""
     return QUICK if _quick.get() else ()
 
 
 def of_user() -> tuple[str, ...]:
-    """What the environment variable CFLAGS adds."""
+    """Return the flags in the environment variable CFLAGS."""
     return words_of("CFLAGS")
 
 
 def words_of(variable: str) -> tuple[str, ...]:
-    """The words of an environment variable, as a shell reads them; CallError where a shell would not."""
+    """Split an environment variable as a shell would. Raises CallError if its quoting is invalid."""
     text = os.environ.get(variable, "")
     try:
         return tuple(shlex.split(text))
@@ -71,8 +71,8 @@ def words_of(variable: str) -> tuple[str, ...]:
 
 
 def taken(compiles: Compiles) -> tuple[str, ...] | None:
-    """The flags that a compiler takes; None where it compiles nothing at all."""
+    """Return the flags that a compiler accepts, or None if it cannot compile anything."""
     if not compiles(SMALL, NEEDED):
         return None
-    kept = [next((flag for flag in group if compiles(SMALL, (*NEEDED, flag))), None) for group in TUNING]
-    return (*NEEDED, *(flag for flag in kept if flag is not None))
+    accepted = [next((flag for flag in group if compiles(SMALL, (*NEEDED, flag))), None) for group in TUNING]
+    return (*NEEDED, *(flag for flag in accepted if flag is not None))

@@ -1,8 +1,8 @@
-"""From a program of the IR to its C, with what the host needs to read what comes back.
+"""Generates the C source of an IR program, with the metadata needed to decode its results.
 
-The way into generated code for the rest of the native engine: the text to compile, the numbers under
-which the search knows actions, properties and bounds, and the codec of packed states.  Nothing here
-compiles or runs anything.
+This is the code generator's entry point for the rest of the native engine. It returns the source, the
+numbering of actions, properties and bounds, and the codec for packed states. It does not compile or run
+anything.
 """
 
 from __future__ import annotations
@@ -25,10 +25,10 @@ from checker.native.layout.state import PackedState, packed_state
 
 @frozen
 class Generated:
-    """The C of a model, and what its numbers mean.
+    """The C source of a model, and the numbering that it uses.
 
-    `always` are also lemmas.  Actions and the properties of each kind are numbered from 0 in the order of these names, bounds from
-    1 in the order of `packed.bounds`.
+    Actions and the properties of each kind are numbered from 0 in the order of their names here. Bounds are
+    numbered from 1 in the order of `packed.bounds`. `always` includes lemmas.
     """
 
     text: str
@@ -41,15 +41,13 @@ class Generated:
 
 
 MOST_PROPERTIES = 64
-"""Properties of one kind that a search can ask: it keeps those that are open as bits of a word."""
+"""Maximum number of properties of one kind, because a search tracks them in a 64-bit mask."""
 
 
 def generated(program: Program, sorts: Sequence[SortType] = ()) -> Generated:
-    """The C of a program; SpecError where a type is too large for the native engine, or properties are
-    too many.
+    """Generate the C source of a program, with symmetry reduction over `sorts` if any are given.
 
-    `sorts` are those whose members may be exchanged: with any, the search may keep one state for each
-    orbit.
+    Raises SpecError if a type is too large for the native engine, or if there are too many properties.
     """
     for kind in ASKED:
         _few_enough(program.asked(kind))

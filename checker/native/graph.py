@@ -1,8 +1,8 @@
-"""The graph of a native search: its stored states with their letters, made and held by generated code.
+"""The labelled state graph of a native search, built and owned by generated code.
 
-Threads of C expand every state again; meanwhile this one watches the budgets.  What generated code leaves
-to CPython is answered here, and a sample of states is compared with what CPython makes of them.  How fair
-lassos are found in the graph is `checker.native.cycles`' work.
+C threads expand every stored state again while the calling thread enforces the budgets. This module evaluates
+whatever generated code hands back to CPython, and audits a sample of states. `checker.native.cycles` searches
+the graph for fair lassos.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from checker.temporal.beyond_bounds import reading_beyond
 from checker.temporal.graph import Constraint, Path
 
 PATIENCE_S = 0.02
-"""How long this thread waits before it looks again."""
+"""Polling interval while the graph is being built."""
 
 MOST_STATES = 2**32 - 2
 
@@ -53,11 +53,11 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "state": (c_int, (c_void_p, c_uint64, c_void_p)),
     "ever": (None, (c_void_p, c_void_p, c_void_p)),
 }
-"""The functions of `runtime/graph.c`, which only libraries with letters have."""
+"""Signatures of the functions in `runtime/graph.c`, which only models with temporal properties include."""
 
 
 class Ended(IntEnum):
-    """Why making a graph has ended early."""
+    """Outcome of building a graph: `MADE`, or the reason for stopping early."""
 
     MADE = 0
     STOPPED = 1
@@ -71,7 +71,7 @@ STATIC_ASSERTS = static_asserts({"GraphView": GraphView}, {"GRAPH_": Ended})
 
 @frozen
 class Widths:
-    """How many words hold the atoms of a letter, and how many its marks."""
+    """Number of 64-bit words for the atoms and for the marks of a label."""
 
     atom_words: int
     mark_words: int
@@ -79,9 +79,9 @@ class Widths:
 
 @contextmanager
 def native_graph(search: FinishedSearch) -> Iterator[NativeGraph]:
-    """The graph of a search, for as long as the `with` lasts.
+    """Build the state graph of a search, and free it when the `with` block ends.
 
-    Raises OutOfBudget, and SpecError for what the spec does wrong.
+    Raises OutOfBudget, or SpecError for an error in the spec.
     """
     graph = NativeGraph(search)
     try:
@@ -93,26 +93,26 @@ def native_graph(search: FinishedSearch) -> Iterator[NativeGraph]:
 
 @define(eq=False)
 class NativeGraph:
-    """A graph held by C; numbers of states do not depend on the number of workers."""
+    """A state graph in C memory. State numbers do not depend on the number of workers."""
 
     search: FinishedSearch
     view: GraphView = field(init=False, factory=GraphView)
     escapes: int = field(init=False, default=0)
-    """Of how many states CPython has found the steps, and of how many the atoms, in place of generated code."""
+    """Number of times that CPython computed a state's steps or atoms because generated code could not."""
     beyond: int = field(init=False, default=0)
-    """How many of its edges are steps that leave the bounds."""
+    """Number of edges that represent out-of-bounds steps."""
     _graph: Any = field(init=False, default=None)
 
-    # -- making it --
+    # -- construction --
 
     def make(self, memory_bytes: int | None = None) -> None:
-        """Number and expand all states, answer for CPython, put everything together, take samples.
+        """Number and expand all states, resolve escapes in CPython, assemble the graph, and audit a sample.
 
-        Takes no more than so many bytes, or than the meter allows.
+        Uses at most `memory_bytes`, by default what is left of the memory budget.
         """
         self._begin()
-        most = self.search.meter.memory_left() if memory_bytes is None else memory_bytes
-        self._must_be_made(self._run("expand", most))
+        limit = self.search.meter.memory_left() if memory_bytes is None else memory_bytes
+        self._must_be_made(self._run("expand", limit))
         self.escapes = int(self.call("escapes"))
         self._answer_escapes()
         self._must_be_made(self._run("finish"))
@@ -125,10 +125,10 @@ class NativeGraph:
         search, widths = self.search, self.widths
         for number in range(self.escapes):
             search.meter.poll()
-            room = search.library.room()
-            asked = self.must("answer", number, room)
-            state = search.host.codec.decode(tuple(room))
-            if asked == search.library.facts.actions:
+            buffer = search.library.room()
+            action = self.must("answer", number, buffer)
+            state = search.host.codec.decode(tuple(buffer))
+            if action == search.library.facts.actions:
                 self.must("atoms", words_of(search.letters.atoms_of(state), widths.atom_words))
                 continue
             for words, marks in search.steps_of(state):
@@ -146,11 +146,11 @@ class NativeGraph:
             raise MemoryError("there is not enough memory to begin a graph")
 
     def call(self, name: str, *arguments: Any) -> Any:
-        """Call a function of this graph."""
+        """Call a C function on this graph."""
         return self.search.library.call(f"graph_{name}", self._graph, *arguments)
 
     def must(self, name: str, *arguments: Any) -> int:
-        """Call a function that returns an error code; MemoryError or InternalError if it does."""
+        """Call a C function that returns an error code. Raises OutOfBudget or InternalError on failure."""
         code = int(self.call(name, *arguments))
         if code == -1:
             raise OutOfBudget(out_of_memory(self.search.meter.limit_bytes))
@@ -159,9 +159,9 @@ class NativeGraph:
         return code
 
     def _run(self, name: str, *arguments: Any) -> Ended:
-        """Call what takes long, in another thread, and watch the budgets meanwhile; how it has ended."""
-        ended: list[int] = []
-        thread = Thread(target=lambda: ended.append(self.call(name, *arguments)), daemon=True)
+        """Run a slow C function in another thread while enforcing the budgets, and return its outcome."""
+        results: list[int] = []
+        thread = Thread(target=lambda: results.append(self.call(name, *arguments)), daemon=True)
         thread.start()
         try:
             while thread.is_alive():
@@ -172,14 +172,14 @@ class NativeGraph:
             raise
         finally:
             thread.join()
-        return Ended(ended[0])
+        return Ended(results[0])
 
     def _look(self) -> None:
         meter = self.search.meter
         if meter.due():
-            seen = self.search.running.progress()
-            left = max(0, seen.states - int(self.call("done")))
-            reason = meter.look(seen.states, seen.generated, seen.depth, left)
+            progress = self.search.running.progress()
+            remaining = max(0, progress.states - int(self.call("done")))
+            reason = meter.look(progress.states, progress.generated, progress.depth, remaining)
             if reason is not None:
                 raise OutOfBudget(reason)
 
@@ -196,90 +196,90 @@ class NativeGraph:
                 raise InternalError(f"making the graph ended for no reason ({ended.name})")
 
     def close(self) -> None:
-        """Give back its memory."""
+        """Free the graph's memory."""
         if self._graph:
             self.view = GraphView()
             self.call("free")
             self._graph = None
 
-    # -- reading it --
+    # -- queries --
 
     @property
     def widths(self) -> Widths:
-        """How wide its letters are."""
+        """The size of the graph's labels."""
         letters = self.search.letters
         return Widths(words_for(len(letters.atoms)), words_for(letters.beyond + 1))
 
     @property
     def states(self) -> int:
-        """How many states it has."""
+        """Number of states."""
         return int(self.view.states)
 
     @property
     def edges(self) -> int:
-        """How many different edges it has."""
+        """Number of distinct edges, not counting out-of-bounds steps."""
         return int(self.view.edges) - self.beyond
 
     @property
     def bytes(self) -> tuple[int, int]:
-        """How many bytes it holds, and held at most."""
-        found = (c_uint64 * 2)()
-        self.call("bytes", found)
-        return found[0], found[1]
+        """Current and peak memory use in bytes."""
+        sizes = (c_uint64 * 2)()
+        self.call("bytes", sizes)
+        return sizes[0], sizes[1]
 
     def words(self, number: int) -> Words:
-        """A stored state as words."""
-        room = self.search.library.room()
-        self.must("state", number, room)
-        return tuple(room)
+        """Return the packed state with the given number."""
+        buffer = self.search.library.room()
+        self.must("state", number, buffer)
+        return tuple(buffer)
 
     def state(self, number: int) -> State:
-        """A state as it is stored: with symmetry, the one that stands for its orbit."""
+        """Return the state with the given number: with symmetry, the canonical form of its orbit."""
         return self.search.host.codec.decode(self.words(number))
 
     def letter(self, number: int) -> tuple[int, int]:
-        """The atoms that are true of a state, and the marks that are enabled in it."""
+        """Return the atoms that are true in a state and the marks that are enabled in it, as bit sets."""
         view, width = self.view, self.view.atom_words + self.view.mark_words
-        at = view.state_label[number] * width
-        row = view.state_bits[at : at + width]
+        offset = view.state_label[number] * width
+        row = view.state_bits[offset : offset + width]
         return bits_of(row[: view.atom_words]), bits_of(row[view.atom_words :])
 
     def steps(self, number: int) -> list[tuple[int, int]]:
-        """The edges that leave a state: where each leads, and its marks; without steps beyond the bounds."""
+        """Return the target and marks of each edge from a state, omitting out-of-bounds steps."""
         beyond = 1 << self.search.letters.beyond
         return [(target, marks) for target, marks in self.all_steps(number) if not marks & beyond]
 
     def all_steps(self, number: int) -> list[tuple[int, int]]:
-        """The same with those beyond the bounds, which lead back to the state."""
-        view, found = self.view, []
-        for at in range(view.offsets[number], view.offsets[number + 1]):
-            row = view.step_label[at] * view.mark_words
-            found.append((view.targets[at], bits_of(view.step_bits[row : row + view.mark_words])))
-        return found
+        """Return the target and marks of each edge from a state. Out-of-bounds steps appear as self-loops."""
+        view, edges = self.view, []
+        for edge in range(view.offsets[number], view.offsets[number + 1]):
+            row = view.step_label[edge] * view.mark_words
+            edges.append((view.targets[edge], bits_of(view.step_bits[row : row + view.mark_words])))
+        return edges
 
     def initial(self) -> list[int]:
-        """The numbers of the initial states that are stored."""
+        """Return the numbers of the stored initial states."""
         return list(self.view.initial[: self.view.initial_count])
 
     def ever(self) -> tuple[int, int]:
-        """Which atoms are true of some state, and which of all, as bits."""
+        """Return the atoms that are true in some state, and those true in every state, as bit sets."""
         words = self.widths.atom_words
         some, every = (c_uint64 * words)(), (c_uint64 * words)()
         self.call("ever", some, every)
         return bits_of(some[:]), bits_of(every[:]) & (1 << len(self.search.letters.atoms)) - 1
 
     def _seen(self, number: int) -> Seen:
-        """A state of the finished graph."""
+        """Return a state's label and edges for the audit."""
         steps = frozenset((self.words(target), marks) for target, marks in self.all_steps(number))
-        whole = Reason(self.search.running.call("reason")) is Reason.EXHAUSTED
-        return Seen(self.words(number), *self.letter(number), steps, whole)
+        complete = Reason(self.search.running.call("reason")) is Reason.EXHAUSTED
+        return Seen(self.words(number), *self.letter(number), steps, complete)
 
     def has(self, automaton: Automaton, fair: Sequence[Constraint]) -> bool:
-        """Whether `find` finds a lasso."""
+        """True if the automaton accepts some fair lasso of the graph."""
         return exists(*self._asked(automaton, fair), **self._budget())
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False) -> Path | None:
-        """A short fair lasso that the automaton accepts; None if there is none.  Raises OutOfBudget."""
+        """Return a short fair lasso that the automaton accepts, or None. Raises OutOfBudget."""
         return find(*self._asked(automaton, fair, beyond=beyond), **self._budget())
 
     def _asked(
@@ -289,6 +289,6 @@ class NativeGraph:
         return self.view, reading_beyond(automaton, self.search.letters, beyond), fair
 
     def _budget(self) -> Any:
-        """What such a search may use."""
+        """Return the budget arguments of a lasso search."""
         meter = self.search.meter
         return {"memory_bytes": meter.memory_left(), "poll": meter.poll, "limit_bytes": meter.limit_bytes}

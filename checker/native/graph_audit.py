@@ -1,4 +1,4 @@
-"""Samples of a graph, compared with what CPython makes of the same states: a difference is our fault."""
+"""Compares sampled states of a native state graph with CPython. Any difference is a bug in Quorate."""
 
 from __future__ import annotations
 
@@ -14,15 +14,15 @@ from checker.native.library import Words
 
 SAMPLES = 40
 SAMPLES_S = 0.25
-"""So many states are compared with CPython, or as many as this time allows."""
+"""Time limit for auditing the `SAMPLES` states."""
 
 
 @frozen
 class Seen:
-    """A state as generated code sees it: its letter, and for each step how the next state is stored, and its marks.
+    """A state as generated code sees it: its label, and the stored successor and marks of each step.
 
-    A step that leaves the bounds leads back to the state.  Of a graph from which states are missing not all steps are
-    known; then they are not `whole`.
+    An out-of-bounds step is a self-loop. `whole` is False if the search was incomplete, so that steps may be
+    missing.
     """
 
     words: Words
@@ -33,7 +33,7 @@ class Seen:
 
 
 def compare_samples(search: FinishedSearch, states: int, seen: Callable[[int], Seen]) -> None:
-    """Look at states all over a graph that has so many.  Raises InternalError where one differs."""
+    """Audit states spread evenly over a graph with `states` states. Raises InternalError on a mismatch."""
     began, stride = time.monotonic(), max(1, states // SAMPLES)
     for number in range(0, states, stride):
         _compare(search, seen(number))

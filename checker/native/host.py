@@ -1,8 +1,8 @@
-"""What a native search leaves to CPython: actions that escaped and predicates that it could not ask.
+"""Evaluates in CPython the actions and predicates that generated code could not.
 
-Generated code escapes wherever it meets a value that it cannot represent, or does what Python would
-answer with an exception.  The spec's own functions, which are the definition, then say what happens:
-a located error, a bound that is left, or successors to go on with.
+Generated code escapes to CPython when it meets a value that it cannot represent, or an operation that would
+raise in Python. The spec's own functions define the semantics, so they decide the result: an error with a
+source location, an exceeded bound, or successors for the search to continue with.
 """
 
 from __future__ import annotations
@@ -23,38 +23,38 @@ __all__ = ["Codec", "Definition", "Host", "Questions"]
 
 
 class Codec(Protocol):
-    """Between states and packed states."""
+    """Converts between states and packed states."""
 
     def decode(self, words: Words) -> State:
-        """The spec's own objects."""
+        """Unpack a state into the spec's own objects."""
 
     def encode(self, state: State) -> Words | None:
-        """The packed state; None for one that leaves its bounds."""
+        """Pack a state. Return None if it exceeds its bounds."""
 
 
 class Definition(System, Protocol):
-    """The reference system, which a native search asks about single actions."""
+    """The reference system, which a native search uses to rerun single actions."""
 
     def transitions(self, action: int, state: State) -> Iterator[tuple[Arguments, State]]:
-        """The transitions of one action out of a state, once for each satisfied witness."""
+        """Yield the transitions of one action from a state, one for each enabled choice of arguments."""
 
 
 @frozen
 class Questions:
-    """The predicates that a search asks, each with its number in the generated code."""
+    """The predicates that a search checks, each with its number in the generated code."""
 
     always: tuple[tuple[int, Predicate], ...]
     steps: tuple[tuple[int, Predicate], ...]
     sometimes: tuple[tuple[int, Predicate], ...]
 
     def of(self, kind: Kind) -> tuple[tuple[int, Predicate], ...]:
-        """The predicates of one kind."""
+        """Return the predicates of one kind."""
         return {Kind.ALWAYS: self.always, Kind.STEP: self.steps, Kind.SOMETIMES: self.sometimes}.get(kind, ())
 
 
 @define
 class Host:
-    """Answers for one model."""
+    """The CPython side of a native search of one model."""
 
     library: Library
     codec: Codec
@@ -62,19 +62,19 @@ class Host:
     system: Definition
     questions: Questions
     known: Callable[[Kind, int], bool] = lambda _kind, _number: False
-    """Whether a property is known to be violated, though the running search does not know that."""
+    """Tests whether a property is already known to be violated outside the running search."""
     escaped: Counter[str] = Factory(Counter)
-    """How often CPython has run an action in place of generated code, by the name of the action."""
+    """Number of times that each action ran in CPython instead of generated code."""
 
     def answer(self, running: Running) -> None:
-        """Answer all that a search asks; SpecError for what the spec does wrong."""
+        """Resolve all pending escapes and queries of a search. Raises SpecError for an error in the spec."""
         for number, (words, action) in enumerate(running.escapes()):
             running.offer(number, action, self.steps(words, action, running))
         for number, (kind, prop, states) in enumerate(running.questions()):
             running.must("answer", number, int(self.says(kind, prop, states, running)))
 
     def says(self, kind: Kind, prop: int, states: Sequence[Words], running: Running | None = None) -> bool:
-        """What a predicate says of packed states; an exception does not matter where it is known to be violated."""
+        """Evaluate a predicate on packed states. Errors are ignored if the property is already violated."""
         try:
             return self.holds(kind, prop, [self.codec.decode(words) for words in states])
         except SpecError:
@@ -88,7 +88,7 @@ class Host:
         return self.known(kind, prop) or (running is not None and running.witness(kind, prop) is not None)
 
     def steps(self, words: Words, action: int, running: Running | None = None) -> Iterator[Offer]:
-        """What CPython makes of an action that escaped, which is counted."""
+        """Run an escaped action in CPython, yield its transitions, and count the escape."""
         state = self.codec.decode(words)
         for arguments, successor in self.system.transitions(action, state):
             bound, packed = self.admitted(successor, state, action, arguments)
@@ -97,7 +97,7 @@ class Host:
         self.escaped[self.system.action_names[action]] += 1
 
     def _violated(self, before: State, after: State, running: Running | None) -> Iterator[tuple[Kind, int]]:
-        """The properties that a step to an out-of-bounds state violates."""
+        """Yield the properties that a step to an out-of-bounds state violates."""
         fault = self.system.fault(after, before)
         assert fault is not None
         for kind, states in ((Kind.ALWAYS, (after,)), (Kind.STEP, (before, after))):
@@ -110,7 +110,7 @@ class Host:
                         raise
 
     def transitions(self, words: Words, action: int) -> Iterator[tuple[int, Words]]:
-        """What CPython makes of an action: for each transition its bound, if it leaves one, and words."""
+        """Run an action in CPython, and yield the exceeded bound (0 for none) and packed form of each successor."""
         state = self.codec.decode(words)
         for arguments, successor in self.system.transitions(action, state):
             yield self.admitted(successor, state, action, arguments)
@@ -118,9 +118,10 @@ class Host:
     def admitted(
         self, successor: State, state: State | None, action: int, arguments: Arguments
     ) -> tuple[int, Words]:
-        """The number of the bound that a successor leaves, 0 for none, and its words, zeros for those.
+        """Return the number of the bound that a successor exceeds (0 for none), and its packed form.
 
-        Raises SpecError for a value that is not of its type.
+        The packed form is all zeros if a type's bound is exceeded. Raises SpecError for a value of the wrong
+        type.
         """
         fault = self.system.fault(successor, state)
         if fault is not None:
@@ -133,19 +134,19 @@ class Host:
         return (0 if inside else self.library.facts.bounds + 1), words
 
     def number_of(self, fault: Fault) -> int:
-        """The number of a bound in the generated code."""
+        """Return a bound's number in the generated code."""
         return self.bounds[bound_text(fault)]
 
     def holds(self, kind: Kind, number: int, states: Sequence[State]) -> bool:
-        """What a predicate says, by CPython."""
+        """Evaluate a predicate in CPython."""
         if kind is Kind.DEADLOCK:
             return self.system.final(states[0])
         if kind is Kind.INSIDE:
             return self.system.inside(states[0])
-        predicate = next(each for known, each in self.questions.of(kind) if known == number)
+        predicate = next(candidate for index, candidate in self.questions.of(kind) if index == number)
         return predicate.holds(*states)
 
 
-def masks(asked: Sequence[tuple[int, Any]]) -> int:
-    """The numbers of some predicates as bits."""
-    return sum(1 << number for number, _ in asked)
+def masks(predicates: Sequence[tuple[int, Any]]) -> int:
+    """Return the numbers of the given predicates as a bit mask."""
+    return sum(1 << number for number, _ in predicates)

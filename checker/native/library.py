@@ -1,8 +1,8 @@
-"""A compiled model, loaded: the functions of the C runtime with Python's types.
+"""ctypes bindings for a compiled model and the C runtime.
 
-A packed state is a tuple of so many 64-bit words.  Structures and enumerations here mirror those of `runtime`;
-`STATIC_ASSERTS` are compiled with every model, so that a difference is an error of the compiler.  Nothing here knows what
-the words mean.
+A packed state is a fixed-length tuple of 64-bit words, which this module does not interpret. The structures
+and enumerations mirror those in `runtime`. `STATIC_ASSERTS` is compiled with every model, so a mismatch is a
+compile error.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from checker.native.static_asserts import static_asserts
 Words = tuple[int, ...]
 
 STUCK, STUTTERING = 0, 1
-"""The two predicates of `Kind.DEADLOCK`: a state has no way out, or each leads back to it."""
+"""The two predicates of `Kind.DEADLOCK`: a state has no successor, or it has only self-loops."""
 
 
 class Order(IntEnum):
-    """In which order states are visited."""
+    """Search order: breadth-first, depth-first or random walks."""
 
     BREADTH = 0
     DEPTH = 1
@@ -36,7 +36,7 @@ class Order(IntEnum):
 
 
 class Kind(IntEnum):
-    """What can be asked of a state or of a step."""
+    """Kinds of predicate on a state or a step."""
 
     ALWAYS = 0
     STEP = 1
@@ -46,7 +46,7 @@ class Kind(IntEnum):
 
 
 class Status(IntEnum):
-    """What a search that is waited for does."""
+    """Status of a search, as returned by `wait`."""
 
     RUNNING = 0
     FINISHED = 1
@@ -70,12 +70,12 @@ class Reason(IntEnum):
 
 
 def _numbers(names: str) -> list[tuple[str, type[c_uint64]]]:
-    """Fields that are all unsigned and 64 bits wide."""
+    """Return ctypes fields of type uint64 for space-separated names."""
     return [(name, c_uint64) for name in names.split()]
 
 
 class Options(ctypes.Structure):
-    """How to search; zero means no limit, or the default."""
+    """Search options. Zero means no limit, or the default."""
 
     _fields_ = _numbers(
         "workers order memory_bytes max_states max_depth compact_bits seed behaviours walk_depth "
@@ -84,13 +84,13 @@ class Options(ctypes.Structure):
 
 
 class Progress(ctypes.Structure):
-    """How far a search has come."""
+    """Progress counters of a running search."""
 
     _fields_ = _numbers("states generated depth queue bytes level level_done")
 
 
 class Counts(ctypes.Structure):
-    """What a search has counted; see `runtime/api.c`."""
+    """Statistics of a search; see `runtime/api.c`."""
 
     _fields_ = _numbers(
         "distinct generated depth queue represented_low represented_high saturated bytes peak_bytes "
@@ -99,12 +99,12 @@ class Counts(ctypes.Structure):
 
     @property
     def represented(self) -> int:
-        """How many states the stored ones stand for."""
+        """Number of states that the stored orbits represent."""
         return int(self.represented_low) | int(self.represented_high) << 64
 
 
 class Facts(ctypes.Structure):
-    """What the compiled model is: the sizes of its states, how many it has of what, and whether orbits are known."""
+    """Properties of a compiled model: state size, numbers of actions, bounds and properties, and symmetry support."""
 
     _fields_ = _numbers("words bits actions bounds always steps sometimes symmetry")
 
@@ -117,10 +117,10 @@ STATIC_ASSERTS = static_asserts(
 
 @frozen
 class Listed:
-    """A transition of a single state: its action, and the successor.
+    """One transition from a state: its action and the successor.
 
-    `bound` is 0, or the number of the bound that the successor leaves, one more than all of them
-    beyond the boundary, or -1 where generated code could not run the action at all.
+    `bound` is 0 for an in-bounds successor, the number of the exceeded bound, the number of bounds plus one
+    for a successor outside the boundary, or -1 if generated code could not run the action.
     """
 
     action: int
@@ -130,9 +130,10 @@ class Listed:
 
 @frozen
 class Offer:
-    """A transition that CPython computed for an action that escaped; `bound` is as in `Listed`.
+    """A transition that CPython computed for an escaped action. `bound` is as in `Listed`.
 
-    A successor that leaves a type's bound has no packed form, so `violated` lists the properties that are false of it.
+    A successor that exceeds a type's bound has no packed form, so `violated` lists the properties that it
+    violates.
     """
 
     bound: int
@@ -142,7 +143,7 @@ class Offer:
 
 @frozen
 class BoundMet:
-    """A bound that was left: how often, and at which depth, from which state by which action first."""
+    """How often a bound was exceeded, with the depth, action and source state of the first occurrence."""
 
     times: int
     depth: int
@@ -188,11 +189,11 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
 }
 
 _TIME = -5
-"""The error code of what was not done in the time that it was given."""
+"""The runtime's error code for a timeout."""
 
 
 class Library:
-    """The functions of one compiled model that need no search."""
+    """A loaded model, with the C functions that do not need a search."""
 
     def __init__(self, path: Path) -> None:
         self._loaded = load(path)
@@ -206,59 +207,59 @@ class Library:
         return getattr(self._loaded, f"quorate_{name}")(*arguments)
 
     def declare(self, name: str, result: Any, arguments: tuple[Any, ...]) -> None:
-        """Give a function that not every library has Python's types."""
+        """Set the ctypes signature of a C function."""
         function = getattr(self._loaded, f"quorate_{name}")
         function.restype = result
         function.argtypes = arguments
 
     def give(self, name: str, value: int) -> None:
-        """Set a variable of the model, if its code reads it."""
+        """Set a global variable of the model, if the generated code has it."""
         with suppress(ValueError):
             c_int.in_dll(self._loaded, name).value = value
 
     def packed(self, words: Words) -> Any:
-        """Words as C wants them."""
+        """Convert a packed state to a C array."""
         return (c_uint64 * self.facts.words)(*words)
 
     def room(self, states: int = 1) -> Any:
-        """Room for so many packed states."""
+        """Allocate a C buffer for `states` packed states."""
         return (c_uint64 * (self.facts.words * states))()
 
-    def split(self, room: Sequence[int], states: int) -> list[Words]:
-        """The packed states that C wrote into some room."""
+    def split(self, buffer: Sequence[int], states: int) -> list[Words]:
+        """Read `states` packed states from a C buffer."""
         width = self.facts.words
-        return [tuple(room[place * width : (place + 1) * width]) for place in range(states)]
+        return [tuple(buffer[index * width : (index + 1) * width]) for index in range(states)]
 
     def begin_with(self, words: Words) -> None:
-        """Let every search begin with one state; the caller must have its own copy of the library."""
+        """Make every search start from one state. The caller must have a private copy of the library."""
         self.call("begin_with", self.packed(words))
 
     def initials(self) -> list[Listed]:
-        """The initial states, one for each witness."""
+        """Return the initial states, one for each choice of arguments."""
         return self._listed("initials", 64)
 
     def successors(self, words: Words) -> list[Listed]:
-        """Every transition out of a state; an action that escaped is one of its own."""
+        """Return every transition from a state. An escaped action appears as a single entry."""
         return self._listed("successors", 256, self.packed(words))
 
-    def _listed(self, name: str, capacity: int, *before: Any) -> list[Listed]:
+    def _listed(self, name: str, capacity: int, *arguments: Any) -> list[Listed]:
         width = self.facts.words + 2
         while True:
             rows = (c_int64 * (width * capacity))()
-            count = int(self.call(name, *before, rows, capacity))
+            count = int(self.call(name, *arguments, rows, capacity))
             if count < 0:
                 raise MemoryError(f"no memory to list {name}")
             if count <= capacity:
                 break
             capacity = count
-        out = []
+        transitions = []
         for row in range(count):
             action, bound, *words = rows[row * width : (row + 1) * width]
-            out.append(Listed(action, bound, tuple(word & 0xFFFFFFFFFFFFFFFF for word in words)))
-        return out
+            transitions.append(Listed(action, bound, tuple(word & 0xFFFFFFFFFFFFFFFF for word in words)))
+        return transitions
 
     def ask(self, kind: Kind, number: int, words: Words, after: Words | None = None) -> bool | None:
-        """Whether a predicate holds; None where generated code cannot tell."""
+        """Evaluate a predicate in generated code. Return None if it escapes."""
         second = None if after is None else self.packed(after)
         answer = int(self.call("ask", kind, number, self.packed(words), second))
         if answer < 0:
@@ -266,14 +267,14 @@ class Library:
         return None if answer == 2 else answer == 1
 
     def canonical(self, words: Words) -> tuple[Words, int]:
-        """The representative of a state's orbit, and the orbit's size."""
-        room = self.room()
-        size = int(self.call("canonical", self.packed(words), room))
-        return self.split(room, 1)[0], size
+        """Return the canonical form of a state and the size of its orbit."""
+        buffer = self.room()
+        size = int(self.call("canonical", self.packed(words), buffer))
+        return self.split(buffer, 1)[0], size
 
 
 class Running:
-    """One search of a library: started at once, freed by `close`."""
+    """A handle to one search in the C runtime. Call `close` to free it."""
 
     def __init__(self, library: Library, options: Options) -> None:
         self.library = library
@@ -285,22 +286,22 @@ class Running:
             raise InternalError(f"the runtime refuses its options ({error.value})")
 
     def close(self) -> None:
-        """End the search and give back its memory."""
+        """Stop the search and free its memory."""
         if self._search:
             self.library.call("free", self._search)
             self._search = None
 
     @property
     def handle(self) -> Any:
-        """The address of the search, for functions of C that take one."""
+        """The C pointer to the search."""
         return self._search
 
     def call(self, name: str, *arguments: Any) -> Any:
-        """Call a function of this search."""
+        """Call a C function on this search."""
         return self.library.call(name, self._search, *arguments)
 
     def must(self, name: str, *arguments: Any) -> None:
-        """Call a function that returns an error code; MemoryError or InternalError if it does."""
+        """Call a C function that returns an error code. Raises MemoryError or InternalError on failure."""
         code = int(self.call(name, *arguments))
         if code == -1:
             raise MemoryError("memory ran out in the middle of a search")
@@ -308,42 +309,42 @@ class Running:
             raise InternalError(f"the runtime's {name} failed ({code})")
 
     def wait(self, milliseconds: int) -> Status:
-        """Wait a while; what the search does then."""
+        """Wait up to `milliseconds` for the search to finish or need CPython, and return its status."""
         return Status(self.call("wait", milliseconds))
 
     def progress(self) -> Progress:
-        """How far it has come; may be asked at any time."""
-        found = Progress()
-        self.call("progress", byref(found))
-        return found
+        """Return the progress counters. Safe to call while workers run."""
+        progress = Progress()
+        self.call("progress", byref(progress))
+        return progress
 
     def counts(self) -> Counts:
-        """What it has counted; only while no worker runs, as with all that follow."""
-        found = Counts()
-        self.call("counts", byref(found))
-        return found
+        """Return the statistics. This and all later methods require that no worker is running."""
+        counts = Counts()
+        self.call("counts", byref(counts))
+        return counts
 
     def actions(self) -> list[tuple[int, int]]:
-        """For each action, and last for the initial states, how often taken, how many states added."""
+        """Return (times taken, states added) for each action, and last for the initial states."""
         count = self.library.facts.actions + 1
         taken, added = (c_uint64 * count)(), (c_uint64 * count)()
         self.call("actions", taken, added)
         return list(zip(taken, added, strict=True))
 
     def levels(self) -> tuple[tuple[int, ...], int]:
-        """How many states were first found at each depth, and how many depths are complete."""
+        """Return the size of each BFS level, and the number of complete levels."""
         states = (c_uint64 * self.counts().depth)()
         complete = int(self.call("levels", states))
         return (tuple(states[:]) if any(states) else ()), complete
 
     def stuttering(self) -> tuple[int, list[int]]:
-        """How many states every step leads back to, and the numbers of the actions that do."""
+        """Return the number of states with only self-loops, and the numbers of the actions that loop."""
         actions = (c_uint64 * self.library.facts.actions)()
         states = int(self.call("stuttering", actions))
-        return states, [number for number, leads in enumerate(actions) if leads]
+        return states, [number for number, loops in enumerate(actions) if loops]
 
     def bound(self, number: int) -> BoundMet | None:
-        """What is known of a bound that was left, None for one that never was."""
+        """Return how a bound was exceeded, or None if it never was."""
         depth, action, parent = c_uint64(), c_int64(), self.library.room()
         times = int(self.call("bound", number, byref(depth), byref(action), parent))
         if times == 0:
@@ -351,54 +352,54 @@ class Running:
         return BoundMet(times, depth.value, action.value, self.library.split(parent, 1)[0])
 
     def witness(self, kind: Kind, number: int) -> tuple[int, list[Words]] | None:
-        """The depth of the state that shows a violation, and the state; two for a step."""
-        room = self.library.room(2)
-        depth = int(self.call("witness", kind, number, room))
+        """Return the depth and state of a property's witness (two states for a step property), or None."""
+        buffer = self.library.room(2)
+        depth = int(self.call("witness", kind, number, buffer))
         if depth == 0:
             return None
-        return depth, self.library.split(room, 2 if kind is Kind.STEP else 1)
+        return depth, self.library.split(buffer, 2 if kind is Kind.STEP else 1)
 
     def overflows(self, kind: Kind, number: int) -> bool:
-        """Whether the witness ends in a state out of bounds; `witness` then gives the state before that one."""
+        """True if the witness ends in an out-of-bounds state. `witness` then returns its predecessor."""
         return bool(self.call("overflows", kind, number))
 
     def trace(self, words: Words, depth: int, seconds: float | None = None) -> list[Words] | None:
-        """The stored states from an initial one to this, which is at that depth.
+        """Return the stored states from an initial state to the state `words` at `depth`.
 
-        None where they are not found in so many seconds.
+        Return None if that takes longer than `seconds`.
         """
-        room = self.library.room(depth)
-        most = 0 if seconds is None else max(1, int(seconds * 1000))
-        length = int(self.call("trace", self.library.packed(words), depth, most, room))
+        buffer = self.library.room(depth)
+        timeout_ms = 0 if seconds is None else max(1, int(seconds * 1000))
+        length = int(self.call("trace", self.library.packed(words), depth, timeout_ms, buffer))
         if length == _TIME:
             return None
         if length < 0:
             raise InternalError(f"no trace to a state at depth {depth} was found again ({length})")
-        return self.library.split(room, length)
+        return self.library.split(buffer, length)
 
     def states(self, at_once: int = 65536) -> Iterator[Words]:
-        """Every stored state, in breadth-first order."""
-        first, room = 0, self.library.room(at_once)
-        while count := int(self.call("states", first, at_once, room)):
-            yield from self.library.split(room, count)
+        """Yield every stored state in breadth-first order."""
+        first, buffer = 0, self.library.room(at_once)
+        while count := int(self.call("states", first, at_once, buffer)):
+            yield from self.library.split(buffer, count)
             first += count
 
     def state(self, number: int) -> Words:
-        """One stored state."""
-        room = self.library.room()
-        self.call("states", number, 1, room)
-        return self.library.split(room, 1)[0]
+        """Return the stored state with the given number."""
+        buffer = self.library.room()
+        self.call("states", number, 1, buffer)
+        return self.library.split(buffer, 1)[0]
 
     def escapes(self) -> list[tuple[Words, int]]:
-        """The actions of states that generated code could not run."""
-        found, room = [], self.library.room()
+        """Return the (state, action) pairs that generated code could not run."""
+        escapes, buffer = [], self.library.room()
         for number in range(int(self.call("escapes"))):
-            action = int(self.call("escape", number, room))
-            found.append((self.library.split(room, 1)[0], action))
-        return found
+            action = int(self.call("escape", number, buffer))
+            escapes.append((self.library.split(buffer, 1)[0], action))
+        return escapes
 
     def offer(self, number: int, action: int, steps: Iterable[Offer]) -> None:
-        """Answer an escape by the steps of its action, each with the bound that it leaves."""
+        """Resolve an escape by passing the action's transitions to the runtime."""
         self.must("answering", number)
         for step in steps:
             self.must("offer", action, self.library.packed(step.words), step.bound)
@@ -406,9 +407,9 @@ class Running:
                 self.must("refute", kind, prop)
 
     def questions(self) -> list[tuple[Kind, int, list[Words]]]:
-        """The predicates that generated code could not evaluate, and the states to ask them of."""
-        found, room = [], self.library.room(2)
+        """Return the predicates that generated code could not evaluate, with the states to evaluate them on."""
+        queries, buffer = [], self.library.room(2)
         for number in range(int(self.call("questions"))):
-            kind, prop = divmod(int(self.call("question", number, room)), 64)
-            found.append((Kind(kind), prop, self.library.split(room, 2 if kind == Kind.STEP else 1)))
-        return found
+            kind, prop = divmod(int(self.call("question", number, buffer)), 64)
+            queries.append((Kind(kind), prop, self.library.split(buffer, 2 if kind == Kind.STEP else 1)))
+        return queries

@@ -1,4 +1,4 @@
-"""Loads a compiled library into this process; where the system refuses, it says what stands in the way."""
+"""Loads a compiled library into this process, and explains why if the system refuses."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from checker.lang.errors import CallError
 
 
 def copied(path: Path) -> Path:
-    """A copy of a library, which gets variables of its own when it is loaded; the caller may delete it after loading."""
+    """Copy a library so that it gets its own global variables. The caller may delete the copy after loading it."""
     handle, name = tempfile.mkstemp(suffix=path.suffix, dir=path.parent)
     os.close(handle)
     return Path(shutil.copyfile(path, name))
 
 
 def load(path: Path) -> ctypes.CDLL:
-    """The library in a file; CallError where this machine does not load it."""
+    """Load a shared library. Raises CallError on failure."""
     try:
         return ctypes.CDLL(str(path))
     except OSError as error:

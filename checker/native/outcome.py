@@ -1,7 +1,7 @@
-"""From a finished native search to an `Exploration`: counts, bounds, and behaviours as Python objects.
+"""Reads the counts, bounds and traces of a finished native search as Python objects.
 
-A search stores states and nothing about how they came about: `behaviour` finds that again.  What refutes
-a property is rebuilt whatever it takes; how a `sometimes` was reached, in half of the time that is left.
+A search stores no parent pointers, so `behaviour` has to rebuild each trace. Counterexamples are rebuilt
+however long that takes. Witnesses of `sometimes` properties get half of the remaining time.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ from checker.native.host import Codec, Definition, Host, Questions
 from checker.native.library import STUCK, STUTTERING, BoundMet, Kind, Running, Words
 
 GRACE_S = 1.0
-"""What is rebuilt of witnesses although no time is left takes no longer."""
+"""Time allowed for rebuilding `sometimes` witnesses after the time budget has run out."""
 
 
 @define
 class Outcome:
-    """Reads one finished search."""
+    """Reads the results of one finished search."""
 
     running: Running
     host: Host
@@ -39,7 +39,7 @@ class Outcome:
 
     @property
     def codec(self) -> Codec:
-        """Between states and packed states."""
+        """The codec for packed states."""
         return self.host.codec
 
     @property
@@ -49,77 +49,74 @@ class Outcome:
 
     @property
     def questions(self) -> Questions:
-        """The predicates that were asked."""
+        """The predicates that the search checked."""
         return self.host.questions
 
     # -- counts --
 
     def actions(self) -> dict[str, ActionCount]:
-        """Per action, how often it was taken and how many states it was the first to reach."""
-        counted = self.running.actions()[:-1]
+        """Return how often each action was taken and how many new states it found."""
+        totals = self.running.actions()[:-1]
         names = self.system.action_names
-        return {name: ActionCount(*counts) for name, counts in zip(names, counted, strict=True)}
+        return {name: ActionCount(*counts) for name, counts in zip(names, totals, strict=True)}
 
     def bounds(self) -> tuple[BoundReached, ...]:
-        """The bounds that were reached, nearest to the start first."""
-        found = []
+        """Return the bounds that were reached, shallowest first."""
+        reached = []
         for text, number in self.host.bounds.items():
-            met = self.running.bound(number)
-            if met is not None:
-                found.append(self._bound_reached(met, text))
+            hit = self.running.bound(number)
+            if hit is not None:
+                reached.append(self._bound_reached(hit, text))
         beyond = self.running.bound(self.running.library.facts.bounds + 1)
         if beyond is not None:
-            found.append(self._bound_reached(beyond, None))
-        return tuple(sorted(found, key=lambda bound: bound.first_depth))
+            reached.append(self._bound_reached(beyond, None))
+        return tuple(sorted(reached, key=lambda bound: bound.first_depth))
 
-    def _bound_reached(self, met: BoundMet, text: str | None) -> BoundReached:
+    def _bound_reached(self, hit: BoundMet, text: str | None) -> BoundReached:
         """Describe a bound and the first step that exceeded it; `text` is None for the boundary."""
         kind, bound = ("boundary", BOUNDARY) if text is None else ("type", text)
-        if met.depth <= 1:
-            return BoundReached(kind, bound, met.times, self.system.describe(-1, ()), met.depth)
-        before = self.codec.decode(met.parent)
-        for arguments, successor in self.system.transitions(met.action, before):
+        if hit.depth <= 1:
+            return BoundReached(kind, bound, hit.times, self.system.describe(-1, ()), hit.depth)
+        before = self.codec.decode(hit.parent)
+        for arguments, successor in self.system.transitions(hit.action, before):
             fault = self.system.fault(successor, before)
-            left = not self.system.inside(successor) if fault is None else text == bound_text(fault)
-            if left and (fault is None) == (text is None):
-                first = self.system.describe(met.action, arguments)
+            exceeded = not self.system.inside(successor) if fault is None else text == bound_text(fault)
+            if exceeded and (fault is None) == (text is None):
+                first = self.system.describe(hit.action, arguments)
                 path = "" if fault is None else general_path(fault.path)
-                return BoundReached(kind, bound, met.times, first, met.depth, path=path)
-        raise InternalError(f"no step of action {met.action} meets the bound {text} from {before!r}")
+                return BoundReached(kind, bound, hit.times, first, hit.depth, path=path)
+        raise InternalError(f"no step of action {hit.action} meets the bound {text} from {before!r}")
 
-    # -- behaviours --
+    # -- traces --
 
     def violations(self, *, deadlock: bool) -> tuple[Violation, ...]:
-        """A behaviour for each property that is violated, the shortest first.
-
-        Each is rebuilt, however long that takes.
-        """
+        """Return a counterexample for each violated property, shortest first, regardless of the time budget."""
         with self.meter.patient():
-            found = [*self._refuted(), *self._steps()]
+            violations = [*self._refuted(), *self._steps()]
             if deadlock:
                 predicate = Predicate(DEADLOCK, lambda state: not is_deadlock(self.system, state))
-                shown = self._of(Kind.DEADLOCK, STUCK, predicate, refutes)
-                found += self._known(Kind.DEADLOCK, STUCK, predicate, shown)
-        return tuple(sorted(found, key=lambda violation: violation.depth))
+                deadlocks = self._of(Kind.DEADLOCK, STUCK, predicate, refutes)
+                violations += self._known(Kind.DEADLOCK, STUCK, predicate, deadlocks)
+        return tuple(sorted(violations, key=lambda violation: violation.depth))
 
     def reached(self) -> tuple[Violation, ...]:
-        """A behaviour for each `sometimes` that was reached; none once the time for them is over.
+        """Return a witness for each `sometimes` property that was reached, without a trace once time is up.
 
-        To show and to free a long behaviour takes about as long as to rebuild it, so half of the time is
-        kept for that.
+        Printing and freeing a long trace takes about as long as rebuilding it, so half of the time is
+        reserved for that.
         """
-        found: list[Violation] = []
+        witnesses: list[Violation] = []
         with self.meter.patient(GRACE_S), self.meter.keeping_half():
             for number, predicate in self.questions.of(Kind.SOMETIMES):
                 try:
-                    found += self._of(Kind.SOMETIMES, number, predicate, satisfies)
-                except OutOfBudget as spent:
+                    witnesses += self._of(Kind.SOMETIMES, number, predicate, satisfies)
+                except OutOfBudget as error:
                     depth = self._witness(Kind.SOMETIMES, number)[0]
-                    found.append(Violation(predicate.name, (), spent.reason, depth))
-        return tuple(found)
+                    witnesses.append(Violation(predicate.name, (), error.reason, depth))
+        return tuple(witnesses)
 
     def stuttering(self) -> Stuttering | None:
-        """The states that every step leads back to."""
+        """Describe the states that have only self-loops."""
         states, actions = self.running.stuttering()
         depth, first = self._witness(Kind.DEADLOCK, STUTTERING)
 
@@ -131,17 +128,17 @@ class Outcome:
 
     def _refuted(self) -> Iterable[Violation]:
         for number, predicate in self.questions.of(Kind.ALWAYS):
-            shown = self._of(Kind.ALWAYS, number, predicate, refutes)
-            yield from self._known(Kind.ALWAYS, number, predicate, shown)
+            violations = self._of(Kind.ALWAYS, number, predicate, refutes)
+            yield from self._known(Kind.ALWAYS, number, predicate, violations)
 
     def _known(
-        self, kind: Kind, number: int, predicate: Predicate, shown: Iterable[Violation]
+        self, kind: Kind, number: int, predicate: Predicate, violations: Iterable[Violation]
     ) -> Iterable[Violation]:
-        """A violation with its behaviour, or without where that cannot be found again."""
+        """Yield the violation in `violations`, or one without a trace if the trace cannot be rebuilt."""
         try:
-            yield from shown
-        except OutOfBudget as spent:
-            yield Violation(predicate.name, (), spent.reason, self._witness(kind, number)[0])
+            yield from violations
+        except OutOfBudget as error:
+            yield Violation(predicate.name, (), error.reason, self._witness(kind, number)[0])
 
     def _of(
         self, kind: Kind, number: int, predicate: Predicate, shows: Callable[[Predicate], Shows]
@@ -167,7 +164,7 @@ class Outcome:
         return self.running.witness(kind, number) or (0, [])
 
     def _trace(self, words: Words, depth: int) -> list[Words]:
-        """The stored states that lead to a state; raises OutOfBudget where no time is left for them."""
+        """Return the path of stored states to a state. Raises OutOfBudget if time runs out."""
         stored = self.running.trace(words, depth, self.meter.seconds_left())
         while stored is None:
             self.meter.poll()
@@ -176,5 +173,5 @@ class Outcome:
 
     @property
     def rebuilder(self) -> Rebuilder:
-        """Makes behaviours of what is stored."""
+        """The builder of concrete traces for this search."""
         return Rebuilder(self.host, self.symmetry, self.meter.poll)

@@ -1,7 +1,6 @@
-"""Finds a remedy when C does not compile on this machine, by compiling small test programs.
+"""Suggests a fix when generated C does not compile, by compiling small test programs.
 
-The rule it keeps: no remedy names a compiler that has just failed, and a compiler of this machine is named only after it
-has compiled something.
+A suggestion never names the compiler that just failed, and names an installed compiler only after testing it.
 """
 
 from __future__ import annotations
@@ -23,10 +22,10 @@ HEADERS = """\
 #include <stdlib.h>
 #include <sys/mman.h>
 """
-"""What generated code needs of the C library."""
+"""The C library headers that generated code needs."""
 
 OF_PYTHON = (sys.executable, "-P", "-m", "ziglang", "cc")
-"""The compiler that the wheel `ziglang` brings."""
+"""Command for the compiler in the `ziglang` wheel."""
 
 PACKAGES = {
     "apt-get": "apt-get install gcc libc6-dev",
@@ -35,22 +34,22 @@ PACKAGES = {
     "pacman": "pacman -S gcc",
     "zypper": "zypper install gcc glibc-devel",
 }
-"""How a compiler with its headers is installed, by the command of a Linux distribution that does it."""
+"""Command that installs a compiler and its headers, for each Linux package manager."""
 
 
 def how_to_get_one() -> str:
-    """How a C compiler and its headers come onto this machine."""
+    """Return the command that installs a C compiler and its headers on this machine."""
     return f"`{_by_system() or install_command('compiler')}`"
 
 
 def _by_system() -> str | None:
     if sys.platform == "darwin":
         return "xcode-select --install"
-    return next((how for tool, how in PACKAGES.items() if shutil.which(tool)), None)
+    return next((command for tool, command in PACKAGES.items() if shutil.which(tool)), None)
 
 
 def installed() -> Iterator[tuple[str, ...]]:
-    """The commands of all C compilers of this machine, in the order in which they are tried."""
+    """Yield the command of each installed C compiler, in order of preference."""
     for name in ("cc", "gcc", "clang"):
         if shutil.which(name):
             yield (name,)
@@ -59,11 +58,11 @@ def installed() -> Iterator[tuple[str, ...]]:
 
 
 def remedy(failed: tuple[str, ...], works: Callable[[tuple[str, ...]], Compiles]) -> str:
-    """What to do about a compiler that did not compile generated code; `works` tries a compiler."""
-    compiles, given = works(failed), flags.of_user()
+    """Suggest a fix for a compiler that failed on generated code. `works` returns a probe for a compiler."""
+    compiles, user_flags = works(failed), flags.of_user()
     if compiles(HEADERS + SMALL, flags.NEEDED):
-        if given and not compiles(HEADERS + SMALL, (*flags.NEEDED, *given)):
-            return f"CFLAGS is `{shlex.join(given)}`, and with that not even a small program compiles: unset or correct it."
+        if user_flags and not compiles(HEADERS + SMALL, (*flags.NEEDED, *user_flags)):
+            return f"CFLAGS is `{shlex.join(user_flags)}`, and with that not even a small program compiles: unset or correct it."
         return f"{_another(failed, works)} Small programs compile here, so please report this one."
     if compiles(SMALL, flags.NEEDED):
         return f"The headers of the C library are missing. Install them: {how_to_get_one()}."
@@ -71,7 +70,7 @@ def remedy(failed: tuple[str, ...], works: Callable[[tuple[str, ...]], Compiles]
 
 
 def _another(failed: tuple[str, ...], works: Callable[[tuple[str, ...]], Compiles]) -> str:
-    """A compiler that works, or how to get one; in any case there is the reference engine."""
+    """Suggest a working compiler or how to install one, with the reference engine as a fallback."""
     for command in installed():
         if shutil.which(command[0]) != shutil.which(failed[0]) and works(command)(
             HEADERS + SMALL, flags.NEEDED

@@ -1,1 +1,1 @@
-"""The search for fair lassos in the graph of a compiled model's states, in C; it knows no model."""
+"""A model-independent search for fair lassos in a state graph, written in C."""

@@ -1,4 +1,4 @@
-"""What automata and fairness ask of letters, as C reads it: rows of bits, and guards that test their words.
+"""Encodes automaton guards and fairness constraints as bit tests for the C lasso search.
 
 The structures mirror those of `graph_view.h`, which static asserts check.
 """
@@ -18,23 +18,23 @@ from checker.temporal.graph import Constraint
 from checker.temporal.normal_form import Bit
 
 Tests = tuple[tuple[int, int, int], ...]
-"""What a guard tests: words, masks, and what is wanted of them."""
+"""A guard as a tuple of (word index, mask, expected bits)."""
 
 
 class Test(ctypes.Structure):
-    """What some bits of one word are to be."""
+    """A test that the masked bits of one word equal `wanted`."""
 
     _fields_ = [("word", c_uint64), ("mask", c_uint64), ("wanted", c_uint64)]
 
 
 class Guards(ctypes.Structure):
-    """Some guards, each with the tests that it makes."""
+    """A list of guards. Guard `g` consists of the tests from `begins[g]` up to `begins[g + 1]`."""
 
     _fields_ = [("count", c_uint64), ("begins", POINTER(c_uint64)), ("tests", POINTER(Test))]
 
 
 def tests_of(view: GraphView, edge: Edge, *, steps: bool) -> Tests | None:
-    """What an edge asks of the letter of a state, or of a step; None if no letter can have it."""
+    """Return an edge's tests on the state label, or with `steps` on the step label. None if they contradict."""
     masks: dict[int, int] = {}
     wanted: dict[int, int] = {}
     for bit in edge.bits:
@@ -54,30 +54,30 @@ def tests_of(view: GraphView, edge: Edge, *, steps: bool) -> Tests | None:
 
 
 def guards_of(tests: Iterable[Tests]) -> Guards:
-    """Guards by what they test, in this order."""
-    begins, listed = [0], []
-    for one in tests:
-        listed += [Test(*test) for test in one]
-        begins.append(len(listed))
-    return Guards(len(begins) - 1, array(c_uint64, begins), array(Test, listed))
+    """Pack the tests of several guards into a `Guards` structure, in order."""
+    begins, flat = [0], []
+    for guard in tests:
+        flat += [Test(*test) for test in guard]
+        begins.append(len(flat))
+    return Guards(len(begins) - 1, array(c_uint64, begins), array(Test, flat))
 
 
 def row_of(view: GraphView, fair: Iterable[Constraint], *strengths: Strength) -> Any:
-    """The marks that are to be fair in one of some ways, as a row of words."""
+    """Return the marks that have one of the given fairness strengths, as a C bit set."""
     words = (c_uint64 * max(1, view.mark_words))()
-    for one in fair:
-        if one.strength in strengths:
-            words[_word(one.mark, 0, view.mark_words)] |= 1 << one.mark % 64
+    for constraint in fair:
+        if constraint.strength in strengths:
+            words[_word(constraint.mark, 0, view.mark_words)] |= 1 << constraint.mark % 64
     return ctypes.cast(words, POINTER(c_uint64))
 
 
 def _word(number: int, first: int, words: int) -> int:
-    """The word of a row in which a bit is, among so many that begin with the first."""
+    """Return the index of the word that holds bit `number`, in a field of `words` words starting at `first`."""
     if number >= words * 64:
         raise InternalError(f"bit {number} is asked for, and the graph has {words * 64}")
     return first + number // 64
 
 
 def array(kind: Any, items: Sequence[Any]) -> Any:
-    """A C array as a pointer that keeps it alive; never of no length."""
+    """Return a pointer to a new C array of at least one element. The pointer keeps the array alive."""
     return ctypes.cast((kind * max(1, len(items)))(*items), POINTER(kind))

@@ -1,8 +1,7 @@
-"""The search for fair lassos in C: the question packed, the search watched, its answer read.
+"""Runs the C search for fair lassos: packs the query, supervises the search and decodes the result.
 
-The search runs in a thread of its own, because C lets go of Python's lock.  Meanwhile this one polls.
-An exception that `poll` raises stops the search.  Its end is awaited, since it reads arrays that the graph owns.
-Nothing here knows how the graph was made or what its letters mean.
+The search runs in its own thread without the GIL, while the calling thread polls. An exception from `poll`
+stops the search. The caller still waits for it to end, because it reads arrays that the graph owns.
 """
 
 from __future__ import annotations
@@ -29,13 +28,13 @@ from checker.temporal.automaton import Automaton
 from checker.temporal.graph import Constraint, Path
 
 PARTS = File(__file__).parent
-"""Where the C is."""
+"""Folder of the C sources."""
 
 PATIENCE_S = 0.02
-"""How long this thread sleeps before it polls again."""
+"""Polling interval while the search runs."""
 
 MOST_SETS = 64
-"""Acceptance sets that an edge can be in: the bits of a word."""
+"""Maximum number of acceptance sets, because an edge stores them in a 64-bit mask."""
 
 
 class Status(IntEnum):
@@ -103,7 +102,7 @@ MIRRORED = {
     "Question": _Question,
     "Answer": _Answer,
 }
-"""The structures of C that are read and written here."""
+"""The ctypes mirror of each C structure used here."""
 
 
 def find(
@@ -115,11 +114,11 @@ def find(
     poll: Callable[[], None],
     limit_bytes: int | None = None,
 ) -> Path | None:
-    """A short lasso from an initial state that the automaton accepts and that is fair, or None.
+    """Return a short fair lasso from an initial state that the automaton accepts, or None.
 
-    `memory_bytes` is what the search may take beside the graph; `limit_bytes` the whole budget, of which a
-    refusal speaks.  Raises OutOfBudget, SpecError for an automaton with too many acceptance sets, and what
-    `poll` raises.
+    `memory_bytes` limits the memory used on top of the graph. `limit_bytes` is the total budget, which is
+    only used in the error message. Raises OutOfBudget, SpecError if the automaton has too many acceptance
+    sets, and whatever `poll` raises.
     """
     answer = _Answer()
     try:
@@ -138,7 +137,7 @@ def exists(
     poll: Callable[[], None],
     limit_bytes: int | None = None,
 ) -> bool:
-    """Whether `find` would find one: where there is, the search ends with the first sign of it."""
+    """True if `find` would return a lasso. Faster, because the search stops at the first evidence of one."""
     return _ask(view, automaton, fair, _Answer(), memory_bytes, poll, limit_bytes, whether=True)
 
 
@@ -153,17 +152,17 @@ def _ask(
     *,
     whether: bool,
 ) -> bool:
-    """Let C answer a question; whether there is a lasso."""
+    """Run the C search, and return True if there is a lasso."""
     stop = c_int(0)
-    question = _question(view, automaton, fair, memory_bytes, stop, whether=whether)
+    query = _question(view, automaton, fair, memory_bytes, stop, whether=whether)
     library = _library()
-    status = _run(lambda: library.cycles_find(byref(question), byref(answer)), stop, poll)
+    status = _run(lambda: library.cycles_find(byref(query), byref(answer)), stop, poll)
     return _answered(Status(status), limit_bytes or memory_bytes)
 
 
 @cache
 def _library() -> Any:
-    """The compiled search, loaded; made on first use and then kept as compiled models are."""
+    """Compile and load the lasso search on first use, through the same cache as models."""
     compiler = find_compiler()
     if compiler is None:
         raise InternalError("a compiled graph is searched where there is no compiler")
@@ -177,9 +176,9 @@ def _library() -> Any:
 
 
 def _run(search: Callable[[], int], stop: c_int, poll: Callable[[], None]) -> int:
-    """Run a search in a thread and poll meanwhile; never returns before it has ended."""
-    found: list[int] = []
-    thread = threading.Thread(target=lambda: found.append(search()), name="cycles", daemon=True)
+    """Run a search in a thread while polling. Never returns or raises before the thread has ended."""
+    results: list[int] = []
+    thread = threading.Thread(target=lambda: results.append(search()), name="cycles", daemon=True)
     try:
         thread.start()
         while thread.is_alive():
@@ -189,13 +188,13 @@ def _run(search: Callable[[], int], stop: c_int, poll: Callable[[], None]) -> in
         stop.value = 1
         _wait_for(thread)
         raise
-    if not found:
+    if not results:
         raise InternalError("the search for lassos gave no answer")
-    return found[0]
+    return results[0]
 
 
 def _wait_for(thread: threading.Thread) -> None:
-    """Wait for the end of a search that was told to stop, also when Ctrl-C is pressed again."""
+    """Wait for a stopping search to end, even if Ctrl-C is pressed again."""
     while thread.is_alive():
         try:
             thread.join()
@@ -204,7 +203,7 @@ def _wait_for(thread: threading.Thread) -> None:
 
 
 def _answered(status: Status, limit_bytes: int) -> bool:
-    """Whether there is a lasso; OutOfBudget where that is not known."""
+    """Return True if the status means that there is a lasso. Raises OutOfBudget if memory ran out."""
     match status:
         case Status.NONE | Status.FOUND:
             return status is Status.FOUND
@@ -215,7 +214,7 @@ def _answered(status: Status, limit_bytes: int) -> bool:
 
 
 def _path(answer: _Answer, view: GraphView) -> Path:
-    """The lasso that an answer tells."""
+    """Decode the lasso in a C result."""
     labels = answer.labels[: answer.count - 1]
     marks = {label: _marks(view, label) for label in set(labels)}
     states = tuple(answer.states[: answer.count])
@@ -223,12 +222,12 @@ def _path(answer: _Answer, view: GraphView) -> Path:
 
 
 def _marks(view: GraphView, label: int) -> int:
-    """The marks of a step, as bits of one number."""
+    """Return the marks of a step label as a bit set."""
     row = view.step_bits[label * view.mark_words : (label + 1) * view.mark_words]
-    return sum(word << (64 * place) for place, word in enumerate(row))
+    return sum(word << (64 * index) for index, word in enumerate(row))
 
 
-# -- the question ---------------------------------------------------------------------------------
+# -- the query ------------------------------------------------------------------------------------
 
 
 def _question(
@@ -260,15 +259,18 @@ def _question(
 
 
 def _automaton(view: GraphView, automaton: Automaton) -> _Automaton:
-    """An automaton whose edges name their guards: one for the state, one for the step."""
-    of_state: dict[Tests, int] = {(): 0}
-    of_step: dict[Tests, int] = {(): 0}
+    """Pack an automaton for C. Each edge refers to one state guard and one step guard."""
+    state_guards: dict[Tests, int] = {(): 0}
+    step_guards: dict[Tests, int] = {(): 0}
     begins, edges = [0], []
-    for leaving in automaton.edges:
-        for edge in leaving:
+    for outgoing in automaton.edges:
+        for edge in outgoing:
             state, step = (tests_of(view, edge, steps=steps) for steps in (False, True))
             if state is not None and step is not None:
-                guards = of_state.setdefault(state, len(of_state)), of_step.setdefault(step, len(of_step))
+                guards = (
+                    state_guards.setdefault(state, len(state_guards)),
+                    step_guards.setdefault(step, len(step_guards)),
+                )
                 edges.append(_Edge(edge.accepts, edge.target, *guards, 0))
         begins.append(len(edges))
     return _Automaton(
@@ -276,6 +278,6 @@ def _automaton(view: GraphView, automaton: Automaton) -> _Automaton:
         (1 << automaton.sets) - 1,
         array(c_uint64, begins),
         array(_Edge, edges),
-        guards_of(of_state),
-        guards_of(of_step),
+        guards_of(state_guards),
+        guards_of(step_guards),
     )

@@ -1,7 +1,7 @@
-"""The graph of a model's states as C holds it: a structure of pointers into arrays that the maker of the graph owns.
+"""A read-only view of a state graph in C memory.
 
-The structure mirrors `graph_view.h` field by field, which static asserts check.  The maker keeps the arrays alive and
-unchanged while a search reads them.  Nothing here knows how the graph was made.
+The structure mirrors `graph_view.h` field by field, which static asserts check. The graph's owner must keep
+the arrays alive and unchanged while a search reads them.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from ctypes import POINTER, c_uint32, c_uint64
 
 
 class GraphView(ctypes.Structure):
-    """Counts, offsets and targets of edges, and the letters of states and steps as rows of bits."""
+    """A graph in compressed sparse row form, with its state and step labels as rows of bits."""
 
     _fields_ = [
         ("states", c_uint64),

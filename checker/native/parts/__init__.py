@@ -1,14 +1,16 @@
-"""Searches whose states are divided into parts, which lie on disk or in other processes.
+"""Searches whose state space is split into partitions that live on disk or in other processes.
 
-    NativeSearch          one search in memory
-    DiskSearch            the same search, set aside and taken up again: `disk_search`
-      Turns               which parts are in memory, and what becomes of them: `turns`
-        Divided           the functions of the C runtime for such a search: `divided`
-        PartFiles         states and parcels in files: `part_files`
-        ParcelFilter      which stored states a turn needs: `parcel_filter`
-        Checkpoint        what a folder says of its search: `checkpoint`
-        CheckpointWriter  brings it to the disk while the search goes on: `checkpoint_writer`
+`DiskSearch` is a `NativeSearch` that can be suspended and resumed. Its `PassScheduler` decides which
+partitions are in memory, and uses:
 
-A level is expanded everywhere before the next one begins.  So counts, verdicts and traces do not depend on the number of
-parts, nor on where a search was interrupted.
+- `PartitionedSearch`: bindings for the C runtime's partitioned search
+- `PartitionFiles`: state files and spill files
+- `SpillFilter`: selects the stored states that a pass needs
+- `Checkpoint`: describes the search saved in a folder
+- `CheckpointWriter`: writes checkpoints while the search continues
+
+`DistributedSearch` gives each worker process a range of partitions instead.
+
+Every partition finishes a BFS level before the next level starts. Counts, verdicts and traces therefore
+depend neither on the number of partitions nor on where a search was interrupted.
 """

@@ -1,7 +1,7 @@
-"""The checkpoint file `search.json`, which describes the search whose states a folder holds.
+"""The checkpoint file `search.json`, which describes the search saved in a folder.
 
-The rule it keeps: the file is replaced as a whole, after everything that it mentions has reached the disk.  What other files
-have beyond the lengths named here was written later, and is cut off.
+Invariant: the file is replaced atomically, after all the data it refers to is on disk. Anything in other
+files beyond the lengths recorded here was written later, and is truncated on resume.
 """
 
 from __future__ import annotations
@@ -22,15 +22,16 @@ NAME = "search.json"
 FORMAT, VERSION = "quorate.search", 2
 
 OUTDATED = 1
-"""Searches of this version did not check invariants on states out of bounds, so they can only be started again."""
+"""Searches in this format version did not check invariants on out-of-bounds states, so they must be restarted."""
 
 
 @define
 class Part:
-    """What is saved of one part of the states.
+    """The saved metadata of one partition.
 
-    Its file has `states`, of which the first `expanded` are expanded.  `ends` says how many there are up to the end of
-    each depth that is complete; what lies behind the last one was found since.  `total` is the sum of their hashes.
+    Its file holds `states` states, of which the first `expanded` are expanded. `ends` is the end index of
+    each complete BFS level; later states belong to the next level. `total` is a checksum: the sum of the
+    states' hashes.
     """
 
     states: int = 0
@@ -40,27 +41,27 @@ class Part:
 
     @property
     def complete(self) -> int:
-        """How many states there are up to the last complete depth."""
+        """Number of states in complete levels."""
         return self.ends[-1] if self.ends else 0
 
     @property
     def last_level(self) -> int:
-        """The place of the first state of the last complete depth."""
+        """Index of the first state of the last complete level."""
         return self.ends[-2] if len(self.ends) > 1 else 0
 
     @property
     def growth(self) -> int:
-        """How many states the next turn will add, by the size of the last level."""
+        """Estimated number of states that the next pass will add, based on the size of the last level."""
         return 3 * (self.complete - self.last_level) + 1000
 
     def in_level(self, depth: int) -> range:
-        """The places of the states that were found at a depth."""
+        """Return the indices of the states found at `depth`."""
         return range(self.ends[depth - 2] if depth > 1 else 0, self.ends[depth - 1])
 
 
 @define
 class Parcel:
-    """States that were sent to a part: how many records its file has, and the sum of their hashes."""
+    """The saved metadata of one spill file: its number of records, and the sum of their hashes."""
 
     records: int = 0
     total: int = 0
@@ -68,11 +69,13 @@ class Parcel:
 
 @define
 class Checkpoint:
-    """A search that was set aside.
+    """The saved metadata of a suspended search.
 
-    Its states up to `depth` - 1 are expanded, and some of those of `depth`.  `counted` is all that was counted, and `settled`
-    what of it an uninterrupted search knows when it has found all states of `depth`; `decided` says that this was enough to
-    go on.  The files of a search that is `kept` stay when it has a result.  `asked` are the options of the runtime that decide what it looks for.  `taken` are the parts that have taken in their parcels of `depth`.
+    All states up to `depth` - 1 are expanded, and possibly some at `depth`. `counted` is the tally of all
+    work so far. `settled` is the tally that an uninterrupted search has after finding all states at `depth`,
+    and `decided` is True once that tally has shown that the search must continue. `taken` says which
+    partitions have merged their spill file for `depth`. `asked` holds the runtime options that determine what
+    is checked. With `kept`, the files stay after the search has a result.
     """
 
     identity: str
@@ -95,32 +98,32 @@ class Checkpoint:
 
     @property
     def states(self) -> int:
-        """How many states are saved."""
-        return sum(part.states for part in self.parts)
+        """Number of saved states."""
+        return sum(partition.states for partition in self.parts)
 
     def levels(self, *, settled: bool) -> tuple[tuple[int, ...], int]:
-        """How many states each depth has, and how many depths are complete; `settled` leaves out what lies deeper."""
+        """Return the size of each BFS level and the number of complete levels. `settled` omits deeper states."""
         levels = [
-            sum(len(part.in_level(depth)) for part in self.parts if len(part.ends) >= depth)
+            sum(len(partition.in_level(depth)) for partition in self.parts if len(partition.ends) >= depth)
             for depth in range(1, self.depth + 1)
         ]
         complete = self.depth if all(self.taken) else self.depth - 1
         if not settled:
             levels.append(0)
-            for part in self.parts:
-                levels[len(part.ends)] += part.states - part.complete
+            for partition in self.parts:
+                levels[len(partition.ends)] += partition.states - partition.complete
         while levels and levels[-1] == 0:
             levels.pop()
         return tuple(levels), min(complete, len(levels))
 
 
 def no_parcels(parts: int) -> list[Parcel]:
-    """An empty parcel for each part."""
+    """Return an empty spill file entry for each partition."""
     return [Parcel() for _ in range(parts)]
 
 
 def write(folder: Path, checkpoint: Checkpoint) -> None:
-    """Replace what the folder says."""
+    """Atomically replace the folder's checkpoint."""
     content = {"format": FORMAT, "version": checkpoint.version, **asdict(checkpoint)}
     for name in ("counted", "settled"):
         content[name] = b64encode(content[name]).decode("ascii")
@@ -135,7 +138,7 @@ def write(folder: Path, checkpoint: Checkpoint) -> None:
 
 
 def sync_folder(folder: Path) -> None:
-    """Let the names in a folder reach the disk."""
+    """Flush a folder's directory entries to disk."""
     handle = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(handle)
@@ -144,12 +147,12 @@ def sync_folder(folder: Path) -> None:
 
 
 def exists(folder: Path) -> bool:
-    """Whether a folder has a search that was set aside."""
+    """True if the folder holds a suspended search."""
     return (folder / NAME).is_file()
 
 
 def read(folder: Path) -> Checkpoint:
-    """What a folder says; CallError where it has no search, or one that cannot be read."""
+    """Read a folder's checkpoint. Raises CallError if it is missing, damaged or in an unknown format."""
     path = folder / NAME
     try:
         content = json.loads(path.read_text(encoding="utf-8"))
@@ -158,7 +161,7 @@ def read(folder: Path) -> Checkpoint:
             "disk/no-search",
             f"{folder} has no saved search",
             why=f"There is no file {NAME}: no search has saved anything there, or it has finished.",
-            instead="Name the folder that `--disk` was given, or begin with `--disk`.",
+            instead="Give the folder that was passed to `--disk`, or start a new search with `--disk`.",
         ) from None
     except (OSError, ValueError) as error:
         raise damaged(path, str(error)) from error
@@ -170,7 +173,7 @@ def read(folder: Path) -> Checkpoint:
             "disk/version",
             f"{folder} has a search in version {version} of its format",
             why=f"This version of Quorate reads version {VERSION}.",
-            instead="Go on with the version that has begun the search, or begin again in another folder.",
+            instead="Resume with the version that started the search, or start again in another folder.",
         )
     if content.pop("digest", None) != _digest({"format": FORMAT, "version": version, **content}):
         raise damaged(path, "its content has changed")
@@ -185,20 +188,20 @@ def _digest(content: dict[str, Any]) -> str:
 
 
 def _checkpoint(content: dict[str, Any]) -> Checkpoint:
-    content["parts"] = [Part(**one) for one in content["parts"]]
+    content["parts"] = [Part(**entry) for entry in content["parts"]]
     for name in ("parcels", "next_parcels"):
-        content[name] = [Parcel(**one) for one in content[name]]
+        content[name] = [Parcel(**entry) for entry in content[name]]
     for name in ("counted", "settled"):
         content[name] = b64decode(content[name], validate=True)
-    content["offered"] = [(depth, tuple(one), tuple(two)) for depth, one, two in content["offered"]]
+    content["offered"] = [(depth, tuple(entry), tuple(after)) for depth, entry, after in content["offered"]]
     return Checkpoint(**content)
 
 
 def damaged(path: Path, why: str) -> CallError:
-    """The error for a file that is not as it was written."""
+    """Return the error for a corrupted file."""
     return CallError(
         "disk/damaged",
         f"{path} is damaged",
         why=f"{why[:1].upper()}{why[1:]}.",
-        instead="Begin again in another folder. A verdict from damaged states would mean nothing.",
+        instead="Start again in another folder. A verdict based on damaged states could not be trusted.",
     )

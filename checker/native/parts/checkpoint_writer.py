@@ -1,7 +1,8 @@
-"""Brings checkpoints to the disk in a thread, so that a search does not wait for the disk.
+"""Writes checkpoints in a background thread, so that the search does not wait for the disk.
 
-The search only appends to its files meanwhile, and a checkpoint names their lengths.  The rule it keeps: `search.json` is
-replaced after all that it names has reached the disk, and parcels are removed after that.
+This is safe because the search only appends to its files, and a checkpoint records their lengths. Invariant:
+`search.json` is replaced only after the data it refers to is on disk, and spill files are removed only after
+that.
 """
 
 from __future__ import annotations
@@ -22,23 +23,23 @@ from checker.native.parts.part_files import PartFiles
 
 @define
 class CheckpointWriter:
-    """Writes one checkpoint at a time into the folder of some files."""
+    """Writes one checkpoint at a time to the folder of `files`."""
 
     files: PartFiles
     written_at: float = field(factory=time.monotonic)
-    """When the last checkpoint was complete, by `time.monotonic`."""
+    """When the last checkpoint was completed, in `time.monotonic`."""
     took_s: float = 0.0
-    """How long the disk needed for that checkpoint."""
+    """How long the last checkpoint took to write."""
     _pending: tuple[Checkpoint, Future[None]] | None = None
     _abandoned: Event = field(factory=Event)
 
     @property
     def is_busy(self) -> bool:
-        """Whether `finish` would have to wait."""
+        """True while a checkpoint is being written."""
         return self._pending is not None and not self._pending[1].done()
 
     def begin(self, saved: Checkpoint) -> None:
-        """Begin to write what a search says now; the search may go on."""
+        """Start writing a snapshot of `saved` in the background."""
         assert self._pending is None
         thread, snapshot = ThreadPoolExecutor(1), deepcopy(saved)
         self._pending = snapshot, thread.submit(self._write, snapshot, self.files.take_unsynced())
@@ -53,9 +54,9 @@ class CheckpointWriter:
             self.took_s = self.written_at - began
 
     def finish(self) -> bool:
-        """Wait for the checkpoint that was begun, and remove the parcels that it frees; False if none was begun.
+        """Wait for the pending checkpoint, then remove the spill files that it makes obsolete.
 
-        OSError if it could not be written.
+        Return False if no checkpoint was pending. Raises OSError if the write failed.
         """
         if self._pending is None:
             return False
@@ -67,7 +68,7 @@ class CheckpointWriter:
         return True
 
     def abandon(self) -> None:
-        """Write nothing more; the folder keeps the last checkpoint that was complete."""
+        """Cancel the pending checkpoint. The folder keeps the last complete one."""
         self._abandoned.set()
         if self._pending is not None:
             self._pending[1].exception()

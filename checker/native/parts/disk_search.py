@@ -1,7 +1,7 @@
-"""The native engine with its states on disk: a search that may be larger than memory, and that can be resumed.
+"""A native search that keeps its states on disk, so that it can exceed memory and be resumed.
 
-The same questions are asked of the same generated code as in `NativeSearch`.  Two things differ: `Turns` decides
-between levels, and the counts of the whole search are not those of the process that ends it.
+It runs the same generated code and checks as `NativeSearch`, with two differences: `PassScheduler` decides
+what happens between BFS levels, and the counts include the work of earlier processes.
 """
 
 from __future__ import annotations
@@ -33,18 +33,18 @@ from checker.native.parts.turns import Turns
 from checker.native.parts.whole import Unreachable, Whole, WholeSearch
 
 LONG_LEVEL_S = 300.0
-"""In the midst of a level there is a checkpoint after so long."""
+"""How long an overdue checkpoint waits for the end of a level before it is taken mid-level."""
 
 MOST_AT_ONCE = 1 << 20
-"""States that are copied between memory and files at a time."""
+"""Maximum number of states copied between memory and files at a time."""
 
 ROOM_BYTES = 64 << 20
-"""So much of a disk stays free."""
+"""Disk space that a search always leaves free."""
 
 
 @define
 class DiskSearch(NativeSearch):
-    """One search whose states lie in a folder: see `NativeSearch`."""
+    """A `NativeSearch` whose states are stored in a folder."""
 
     spec: str = field(kw_only=True)
     _turns: Turns = field(init=False)
@@ -63,10 +63,10 @@ class DiskSearch(NativeSearch):
     # -- the folder --
 
     def _begun(self, c_options: Options) -> Running:
-        with ExitStack() as held:
-            saved = held.enter_context(claimed(self.disk, self.model, self.spec, c_options))
+        with ExitStack() as stack:
+            saved = stack.enter_context(claimed(self.disk, self.model, self.spec, c_options))
             running = self._divided(saved, c_options)
-            self._held = held.pop_all()
+            self._held = stack.pop_all()
         return running
 
     def _divided(self, saved: Checkpoint, c_options: Options) -> Running:
@@ -77,8 +77,8 @@ class DiskSearch(NativeSearch):
         )  # only whole levels can be counted
         running = WholeSearch(self.model.library, c_options, len(saved.parts))
         state_bytes = 8 * self.model.library.facts.words
-        at_once = max(4096, min(MOST_AT_ONCE, c_options.memory_bytes // (64 * state_bytes)))
-        files = PartFiles(self.disk.folder, state_bytes, running.record_bytes, at_once)
+        chunk_size = max(4096, min(MOST_AT_ONCE, c_options.memory_bytes // (64 * state_bytes)))
+        files = PartFiles(self.disk.folder, state_bytes, running.record_bytes, chunk_size)
         files.open(saved.parts)
         budget = self.meter.budget
         self._turns = Turns(
@@ -102,7 +102,9 @@ class DiskSearch(NativeSearch):
         return running
 
     def _must_have_room(self, needed: int) -> int:
-        """By how many bytes the folder may grow after so many; OutOfBudget if it may not grow by these."""
+        """Return how many bytes the folder may still grow after `needed` more. Raises OutOfBudget if they do
+        not fit.
+        """
         files, limit = self._turns.files, self.disk.limit_bytes
         left = files.free - needed - ROOM_BYTES
         if left < 0:
@@ -115,31 +117,31 @@ class DiskSearch(NativeSearch):
             raise OutOfBudget(out_of_disk(limit))
         return left
 
-    def leave(self, found: Exploration) -> Exploration:
-        """Remove the files of a search that has a result; of another one they stay, to be resumed."""
-        turns, folder = self._turns, self.disk.folder
-        if found.stopped is None and not turns.saved.kept:
-            turns.writer.abandon()
-            part_files.remove(folder, made=turns.saved.made_folder)
-            return found
+    def leave(self, exploration: Exploration) -> Exploration:
+        """Remove the files if the search has a result. Otherwise keep them so that it can be resumed."""
+        scheduler, folder = self._turns, self.disk.folder
+        if exploration.stopped is None and not scheduler.saved.kept:
+            scheduler.writer.abandon()
+            part_files.remove(folder, made=scheduler.saved.made_folder)
+            return exploration
         self._finish_save()
-        ended = turns.told or turns.decided
-        if turns.regular and (not self.saved or (ended and found.stopped is None)):
-            turns.save_end()
-        return evolve(found, saved_in=str(folder) if self.saved else "")
+        ended = scheduler.told or scheduler.decided
+        if scheduler.regular and (not self.saved or (ended and exploration.stopped is None)):
+            scheduler.save_end()
+        return evolve(exploration, saved_in=str(folder) if self.saved else "")
 
     def _finish_save(self) -> None:
-        """Wait for a checkpoint that the end of the search has overtaken; if it fails, the earlier one counts."""
+        """Wait for a checkpoint still in flight when the search ends. If it fails, the previous one remains valid."""
         with suppress(OSError):
             self._turns.finish_save()
 
     @property
     def saved(self) -> bool:
-        """Whether there is something to resume."""
+        """True if the folder has a checkpoint to resume from."""
         return checkpoint.exists(self.disk.folder)
 
     def has_all_states(self) -> bool:
-        """Whether all states are in memory, or can be brought there, so that a graph can be made of them."""
+        """Load all states into memory if necessary, to build the state graph. Return False if they do not fit."""
         return self._turns.told or (self._ended is Reason.EXHAUSTED and self._turns.bring_back())
 
     # -- the search --
@@ -148,31 +150,31 @@ class DiskSearch(NativeSearch):
         return self._ended
 
     def _watch(self, audit: Audit) -> Diagnostic | None:
-        """Search as far as possible; why the search was stopped from here, if it was."""
+        """Search as far as possible. Return the stop reason if Python stopped the search."""
         self._audit = audit
         self._began = time.monotonic()
-        turns = self._turns
+        scheduler = self._turns
         try:
-            self._ended = turns.go_on() if self.disk.resume else turns.begin()
+            self._ended = scheduler.go_on() if self.disk.resume else scheduler.begin()
         except (OutOfBudget, OSError) as error:
             self._ended = Reason.STOPPED
             self._stopped_for = error.reason if isinstance(error, OutOfBudget) else not_written(error)
-        if not turns.told:
+        if not scheduler.told:
             self._tell_all()
         if self._ended is Reason.EXHAUSTED:
             self._must_have_counted_all()
         return self._stopped_for
 
     def _must_have_counted_all(self) -> None:
-        """Raise InternalError unless an action has counted each state.  The tally also holds the violations that were met."""
-        turns = self._turns
-        stored = turns.running.counts().distinct if turns.told else turns.saved.states
-        added = sum(new for _, new in turns.running.actions())
+        """Raise InternalError unless the tally accounts for every stored state. A lost tally could hide a violation."""
+        scheduler = self._turns
+        stored = scheduler.running.counts().distinct if scheduler.told else scheduler.saved.states
+        added = sum(new for _, new in scheduler.running.actions())
         if added != stored:
             raise InternalError(f"the search has stored {stored:,} states, but its tally has {added:,}")
 
     def _until_aside(self) -> Reason:
-        """Wait until the search is set aside or has ended; answer, audit, watch the budgets."""
+        """Supervise the search until it is suspended or finishes, and return the reason."""
         running = self._turns.running
         while True:
             status = running.wait(PATIENCE_MS)
@@ -193,16 +195,16 @@ class DiskSearch(NativeSearch):
         if self._stopped_for is None:
             self._audit.go_on(now + PATIENCE_MS / 1000, now - self._began)
             self._stopped_for = self._look()
-        turns = self._turns
-        since = now - turns.saved_at
-        if since > turns.pause_s:
-            turns.running.call("ask_save", int(since > turns.pause_s + LONG_LEVEL_S))
+        scheduler = self._turns
+        elapsed = now - scheduler.saved_at
+        if elapsed > scheduler.pause_s:
+            scheduler.running.call("ask_save", int(elapsed > scheduler.pause_s + LONG_LEVEL_S))
 
     def _describe(self, saved: Checkpoint) -> None:
         saved.left_to_python = dict(self.host.escaped)
 
     def _finished(self) -> Reason:
-        """Why the runtime has ended the search; OSError where a parcel could not be written."""
+        """Return why the runtime ended the search. Raises OSError if a spill file could not be written."""
         running = self._turns.running
         reason = Reason(running.call("reason"))
         if reason is Reason.FAILED and (error := int(running.call("send"))):
@@ -210,35 +212,35 @@ class DiskSearch(NativeSearch):
         return reason
 
     def _look(self) -> Diagnostic | None:
-        """Ask the meter, if it is time, about all states and not only those in memory."""
+        """Report progress and check the budgets when due, counting the states on disk as well."""
         if not self.meter.due():
             return None
-        seen, before = self._turns.running.progress(), self._turns.elsewhere
-        states = before.distinct + seen.states
-        expanded = before.expanded + max(0, seen.states - seen.queue)
-        generated = before.generated + seen.generated
-        self.meter.level_done = self._turns.level_done(share_of_level(seen))
+        progress, before = self._turns.running.progress(), self._turns.elsewhere
+        states = before.distinct + progress.states
+        expanded = before.expanded + max(0, progress.states - progress.queue)
+        generated = before.generated + progress.generated
+        self.meter.level_done = self._turns.level_done(share_of_level(progress))
         reason = self.meter.look(
-            states, generated, max(seen.depth, self._turns.saved.depth), max(0, states - expanded)
+            states, generated, max(progress.depth, self._turns.saved.depth), max(0, states - expanded)
         )
         if reason is not None:
             self._turns.running.call("stop")
         return reason
 
     def _detail(self) -> str:
-        """What is on the disk, and how the levels grow, as far as they are there."""
-        turns = self._turns
-        levels, complete = turns.saved.levels(settled=True)
+        """Format the disk usage and the growth of the saved levels for the progress line."""
+        scheduler = self._turns
+        levels, complete = scheduler.saved.levels(settled=True)
         return format_detail(
-            levels[:complete], turns.files.bytes, turns.writer.written_at if self.saved else None
+            levels[:complete], scheduler.files.bytes, scheduler.writer.written_at if self.saved else None
         )
 
     def _tell_all(self) -> None:
-        """Let the search tell of all that was counted, though only a part of the states is in memory."""
-        turns, running = self._turns, self._turns.running
+        """Make the search handle report totals for all partitions, not only the loaded ones."""
+        scheduler, running = self._turns, self._turns.running
         assert isinstance(running, WholeSearch)
-        saved, tally = turns.saved, turns.settled if turns.decided else turns.counted
-        if not turns.regular:  # something has failed in the midst of a turn: what was saved before is certain
+        saved, tally = scheduler.saved, scheduler.settled if scheduler.decided else scheduler.counted
+        if not scheduler.regular:  # a pass failed midway, so only the last checkpoint is reliable
             self._finish_save()
             if not self.saved:
                 running.whole = Whole(tally, (), 0, Unreachable(self._stopped_for or "nothing was saved"))
@@ -247,12 +249,12 @@ class DiskSearch(NativeSearch):
             if self._stopped_for is not None:
                 self._stopped_for = self._stopped_for.with_suffix(" (the last checkpoint counts)")
             tally = Tally(self.model.library, saved.counted)
-        running.tally()  # what was counted since the last level
+        running.tally()  # discard the counts since the last level
         running.give(tally)
-        levels, complete = saved.levels(settled=turns.decided)
+        levels, complete = saved.levels(settled=scheduler.decided)
         symmetry = self.symmetry is not None
         states = StoredStates(
-            running, turns.files, saved, symmetry, self.options.threads, self.seed, self.meter.poll
+            running, scheduler.files, saved, symmetry, self.options.threads, self.seed, self.meter.poll
         )
         running.whole = Whole(tally, levels, complete, states)
 

@@ -1,8 +1,8 @@
-"""The native engine distributed over several processes: each keeps some parts of the states, and this one leads them.
+"""Coordinates a native search across worker processes, each of which owns some partitions.
 
-A level ends everywhere before the next one begins: workers take in what others have found for them, then all of them expand.
-So what is found does not depend on how many there are.  What generated code leaves to CPython is answered here, so no other
-machine needs the spec.
+The search is level-synchronous: workers merge the batches that others sent them, and then all expand the new
+frontier. The result therefore does not depend on the number of workers. The coordinator evaluates whatever
+generated code hands back to CPython, so no other machine needs the spec.
 """
 
 from __future__ import annotations
@@ -38,10 +38,10 @@ from checker.native.parts.whole import Whole, WholeSearch
 from checker.native.parts.worker import Answers, Job, Suspension, groups_of
 
 MOST_LOSSES = 10
-"""So often workers may die and be replaced before a search gives up."""
+"""Maximum number of worker failures that a search recovers from."""
 
 ASK_EVERY_S = 1.0
-"""Between two questions how far the workers are.  All workers wait for one that is disturbed."""
+"""Interval between progress requests. Interrupting one worker delays them all."""
 
 
 @frozen
@@ -53,12 +53,12 @@ class PoolPlan:
     neighbours: int = 1
     threads: int = 1
     memory_bytes: int = 0
-    """What each worker may use; 0 for its share of what its machine has."""
+    """Memory limit of each worker, or 0 for an equal share of its machine's memory."""
 
 
 @define
 class DistributedSearch(NativeSearch):
-    """One search by several workers: see `NativeSearch`."""
+    """A `NativeSearch` that runs on a worker pool."""
 
     plan: PoolPlan = field(kw_only=True)
     spec: str = field(kw_only=True)
@@ -72,7 +72,7 @@ class DistributedSearch(NativeSearch):
     _audit: Audit = field(init=False)
     _began: float = field(init=False, default=0.0)
     _no_trace: Diagnostic | None = field(init=False, default=None)
-    """Why the states cannot be asked for traces."""
+    """Why traces cannot be rebuilt, if the workers are unavailable."""
     _seen: tuple[int, int, int, int] = field(init=False, default=(0, 0, 0, 0))
     _seen_at: float = field(init=False, default=-math.inf)
     _saved_at: float = field(init=False, factory=time.monotonic)
@@ -80,7 +80,7 @@ class DistributedSearch(NativeSearch):
     _held: ExitStack = field(init=False, factory=ExitStack)
 
     def has_all_states(self) -> bool:
-        """The states are in other processes."""
+        """Return False: the states are in other processes."""
         return False
 
     # -- before the search --
@@ -88,17 +88,21 @@ class DistributedSearch(NativeSearch):
     def _begun(self, c_options: Options) -> Running:
         disk = self.options.disk
         if disk is not None:
-            with ExitStack() as held:
-                self._saved = held.enter_context(claimed(disk, self.model, self.spec, c_options))
+            with ExitStack() as stack:
+                self._saved = stack.enter_context(claimed(disk, self.model, self.spec, c_options))
                 _must_be_between_levels(self._saved, disk)
-                self._held = held.pop_all()
+                self._held = stack.pop_all()
         parts = len(self._saved.parts) if self._saved else max(PARTS, self.plan.size)
-        given = {name: int(getattr(c_options, name)) for name, _ in c_options._fields_}
-        given |= {"workers": self.plan.threads, "memory_bytes": self.plan.memory_bytes}
-        given |= {"max_states": 0, "level_states": 0, "max_depth": 0}  # no worker can count them
+        worker_options = {name: int(getattr(c_options, name)) for name, _ in c_options._fields_}
+        worker_options |= {"workers": self.plan.threads, "memory_bytes": self.plan.memory_bytes}
+        worker_options |= {
+            "max_states": 0,
+            "level_states": 0,
+            "max_depth": 0,
+        }  # the coordinator enforces these
         self._job = Job(
             source=self.model.source,
-            options=given,
+            options=worker_options,
             parts=parts,
             groups=groups_of(parts, self.plan.size),
             faults=tuple(faults_of(self.system)),
@@ -122,7 +126,7 @@ class DistributedSearch(NativeSearch):
         return self._ended
 
     def _watch(self, audit: Audit) -> Diagnostic | None:
-        """Search as far as possible; why the search was stopped from here, if it was."""
+        """Search as far as possible. Return the stop reason if Python stopped the search."""
         self._audit, self._began = audit, time.monotonic()
         stopped: Diagnostic | None = None
         losses = 0
@@ -146,7 +150,7 @@ class DistributedSearch(NativeSearch):
         return stopped
 
     def _halt(self) -> None:
-        """Let workers that still search end, so that they can be asked for traces."""
+        """Stop any running workers, so that they can answer requests for traces."""
         if self._pool is None:
             self._no_trace = Diagnostic(StopReason.WORKER_LOST, "no worker had started")
             return
@@ -167,14 +171,14 @@ class DistributedSearch(NativeSearch):
                 self._each("close_properties", self._counted.content)
                 self._run("expand", [(depth,)] * self.plan.size)
             depth += 1
-            self._run("take", [(depth, *given) for given in pool.batches()])
+            self._run("take", [(depth, *batches) for batches in pool.batches()])
             new = self._closed()
             if not new:
                 return Reason.EXHAUSTED
             self._levels.append(new)
 
     def _start(self) -> int:
-        """Let all workers know the states of some depth, of which none is expanded; 0 if only the initial ones are found."""
+        """Load the last checkpoint into the workers and return its depth, or find the initial states and return 0."""
         saved, library = self._saved, self.model.library
         if saved is None or not saved.counted:
             self._counted, self._levels = Tally(library), []
@@ -188,7 +192,7 @@ class DistributedSearch(NativeSearch):
         return saved.depth
 
     def _closed(self) -> int:
-        """Close the level everywhere; how many states it has."""
+        """Close the current level on every worker, and return its size."""
         new = 0
         for count, tally in self._each("close"):
             new += count
@@ -197,26 +201,26 @@ class DistributedSearch(NativeSearch):
 
     # -- the workers --
 
-    def _each(self, method: str, *given: Any, **options: Any) -> list[Any]:
+    def _each(self, method: str, *arguments: Any, **options: Any) -> list[Any]:
         assert self._pool is not None
-        return self._pool.call(method, [given] * self.plan.size, **options)
+        return self._pool.call(method, [arguments] * self.plan.size, **options)
 
     def _run(self, method: str, arguments: list[tuple[Any, ...]]) -> None:
-        """Let all workers do something, and answer what they ask; OutOfBudget if one cannot go on."""
+        """Call a method on all workers and resolve their escapes. Raises OutOfBudget if a worker cannot continue."""
         assert self._pool is not None
-        told: list[Suspension] = self._pool.call(method, arguments)
-        while any(told):
+        suspensions: list[Suspension] = self._pool.call(method, arguments)
+        while any(suspensions):
             with self.meter.patient():
-                answers = [self._answers(asked) for asked in told]
-            told = self._pool.call("answer", [(one,) for one in answers])
-        for number, asked in enumerate(told):
-            self._must_go_on(number, asked.reason)
+                answers = [self._answers(suspension) for suspension in suspensions]
+            suspensions = self._pool.call("answer", [(answer,) for answer in answers])
+        for number, suspension in enumerate(suspensions):
+            self._must_go_on(number, suspension.reason)
 
-    def _answers(self, asked: Suspension) -> Answers:
-        """What CPython makes of the questions of one worker."""
+    def _answers(self, suspension: Suspension) -> Answers:
+        """Evaluate one worker's escapes and queries in CPython."""
         host = self.host
-        steps = [list(host.steps(words, action)) for words, action in asked.escapes]
-        return steps, [host.says(kind, number, states) for kind, number, states in asked.questions]
+        steps = [list(host.steps(words, action)) for words, action in suspension.escapes]
+        return steps, [host.says(kind, number, states) for kind, number, states in suspension.questions]
 
     def _must_go_on(self, number: int, reason: Reason) -> None:
         if reason in (Reason.LEVEL, Reason.NONE):
@@ -230,7 +234,7 @@ class DistributedSearch(NativeSearch):
         raise InternalError(f"a worker was suspended for {reason.name}")
 
     def _look_at(self, pool: WorkerPool) -> None:
-        """Watch the budgets while workers work; OutOfBudget if one has run out."""
+        """Audit and report progress while the workers run. Raises OutOfBudget if a budget has run out."""
         if self._ended is not Reason.NONE:
             return
         now = time.monotonic()
@@ -244,9 +248,9 @@ class DistributedSearch(NativeSearch):
             raise OutOfBudget(reason)
 
     def _how_far(self, pool: WorkerPool) -> tuple[int, int, int, int]:
-        """The states, the generated ones, the depth and the queue of all workers."""
-        seen = pool.call("progress", [()] * self.plan.size)
-        states, generated, expanded, level = (sum(column) for column in zip(*seen, strict=True))
+        """Return the distinct states, generated states, depth and queue size across all workers."""
+        reports = pool.call("progress", [()] * self.plan.size)
+        states, generated, expanded, level = (sum(column) for column in zip(*reports, strict=True))
         self.meter.level_done = expanded / level if level else None
         counted = self._counted.totals
         queue = max(0, states - int(counted.expanded))
@@ -263,7 +267,7 @@ class DistributedSearch(NativeSearch):
     # -- on disk --
 
     def _save(self, depth: int, *, last: bool) -> None:
-        """Write a checkpoint, if it is time: all states of a depth are known, and none of them is expanded."""
+        """Write a checkpoint if one is due. The level at `depth` must be complete and not yet expanded."""
         saved, disk = self._saved, self.options.disk
         began = time.monotonic()
         is_due = last or began >= self._saved_at + pause_after(self._save_s)
@@ -281,15 +285,15 @@ class DistributedSearch(NativeSearch):
         self._saved_at = time.monotonic()
         self._save_s = self._saved_at - began
 
-    def leave(self, found: Exploration) -> Exploration:
-        """Remove the files of a search that has a result; of another one they stay, to be resumed."""
+    def leave(self, exploration: Exploration) -> Exploration:
+        """Remove the files if the search has a result. Otherwise keep them so that it can be resumed."""
         if self.options.disk is None or self._saved is None:
-            return found
-        if found.stopped is None and not self._saved.kept:
+            return exploration
+        if exploration.stopped is None and not self._saved.kept:
             part_files.remove(self.options.disk.folder, made=self._saved.made_folder)
-            return found
+            return exploration
         return evolve(
-            found,
+            exploration,
             saved_in=str(self.options.disk.folder) if checkpoint.exists(self.options.disk.folder) else "",
         )
 
@@ -304,7 +308,7 @@ class DistributedSearch(NativeSearch):
     # -- after the search --
 
     def _tell_all(self) -> None:
-        """Let this process tell of all that was counted."""
+        """Make the local search handle report the totals of all workers."""
         running = self.running
         assert isinstance(running, WholeSearch)
         running.give(self._counted)
@@ -312,7 +316,7 @@ class DistributedSearch(NativeSearch):
         running.whole = Whole(self._counted, tuple(self._levels), complete, self)
 
     def trace(self, words: Words, depth: int) -> list[Words]:
-        """The stored states that lead from an initial one to a state of some depth: every worker is asked, and the seed chooses."""
+        """Return the stored states from an initial state to `words`, asking every worker for predecessors."""
         if self._no_trace:
             raise OutOfBudget(self._no_trace)
         target = self.model.library.canonical(words)[0] if self.symmetry else words
@@ -320,21 +324,21 @@ class DistributedSearch(NativeSearch):
         return trace_back(target, depth, offered, self._before, self.seed)
 
     def _before(self, target: Words, depth: int) -> list[Words]:
-        """The first predecessor that each worker has, if there is one."""
-        return [one for one in self._each("before", target, depth) if one is not None]
+        """Return the first predecessor of `target` from each worker that has one."""
+        return [state for state in self._each("before", target, depth) if state is not None]
 
 
 def _must_be_between_levels(saved: Checkpoint, disk: DiskOptions) -> None:
-    """CallError for a search that was set aside in the midst of a level, which only one process can end."""
-    started = any(part.expanded > part.last_level for part in saved.parts)
+    """Raise CallError if the search was suspended mid-level, which only a single process can finish."""
+    started = any(partition.expanded > partition.last_level for partition in saved.parts)
     waiting = any(parcel.records for parcel in saved.next_parcels)
     if not saved.counted or (all(saved.taken) and not started and not waiting):
         return
     raise CallError(
         "disk/within-level",
-        f"the search in {disk.folder} was set aside in the midst of a level",
-        why="Several processes can go on with a level only from its beginning.",
-        instead=f"Go on with one process until the next level: `quorate check --resume {disk.folder} --max-depth "
+        f"the search in {disk.folder} was suspended in the middle of a level",
+        why="A distributed search can only resume at the start of a level.",
+        instead=f"Finish the level in one process: `quorate check --resume {disk.folder} --max-depth "
         f"{saved.depth + 1}`. Then resume the search with --ray.",
     )
 

@@ -1,6 +1,6 @@
-"""A search of the C runtime that keeps some parts of the states: its functions with Python's types.
+"""ctypes bindings for a search that holds only some partitions of the state space.
 
-`runtime/turns.c` says in which order they are called.  Nothing here knows files or processes.
+`runtime/passes.c` documents the order of calls. This module does not deal with files or processes.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from checker.native.library import Kind, Library, Options, Reason, Running, Word
 
 
 class Place(ctypes.Structure):
-    """Where a search stands: its depth, its states with numbers, how many of these are expanded, and all states."""
+    """Position of a search: its depth, and how many states are numbered, expanded and stored."""
 
     _fields_ = [(name, c_uint64) for name in ("depth", "numbered", "expanded", "stored")]
 
 
 class Totals(ctypes.Structure):
-    """The sums of a tally."""
+    """Numbers of distinct, generated and expanded states in a tally."""
 
     _fields_ = [(name, c_uint64) for name in ("distinct", "generated", "expanded")]
 
@@ -76,10 +76,10 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
 
 @frozen
 class Recalled:
-    """How the states that the host has written are to be understood: `runtime/turns.c`.
+    """Layout of the states that Python has loaded into the runtime; see `runtime/passes.c`.
 
-    `starts` are the numbers of the first states of all levels, where they lie level by level; `expected` is how many states
-    the table should have room for.
+    `starts` gives the first state of each level, if the states are ordered by level. `expected` is the number
+    of states to size the hash table for.
     """
 
     depth: int
@@ -91,7 +91,7 @@ class Recalled:
 
 
 class Tally:
-    """What a search has counted and met: bytes that only the runtime of the same model reads."""
+    """The counters and witnesses of a search, as opaque bytes that only the same model's runtime can read."""
 
     def __init__(self, library: Library, content: bytes | None = None) -> None:
         size = int(library.call("tally_size"))
@@ -100,38 +100,38 @@ class Tally:
         self._library = library
         self.room = ctypes.create_string_buffer(content or b"", size)
 
-    def add(self, more: Tally) -> None:
+    def add(self, other: Tally) -> None:
         """Add another tally."""
-        self._library.call("tally_add", self.room, more.room)
+        self._library.call("tally_add", self.room, other.room)
 
     @property
     def content(self) -> bytes:
-        """The bytes."""
+        """The serialised tally."""
         return self.room.raw
 
     @property
     def totals(self) -> Totals:
-        """How many states were found, generated and expanded."""
-        found = Totals()
-        self._library.call("tally_totals", self.room, byref(found))
-        return found
+        """Numbers of distinct, generated and expanded states."""
+        totals = Totals()
+        self._library.call("tally_totals", self.room, byref(totals))
+        return totals
 
     def met(self, kind: Kind, number: int) -> bool:
-        """Whether a property has a witness."""
+        """True if the property has a witness."""
         return bool(self._library.call("tally_met", self.room, kind, number))
 
     @property
     def violated(self) -> bool:
-        """Whether a violation is among what was met."""
+        """True if the tally includes a violation."""
         return bool(self._library.call("tally_violated", self.room))
 
     def copy(self) -> Tally:
-        """Another tally with the same content."""
+        """Return a copy of the tally."""
         return Tally(self._library, self.content)
 
 
 class Divided(Running):
-    """A search whose states are divided into so many parts."""
+    """A search whose state space is split into `parts` partitions."""
 
     def __init__(self, library: Library, options: Options, parts: int) -> None:
         for name, (result, arguments) in _SIGNATURES.items():
@@ -141,77 +141,77 @@ class Divided(Running):
         self.must("divide", parts)
         self.record_bytes = 8 * int(library.call("record_words"))
 
-    # -- which states are here --
+    # -- loading --
 
     def clear(self, states: int) -> int | None:
-        """Forget all states; the address where so many can be written, None where they are too many."""
+        """Drop all states, and return the address of a buffer for `states` states, or None if they do not fit."""
         address = self.call("clear", states)
         return None if address is None else int(address)
 
     def recall(self, recalled: Recalled) -> bool:
-        """Begin to make known what was written there; False if there is not enough memory."""
+        """Start indexing the states written to the buffer from `clear`. Return False if memory is too small."""
         numbers = recalled.depth, recalled.states, recalled.numbered, recalled.expanded, recalled.expected
-        given = _Recalled(*numbers, len(recalled.starts))
+        layout = _Recalled(*numbers, len(recalled.starts))
         starts = (c_uint64 * max(1, len(recalled.starts)))(*recalled.starts)
-        code = int(self.call("recall", byref(given), starts))
+        code = int(self.call("recall", byref(layout), starts))
         if code not in (0, -1):
             raise InternalError(f"the runtime's recall failed ({code})")
         return code == 0
 
-    # -- where it stands --
+    # -- position --
 
     def aside(self) -> Reason:
-        """Why the search was set aside; `NONE` if it only asks something."""
+        """Return why the search was suspended, or `NONE` if it is only waiting for CPython."""
         return Reason(self.call("aside"))
 
     def place(self) -> Place:
-        """Where the search stands."""
-        found = Place()
-        self.call("place", byref(found))
-        return found
+        """Return the position of the search."""
+        position = Place()
+        self.call("place", byref(position))
+        return position
 
     def level_starts(self) -> list[int]:
-        """The number of the first state of each closed level."""
+        """Return the number of the first state of each closed level."""
         count = int(self.call("level_starts", None))
         starts = (c_uint64 * max(1, count))()
         self.call("level_starts", starts)
         return starts[:count]
 
-    def deal(self, first: int, count: int, room: Any) -> tuple[list[int], list[int]]:
-        """Copy states, sorted by parts: how many each part has, and the sums of their hashes."""
+    def deal(self, first: int, count: int, buffer: Any) -> tuple[list[int], list[int]]:
+        """Copy states to a buffer, grouped by partition. Return the count and the sum of hashes of each partition."""
         counts, sums = (c_uint64 * self.parts)(), (c_uint64 * self.parts)()
-        self.must("deal", first, count, room, counts, sums)
+        self.must("deal", first, count, buffer, counts, sums)
         return counts[:], sums[:]
 
-    def sent(self, part: int) -> tuple[int, int]:
-        """How many records were written for a part, and the sum of their hashes."""
+    def sent(self, partition: int) -> tuple[int, int]:
+        """Return the number of records spilled for a partition, and the sum of their hashes."""
         total = c_uint64()
-        count = int(self.call("sent", part, byref(total)))
+        count = int(self.call("sent", partition, byref(total)))
         return count, total.value
 
-    # -- what it has counted --
+    # -- tallies --
 
     def tally(self) -> Tally:
-        """Move all that was counted out of the search."""
-        found = Tally(self.library)
-        self.call("tally_take", found.room)
-        return found
+        """Return the search's counters and witnesses, and reset them."""
+        tally = Tally(self.library)
+        self.call("tally_take", tally.room)
+        return tally
 
     def give(self, tally: Tally) -> None:
-        """Let the search go on counting from there."""
+        """Make the search continue counting from `tally`."""
         self.call("tally_give", tally.room)
 
     def offer_again(self, steps: Sequence[tuple[int, Words, Words]]) -> None:
-        """Give back the steps that CPython had found for an earlier process."""
+        """Restore the steps that CPython computed in an earlier process."""
         width = 1 + 2 * self.library.facts.words
         for depth, before, after in steps:
             self.must("offered_before", (c_uint64 * width)(depth, *before, *after))
 
     def offered(self) -> list[tuple[int, Words, Words]]:
-        """The steps that CPython has found: the depth of the first state, and both states."""
-        found: list[tuple[int, Words, Words]] = []
+        """Return the steps that CPython computed, as (source depth, source, successor)."""
+        steps: list[tuple[int, Words, Words]] = []
         width = self.library.facts.words
-        room = (c_uint64 * (1 + 2 * width))()
-        while self.call("offered", len(found), room):
-            found.append((room[0], tuple(room[1 : 1 + width]), tuple(room[1 + width :])))
-        return found
+        buffer = (c_uint64 * (1 + 2 * width))()
+        while self.call("offered", len(steps), buffer):
+            steps.append((buffer[0], tuple(buffer[1 : 1 + width]), tuple(buffer[1 + width :])))
+        return steps

@@ -1,4 +1,4 @@
-"""Claims the folder of a search on disk, and checks that a saved search is of the same spec and version."""
+"""Locks the folder of a disk search, and checks that a saved search matches the spec and version."""
 
 from __future__ import annotations
 
@@ -15,19 +15,20 @@ from checker.native.parts import checkpoint, part_files
 from checker.native.parts.checkpoint import Checkpoint, Part, no_parcels
 
 ASKED = ("always", "step", "sometimes", "deadlock", "keep_going", "compact_bits", "symmetry")
-"""The options of the runtime that decide what a search looks for, and what it stores."""
+"""The runtime options that determine what a search checks and stores."""
 
 
 @contextmanager
 def claimed(disk: DiskOptions, model: NativeModel, spec: str, options: Options) -> Iterator[Checkpoint]:
-    """The search in a folder, which no other process can have meanwhile; if nothing was saved, nothing stays there.
+    """Lock a folder and yield its checkpoint, new or resumed. Clean up afterwards if nothing was saved.
 
-    CallError where the folder has another search, a damaged one or none, or has one already.
+    Raises CallError if the search to resume is missing, damaged or different, or if a new search would
+    overwrite one.
     """
     folder, saved = disk.folder, _checkpoint_of(disk, model, spec, options)
     with part_files.alone(folder):
         if disk.resume:
-            saved = checkpoint.read(folder)  # again, now that nobody else writes there
+            saved = checkpoint.read(folder)  # again, under the lock
             saved.kept |= disk.keep
         else:
             part_files.must_be_free(folder)
@@ -44,7 +45,7 @@ def discard_outdated(disk: DiskOptions, spec: str) -> DiskOptions | None:
     if checkpoint.read(disk.folder).version != checkpoint.OUTDATED:
         return None
     with part_files.alone(disk.folder):
-        saved = checkpoint.read(disk.folder)  # again, now that nobody else writes there
+        saved = checkpoint.read(disk.folder)  # again, under the lock
         if saved.version != checkpoint.OUTDATED or saved.spec != spec:
             return None
         (disk.folder / checkpoint.NAME).unlink()  # first, so that a crash leaves no damaged search
@@ -53,18 +54,18 @@ def discard_outdated(disk: DiskOptions, spec: str) -> DiskOptions | None:
 
 
 def _checkpoint_of(disk: DiskOptions, model: NativeModel, spec: str, options: Options) -> Checkpoint:
-    """The search that is to go on, or a new one."""
+    """Return the checkpoint to resume from, or a new one."""
     asked = {name: int(getattr(options, name)) for name in ASKED}
     if disk.resume:
         return _known(disk, model, spec, asked)
     part_files.must_be_free(disk.folder)
-    made = part_files.prepare(disk.folder)
+    created = part_files.prepare(disk.folder)
     return Checkpoint(
         identity=model.source.identity,
         spec=spec,
         asked=asked,
         arguments=disk.arguments,
-        made_folder=made,
+        made_folder=created,
         kept=disk.keep,
         parts=[Part() for _ in range(disk.parts)],
         parcels=no_parcels(disk.parts),
@@ -89,7 +90,7 @@ def _known(disk: DiskOptions, model: NativeModel, spec: str, asked: dict[str, in
             f"{folder} has a search of another version of {spec}",
             why="The spec, its constants, the properties that are checked or Quorate itself have changed since. The states of "
             "one version say nothing about another.",
-            instead="Go on with the version that has begun the search, or begin again in another folder.",
+            instead="Resume with the version that started the search, or start again in another folder.",
         )
     if saved.asked != asked:
         changed = next(name for name in ASKED if saved.asked.get(name) != asked[name])
@@ -97,7 +98,7 @@ def _known(disk: DiskOptions, model: NativeModel, spec: str, asked: dict[str, in
             "disk/other-options",
             f"the search in {folder} looks for something else: `{changed}` is {saved.asked.get(changed)} there, and "
             f"{asked[changed]} here",
-            why="States that were searched before were not asked what is asked now.",
+            why="The states explored so far were checked with different properties or options.",
             instead="Resume the search with the properties and options that it began with, or begin again.",
         )
     return saved

@@ -1,4 +1,4 @@
-"""Why a divided search ends between two levels: the same rule on disk and in several processes."""
+"""The limits checked between BFS levels, shared by the disk search and the distributed search."""
 
 from __future__ import annotations
 
@@ -10,20 +10,20 @@ from checker.native.parts.divided import Tally
 
 @define
 class Limits:
-    """What ends a search before all states are expanded; None is no limit."""
+    """Limits that end a search before all states are expanded. None means no limit."""
 
     max_states: int | None = None
     max_depth: int | None = None
     keep_going: bool = False
 
     def ends_at(self, depth: int) -> bool:
-        """Whether no state of a depth is expanded."""
+        """True if the depth limit forbids expanding the level at `depth`."""
         return self.max_depth is not None and depth >= self.max_depth
 
-    def reached(self, depth: int, known: Tally) -> Reason:
-        """Why a search ends when all states up to a depth are known; `NONE` to go on."""
-        if known.violated and not self.keep_going:
+    def reached(self, depth: int, tally: Tally) -> Reason:
+        """Return why the search must end now that the level at `depth` is complete, or `NONE` to continue."""
+        if tally.violated and not self.keep_going:
             return Reason.VIOLATED
-        if self.max_states is not None and known.totals.distinct >= self.max_states:
+        if self.max_states is not None and tally.totals.distinct >= self.max_states:
             return Reason.STATES
         return Reason.DEPTH if self.ends_at(depth) else Reason.NONE

@@ -1,9 +1,9 @@
-"""Loads only those states of a part that its parcel may have: a Bloom filter leaves out the others.
+"""Uses a Bloom filter to load only those states of a partition that its spill file may contain.
 
-To take in a parcel, a part has to know which of its states are not new.  Late in a search a part has many states and a
-small parcel, and to enter all states into a table at each level would cost more than the rest of the search.
+Merging a spill file means finding out which of its states are new. Late in a search, partitions are large and
+spill files small, so rebuilding the full hash table at every level would dominate the run time.
 
-The rule it keeps: every stored state that the parcel has is loaded.
+Invariant: every stored state that occurs in the spill file is loaded.
 """
 
 from __future__ import annotations
@@ -20,15 +20,15 @@ from checker.native.parts.checkpoint import Checkpoint
 from checker.native.parts.part_files import PartFiles
 
 AT_ONCE_BYTES = 1 << 19
-"""So much is read at a time: it is still in the cache of the processor when it is filtered."""
+"""Size of each read, small enough to still be in the CPU cache when it is filtered."""
 
 RECORDS_PER_WORD = 6
-"""In a filter.  Then at most one in forty of the other states passes."""
+"""Records per 64-bit word of the filter, which gives a false positive rate of at most 1 in 40."""
 
 
 @frozen
 class ParcelFilter:
-    """Reads the states of parts through filters of their parcels, with so many threads."""
+    """Reads partitions through Bloom filters of their spill files, using `workers` threads."""
 
     library: Library
     files: PartFiles
@@ -36,9 +36,9 @@ class ParcelFilter:
     workers: int
 
     def is_worth_it(self, group: range) -> bool:
-        """Whether some parts wait for parcels that are small beside their states.
+        """True if the partitions have unmerged spill files that are small compared with their states.
 
-        A filter has its price: it reads the parcel twice, and all successors have to go through parcels.
+        Filtering has a cost: the spill file is read twice, and every successor has to be spilled.
         """
         saved = self.saved
         if any(saved.taken[number] for number in group):
@@ -47,32 +47,35 @@ class ParcelFilter:
         return records <= sum(saved.parts[number].expanded for number in group)
 
     def read(self, group: range, address: int) -> tuple[int, Sequence[int]]:
-        """Read the expanded states that pass to an address that has room for all of them.
+        """Read the expanded states that pass the filter to `address`, which must have room for all expanded states.
 
-        Returns how many have passed, and for each part the sum of the hashes of all that were read.
+        Return how many passed, and each partition's sum of hashes over all states read.
         """
         size = self.files.state_bytes
         sizes = (self.saved.parts[number].expanded * size for number in group)
-        rooms = [*accumulate(sizes, initial=address)][:-1]
+        addresses = [*accumulate(sizes, initial=address)][:-1]
         with ThreadPoolExecutor(self.workers) as threads:
-            found = [*threads.map(self._read_part, group, rooms)]
+            results = [*threads.map(self._read_part, group, addresses)]
         passed = 0
-        for room, (count, _) in zip(rooms, found, strict=True):
-            ctypes.memmove(address + passed * size, room, count * size)
+        for source, (count, _) in zip(addresses, results, strict=True):
+            ctypes.memmove(address + passed * size, source, count * size)
             passed += count
-        return passed, [total for _, total in found]
+        return passed, [total for _, total in results]
 
     def _read_part(self, number: int, address: int) -> tuple[int, int]:
         saved, files, call = self.saved, self.files, self.library.call
         records, states = saved.parcels[number].records, saved.parts[number].expanded
-        at_once = max(1, AT_ONCE_BYTES // files.record_bytes)
+        chunk_size = max(1, AT_ONCE_BYTES // files.record_bytes)
         words = (ctypes.c_uint64 * (1 + records // RECORDS_PER_WORD))()
-        for room, count in files.parcel(saved.depth, number, records, at_once):
-            call("filter_add", words, len(words), room, count)
+        for buffer, count in files.parcel(saved.depth, number, records, chunk_size):
+            call("filter_add", words, len(words), buffer, count)
         passed, total, hashes = 0, 0, ctypes.c_uint64()
-        for first in range(0, states, at_once):
-            places, front = range(first, min(first + at_once, states)), address + passed * files.state_bytes
-            files.read(number, places, front)
-            passed += int(call("filter_pass", words, len(words), front, len(places), ctypes.byref(hashes)))
+        for first in range(0, states, chunk_size):
+            indices, front = (
+                range(first, min(first + chunk_size, states)),
+                address + passed * files.state_bytes,
+            )
+            files.read(number, indices, front)
+            passed += int(call("filter_pass", words, len(words), front, len(indices), ctypes.byref(hashes)))
             total += hashes.value
         return passed, total

@@ -1,6 +1,7 @@
-"""Parcels: files with the states that one part found for another part, which reads them when the next level begins.
+"""Spill files: successors that belong to another partition, which merges them at the next BFS level.
 
-While all parts are in memory, nothing leaves; only what finds no room there waits in the runtime, until there are files.
+While all partitions are in memory nothing is spilled. Only successors that do not fit wait in the runtime
+until the files are opened.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from checker.native.parts.part_files import PartFiles
 
 @define
 class Parcels:
-    """The parcels for the depth after that of the search."""
+    """Writes the spill files for the next level."""
 
     running: Divided
     files: PartFiles
@@ -25,28 +26,28 @@ class Parcels:
     _before: list[Parcel] = field(factory=list)
 
     def to_files(self) -> None:
-        """Let the runtime append what is sent to the files for the next depth."""
+        """Make the runtime append outgoing successors to the spill files of the next level."""
         saved = self.saved
         self.files.open_parcels(saved.next_parcels, saved.depth + 1)
-        self._before = [Parcel(one.records, one.total) for one in saved.next_parcels]
+        self._before = [Parcel(entry.records, entry.total) for entry in saved.next_parcels]
         for number in range(len(saved.parts)):
             self.running.must("parcel_file", number, self.files.parcel_handle(number))
         self._open = True
 
     def wait(self) -> None:
-        """Let what is sent wait in the runtime."""
+        """Close the spill files, and make the runtime buffer outgoing successors in memory."""
         for number in range(len(self.saved.parts)):
             self.running.must("parcel_file", number, -1)
         self.files.close_parcels()
         self._open = False
 
     def need_files(self) -> None:
-        """Have files for what will be sent."""
+        """Open the spill files unless they are open already."""
         if not self._open:
             self.to_files()
 
     def flush(self) -> None:
-        """Write all that was sent, and what has found no room, and count it; OSError if the disk is full."""
+        """Write all buffered successors and record the file lengths. Raises OSError if the disk is full."""
         self.running.must("drain")
         if self.running.call("waiting"):
             self.need_files()

@@ -1,9 +1,9 @@
-"""The files of a search on disk: for each part its states, and the parcels that it is sent.
+"""The files of a disk search: a state file and spill files for each partition.
 
     states-007           packed states in the order in which they were found, level by level
-    parcel-17-007        what other parts have found for this one at depth 17
+    parcel-17-007        spill file: successors at depth 17 that belong to partition 7
 
-Files are only appended to.  How much of them counts is the checkpoint's business.
+Files are append-only. The checkpoint records how much of each file is valid.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ from checker.lang.errors import CallError
 from checker.native.parts.checkpoint import NAME, Parcel, Part, damaged, exists, read, sync_folder
 
 LOCK = "search.lock"
-"""A file that the process holds which searches."""
+"""The lock file held by the process that runs the search."""
 
 
 @define
 class PartFiles:
-    """The files in one folder; a state has so many bytes, a record of a parcel as well, and `at_once` of them are in memory."""
+    """The files in one search folder. `at_once` is the number of states or records to buffer at a time."""
 
     folder: Path
     state_bytes: int
@@ -44,9 +44,9 @@ class PartFiles:
     _changed: set[int] = field(factory=set)
 
     def open(self, parts: Sequence[Part]) -> None:
-        """Open the files of states; what they have beyond the checkpoint is cut off.
+        """Open the state files, and truncate them to the lengths in the checkpoint.
 
-        CallError for a file that is too short.
+        Raises CallError if a file is too short.
         """
         self._states = [
             self._opened(self.states_path(number), part.states * self.state_bytes)
@@ -54,37 +54,37 @@ class PartFiles:
         ]
 
     def close_parcels(self) -> None:
-        """Close the files of parcels that are written to."""
+        """Close the spill files that are open for writing."""
         self._not_synced += self._open_parcels
         for handle in self._parcels:
             os.close(handle)
         self._parcels, self._open_parcels = [], []
 
     def open_parcels(self, parcels: Sequence[Parcel], depth: int) -> None:
-        """Open the files of the parcels for a depth, to write to them; they are cut off in the same way."""
+        """Open the spill files of a level for appending, and truncate them to their recorded lengths."""
         self.close_parcels()
         for number, parcel in enumerate(parcels):
             path = self.parcel_path(depth, number)
             self._open_parcels.append(path)
             self._parcels.append(self._opened(path, parcel.records * self.record_bytes))
 
-    def states_path(self, part: int) -> Path:
-        """The file with the states of a part."""
-        return self.folder / f"states-{part:03}"
+    def states_path(self, partition: int) -> Path:
+        """Return the path of a partition's state file."""
+        return self.folder / f"states-{partition:03}"
 
     def _opened(self, path: Path, length: int) -> int:
         handle = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND, 0o644)
-        has = os.fstat(handle).st_size
-        if has < length:
+        size = os.fstat(handle).st_size
+        if size < length:
             os.close(handle)
-            raise damaged(path, f"it has {has:,} bytes, and {length:,} were saved")
-        if has > length:
+            raise damaged(path, f"it has {size:,} bytes, and {length:,} were saved")
+        if size > length:
             os.ftruncate(handle, length)
         return handle
 
-    def parcel_path(self, depth: int, part: int) -> Path:
-        """The file of a parcel."""
-        return self.folder / f"parcel-{depth}-{part:03}"
+    def parcel_path(self, depth: int, partition: int) -> Path:
+        """Return the path of a partition's spill file for a level."""
+        return self.folder / f"parcel-{depth}-{partition:03}"
 
     def close(self) -> None:
         """Close all files."""
@@ -95,39 +95,36 @@ class PartFiles:
 
     # -- states --
 
-    def append(self, part: int, content: memoryview) -> None:
-        """Add states to those of a part."""
+    def append(self, partition: int, content: memoryview) -> None:
+        """Append states to a partition's file."""
         while content:
-            self._changed.add(part)
-            content = content[os.write(self._states[part], content) :]
+            self._changed.add(partition)
+            content = content[os.write(self._states[partition], content) :]
 
-    def read(self, part: int, places: range, address: int) -> int:
-        """Read the states of a part at some places to an address in memory; how many bytes those are.
-
-        Several threads may read at a time.
-        """
-        path, size = self.states_path(part), len(places) * self.state_bytes
+    def read(self, partition: int, indices: range, address: int) -> int:
+        """Read a range of a partition's states to `address`, and return the number of bytes. Thread-safe."""
+        path, size = self.states_path(partition), len(indices) * self.state_bytes
         handle = os.open(path, os.O_RDONLY)
         try:
-            os.lseek(handle, places.start * self.state_bytes, os.SEEK_SET)
+            os.lseek(handle, indices.start * self.state_bytes, os.SEEK_SET)
             if not _filled(handle, address, size):
                 raise damaged(path, "it ends too soon")
         finally:
             os.close(handle)
         return size
 
-    # -- parcels --
+    # -- spill files --
 
-    def parcel_handle(self, part: int) -> int:
-        """The file to which the runtime appends what is sent to a part."""
-        return self._parcels[part]
+    def parcel_handle(self, partition: int) -> int:
+        """Return the file descriptor to which the runtime appends a partition's records."""
+        return self._parcels[partition]
 
-    def parcel(self, depth: int, part: int, records: int, at_once: int) -> Iterator[tuple[Any, int]]:
-        """What a part was sent for a depth: so many records at a time, in memory until the next ones are asked for."""
+    def parcel(self, depth: int, partition: int, records: int, at_once: int) -> Iterator[tuple[Any, int]]:
+        """Yield the records of a spill file as (buffer, count) chunks. Each chunk overwrites the previous one."""
         if not records:
             return  # there may be no file
-        path = self.parcel_path(depth, part)
-        room = ctypes.create_string_buffer(min(records, at_once) * self.record_bytes)
+        path = self.parcel_path(depth, partition)
+        buffer = ctypes.create_string_buffer(min(records, at_once) * self.record_bytes)
         try:
             handle = os.open(path, os.O_RDONLY)
         except FileNotFoundError:
@@ -135,32 +132,32 @@ class PartFiles:
         try:
             while records:
                 count = min(records, at_once)
-                if not _filled(handle, ctypes.addressof(room), count * self.record_bytes):
+                if not _filled(handle, ctypes.addressof(buffer), count * self.record_bytes):
                     raise damaged(path, "it ends too soon")
-                yield room, count
+                yield buffer, count
                 records -= count
         finally:
             os.close(handle)
 
     def remove_parcels(self, depth: int, taken: Sequence[bool]) -> None:
-        """Remove the parcels for all earlier depths, and those for a depth that their parts have taken in."""
+        """Remove the spill files of levels before `depth`, and those at `depth` that have been merged."""
         for path in ours(self.folder):
             if path.name.startswith("parcel-"):
-                level, part = map(int, path.name.split("-")[1:])
-                if level < depth or (level == depth and all(taken[part : part + 1])):
+                level, partition = map(int, path.name.split("-")[1:])
+                if level < depth or (level == depth and all(taken[partition : partition + 1])):
                     path.unlink()
 
     # -- the folder --
 
     def take_unsynced(self) -> list[Path]:
-        """The files that were written to since the last call."""
+        """Return the files written since the last call."""
         paths = [*map(self.states_path, self._changed), *self._open_parcels, *self._not_synced]
         self._changed.clear()
         self._not_synced.clear()
         return [*dict.fromkeys(paths)]
 
     def sync(self, paths: Iterable[Path]) -> None:
-        """Let what was written to some files reach the disk.  Another thread may append meanwhile."""
+        """Flush files to disk. Another thread may append to them meanwhile."""
         for path in paths:
             with suppress(FileNotFoundError), path.open("rb") as file:
                 os.fsync(file.fileno())
@@ -168,29 +165,29 @@ class PartFiles:
 
     @property
     def bytes(self) -> int:
-        """What the files take."""
+        """Total size of the files."""
         return used(self.folder)
 
     @property
     def free(self) -> int:
-        """What the disk has left."""
+        """Free disk space in bytes."""
         return shutil.disk_usage(self.folder).free
 
 
 def _filled(handle: int, address: int, size: int) -> bool:
-    """Read so many bytes from where a file stands to an address in memory; False if it ends before."""
-    room = memoryview((ctypes.c_char * size).from_address(address)).cast("B")
+    """Read `size` bytes from a file's current position to `address`. Return False if the file ends first."""
+    buffer = memoryview((ctypes.c_char * size).from_address(address)).cast("B")
     with FileIO(handle, closefd=False) as file:
-        while room:
-            more = file.readinto(room)
-            if not more:
+        while buffer:
+            count = file.readinto(buffer)
+            if not count:
                 return False
-            room = room[more:]
+            buffer = buffer[count:]
     return True
 
 
 def not_written(error: OSError) -> Diagnostic:
-    """Why a search was stopped that could not write."""
+    """Return the stop reason for a failed write."""
     where = f" {error.filename}" if error.filename else ""
     return Diagnostic(StopReason.DISK_ERROR, f"the states could not be written{where}: {error.strerror}")
 
@@ -201,7 +198,7 @@ def out_of_disk(limit_bytes: int) -> Diagnostic:
 
 
 def size_text(size: int) -> str:
-    """A number of bytes, in units of which it has at least one."""
+    """Format a size in KiB, MiB or GiB."""
     unit, name = next(
         ((unit, name) for unit, name in ((GIB, "GiB"), (1 << 20, "MiB")) if size >= unit), (1024, "KiB")
     )
@@ -209,7 +206,7 @@ def size_text(size: int) -> str:
 
 
 def used(folder: Path) -> int:
-    """What the files of a search take on the disk."""
+    """Return the total size of a search's files."""
     size = 0
     for path in ours(folder):
         with suppress(FileNotFoundError):  # a checkpoint is renamed when it is complete
@@ -221,13 +218,13 @@ OURS = re.compile(rf"{re.escape(NAME)}(\.new)?|{re.escape(LOCK)}|states-\d{{3,4}
 
 
 def ours(folder: Path) -> Iterator[Path]:
-    """The files that a search has written in a folder."""
+    """Return the files in a folder that belong to a search."""
     names = os.listdir(folder) if folder.is_dir() else ()
     return (folder / name for name in names if OURS.fullmatch(name))
 
 
 def remove(folder: Path, *, made: bool) -> None:
-    """Remove the files of a search, and a folder that was `made` for it if nothing else is there."""
+    """Remove a search's files. If the search `made` the folder and it is now empty, remove that too."""
     for path in ours(folder):
         path.unlink(missing_ok=True)
     if made:
@@ -237,7 +234,7 @@ def remove(folder: Path, *, made: bool) -> None:
 
 @contextmanager
 def alone(folder: Path) -> Iterator[None]:
-    """Keep other processes away from a search; CallError where one has it already."""
+    """Lock a search folder. Raises CallError if another process holds the lock."""
     import fcntl  # which Windows lacks
 
     try:
@@ -257,24 +254,24 @@ def alone(folder: Path) -> Iterator[None]:
 
 
 def prepare(folder: Path) -> bool:
-    """Make the folder for a new search, and say whether there was none; CallError where it cannot be used."""
-    made = not folder.exists()
+    """Create the folder for a new search, and return True if it did not exist. Raises CallError on failure."""
+    created = not folder.exists()
     try:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise _unusable(folder, error) from error
-    return made
+    return created
 
 
 def clear(folder: Path) -> None:
-    """Remove what a search has left that ended before it saved anything."""
+    """Remove the leftovers of a search that ended before its first checkpoint."""
     for path in ours(folder):
         if path.name != LOCK:
             path.unlink()
 
 
 def must_be_free(folder: Path) -> None:
-    """CallError where a folder has a search that can be resumed."""
+    """Raise CallError if the folder holds a search that can be resumed."""
     if not exists(folder):
         return
     saved = read(folder)
@@ -282,7 +279,7 @@ def must_be_free(folder: Path) -> None:
     raise CallError(
         "disk/not-empty",
         f"{folder} has the states of another search, of {saved.spec}{constants and f' with {constants}'}",
-        instead=f"Go on with that search by `--resume {folder}`, remove the folder, or name another one.",
+        instead=f"Resume that search with `--resume {folder}`, remove the folder, or name another one.",
     )
 
 

@@ -1,4 +1,4 @@
-"""The interface through which the leader of a distributed search calls the workers that hold the states.
+"""The interface through which the coordinator of a distributed search calls its workers.
 
 `ray_pool` runs each worker in a process of its own, on one machine or on many.
 """
@@ -10,7 +10,7 @@ from typing import Any, Protocol
 
 
 class WorkerLost(Exception):
-    """A worker has died, and the states that it kept; `where` is its machine."""
+    """A worker has died and its states are lost. `where` names its machine."""
 
     def __init__(self, where: str) -> None:
         super().__init__(where)
@@ -22,13 +22,13 @@ class WorkerPool(Protocol):
 
     @property
     def ready(self) -> bool:
-        """Whether all of them have begun, and can say how far they are."""
+        """True once all workers have started and can report progress."""
 
     def call(self, method: str, arguments: Sequence[tuple[Any, ...]], **options: Any) -> list[Any]:
-        """Call a method of every worker, each with its own arguments; WorkerLost if one has died."""
+        """Call a method on every worker, each with its own arguments. Raises WorkerLost if one has died."""
 
     def batches(self) -> list[list[Any]]:
-        """What every worker has found for the others: for each of them the arguments that it is to take in."""
+        """Return, for each worker, the batches of successors that all workers have found for it."""
 
     def close(self) -> None:
-        """End all workers."""
+        """Stop all workers."""

@@ -1,6 +1,6 @@
-"""Workers as actors of Ray: each is a process of its own, on this machine or on another one.
+"""A worker pool of Ray actors, each in its own process on this machine or another.
 
-What one worker has found for another goes from the one to the other, and not through the leader.
+Batches go directly from worker to worker, not through the coordinator.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ LOOK_EVERY_S = 0.1
 
 @define
 class RayPool:
-    """Workers on the machines of a cluster; `look` is called while they work, and may raise."""
+    """Workers on a Ray cluster. `look` is called periodically while they run, and may raise."""
 
     look: Callable[[WorkerPool], None]
     actors: list[Any] = field(factory=list)
     names: dict[str, str] = field(factory=dict)
-    """The machine of each actor."""
+    """The host name of each actor."""
     output: ExitStack = field(factory=ExitStack)
     _looking: bool = False
 
@@ -43,37 +43,37 @@ class RayPool:
 
     @classmethod
     def of(cls, job: Job, threads: int, look: Callable[[WorkerPool], None]) -> RayPool:
-        """Start a worker for each group of parts, with so many processors."""
+        """Start one worker with `threads` processors for each group of partitions."""
         import ray
 
-        room = room_for_workers(threads)
-        if room < len(job.groups):
-            text = f"the cluster has room for {room} of {len(job.groups)} workers"
+        capacity = room_for_workers(threads)
+        if capacity < len(job.groups):
+            text = f"the cluster has room for {capacity} of {len(job.groups)} workers"
             raise OutOfBudget(Diagnostic(StopReason.WORKER_LOST, text))
         actor = ray.remote(PartitionWorker).options(
             num_cpus=threads, max_concurrency=4, scheduling_strategy="SPREAD"
         )
-        made = cls(look)
-        made.output.enter_context(redirect_stdout(sys.stderr))  # Ray writes messages among the results
-        made.actors = [actor.remote(job, number) for number in range(len(job.groups))]
-        names = made.call("where", [()] * len(made.actors))
-        made.names = {one._actor_id.hex(): name for one, name in zip(made.actors, names, strict=True)}
-        return made
+        pool = cls(look)
+        pool.output.enter_context(redirect_stdout(sys.stderr))  # Ray writes messages among the results
+        pool.actors = [actor.remote(job, number) for number in range(len(job.groups))]
+        names = pool.call("where", [()] * len(pool.actors))
+        pool.names = {handle._actor_id.hex(): name for handle, name in zip(pool.actors, names, strict=True)}
+        return pool
 
     def call(self, method: str, arguments: Sequence[tuple[Any, ...]], **options: Any) -> list[Any]:
         """See `WorkerPool`."""
         return self._results([
-            getattr(actor, method).remote(*given, **options)
-            for actor, given in zip(self.actors, arguments, strict=True)
+            getattr(actor, method).remote(*values, **options)
+            for actor, values in zip(self.actors, arguments, strict=True)
         ])  # fmt: skip
 
     def batches(self) -> list[list[Any]]:
-        """See `WorkerPool`; what goes from one worker to another does not pass through this process."""
+        """See `WorkerPool`. Returns object references, so the data does not pass through this process."""
         count = len(self.actors)
         if count == 1:
-            return [list(found) for found in self.call("collect", [()])]
-        found = [actor.collect.options(num_returns=count).remote() for actor in self.actors]
-        return [list(column) for column in zip(*found, strict=True)]
+            return [list(outgoing) for outgoing in self.call("collect", [()])]
+        outgoing = [actor.collect.options(num_returns=count).remote() for actor in self.actors]
+        return [list(column) for column in zip(*outgoing, strict=True)]
 
     def close(self) -> None:
         """See `WorkerPool`."""
@@ -82,22 +82,22 @@ class RayPool:
         for actor in self.actors:
             ray.kill(actor)
         self.actors = []
-        ray.shutdown()  # or messages about workers would still come among the results
+        ray.shutdown()  # otherwise Ray would keep printing messages among the results
         self.output.close()
 
-    def _results(self, promised: list[Any]) -> list[Any]:
+    def _results(self, references: list[Any]) -> list[Any]:
         import ray
         from ray.exceptions import ObjectLostError, RayActorError, RayTaskError
 
-        waiting = promised
+        waiting = references
         while waiting and not self._looking:
             _, waiting = ray.wait(waiting, num_returns=len(waiting), timeout=LOOK_EVERY_S)
             if waiting:
                 self._look()
         try:
-            return list(ray.get(promised))
+            return list(ray.get(references))
         except (RayTaskError, RayActorError, ObjectLostError) as error:
-            # What another worker was to send fails the one that waits for it.
+            # A worker also fails if the sender of one of its batches has died.
             cause = getattr(error, "cause", None) or error
             if isinstance(cause, (RayActorError, ObjectLostError)):
                 raise self._lost(cause) from None
@@ -117,7 +117,7 @@ class RayPool:
 
 
 def room_for_workers(threads: int) -> int:
-    """How many workers with so many processors the machines of the cluster can have."""
+    """Return how many workers with `threads` processors each fit on the cluster."""
     return sum(processors // threads for _, processors in machines())
 
 
@@ -129,20 +129,24 @@ def plan_pool(options: CheckOptions) -> PoolPlan:
     ray, memory_gib = options.ray, options.budget.memory_gib
     assert ray is not None
     connect(ray.address)
-    found = machines()
-    size = ray.workers or len(found)
-    most = max((processors for _, processors in found), default=1)
-    threads = options.workers or next((n for n in range(most, 0, -1) if room_for_workers(n) >= size), 1)
-    room = room_for_workers(threads)
-    if room < size:
+    hosts = machines()
+    size = ray.workers or len(hosts)
+    max_processors = max((processors for _, processors in hosts), default=1)
+    threads = options.workers or next(
+        (n for n in range(max_processors, 0, -1) if room_for_workers(n) >= size), 1
+    )
+    capacity = room_for_workers(threads)
+    if capacity < size:
         raise CallError(
             "ray/keepers",
-            f"the cluster has room for {room} workers with {threads} processors each, and {size} are asked for",
-            instead=f"Write --ray-workers {room}, or fewer --workers." if room else "Write fewer --workers.",
+            f"the cluster has room for {capacity} workers with {threads} processors each, and {size} are asked for",
+            instead=f"Write --ray-workers {capacity}, or fewer --workers."
+            if capacity
+            else "Write fewer --workers.",
         )
 
     def start(job: Job, look: Callable[[WorkerPool], None]) -> WorkerPool:
         connect(ray.address)
         return RayPool.of(job, threads, look)
 
-    return PoolPlan(size, start, -(-size // len(found)), threads, int((memory_gib or 0) * GIB))
+    return PoolPlan(size, start, -(-size // len(hosts)), threads, int((memory_gib or 0) * GIB))

@@ -1,6 +1,7 @@
-"""Records of states on their way from one worker to another, with as few copies as can be.
+"""Batches of state records sent between workers, with as few copies as possible.
 
-Fresh memory costs more than a copy, because the system has to clear each page.  So a worker uses the same rooms at each level.
+Fresh memory costs more than a copy, because the kernel has to zero each page, so a worker reuses its buffers
+at every level.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from typing import Any, SupportsIndex
 
 
 class Records:
-    """Some bytes in the room of their sender.  Ray copies them to its shared memory, where the receiver reads them."""
+    """A view of a batch in the sender's buffer. Ray copies it to shared memory, where the receiver reads it."""
 
     def __init__(self, content: Any) -> None:
         self.content = memoryview(content).cast("B")
@@ -23,18 +24,18 @@ class Records:
 
 
 class RecordRoom:
-    """Memory whose content lasts until it is asked for again."""
+    """A reusable buffer whose content is valid until its next use."""
 
     def __init__(self) -> None:
         self._memory = memoryview(bytearray(8))
 
     @property
     def address(self) -> int:
-        """Where the content begins."""
+        """Address of the start of the buffer."""
         return ctypes.addressof(ctypes.c_char.from_buffer(self._memory))
 
     def of_size(self, size: int) -> memoryview:
-        """The first bytes of the room, which grows if it must."""
+        """Return the first `size` bytes of the buffer, growing it if necessary."""
         if size > len(self._memory):  # pages that are never written take no memory
             try:
                 self._memory = memoryview(mmap.mmap(-1, 2 * size, mmap.MAP_PRIVATE))
@@ -43,9 +44,9 @@ class RecordRoom:
         return self._memory[:size]
 
     def gather(self, batches: Sequence[Records]) -> int:
-        """Copy batches here, one after the other; how many bytes they have."""
-        room, end = self.of_size(sum(len(batch.content) for batch in batches)), 0
+        """Concatenate batches into the buffer, and return their total size in bytes."""
+        buffer, end = self.of_size(sum(len(batch.content) for batch in batches)), 0
         for batch in batches:
             start, end = end, end + len(batch.content)
-            room[start:end] = batch.content
+            buffer[start:end] = batch.content
         return end

@@ -1,6 +1,6 @@
-"""Traces through states that lie on disk: from a state back to an initial one, level by level.
+"""Rebuilds traces from states on disk, level by level back to an initial state.
 
-The same as `runtime/trace.c` does in memory, with the same choice: the first predecessor in the order of the seed.
+This mirrors `runtime/trace.c`, and makes the same choice: the first predecessor in the seeded order.
 """
 
 from __future__ import annotations
@@ -31,23 +31,25 @@ def trace_back(
     before: Callable[[Words, int], Iterable[Words]],
     seed: int,
 ) -> list[Words]:
-    """The stored states that lead to one of some depth; of several predecessors the seed chooses one.
+    """Return the stored states from an initial state to `target` at `depth`. The seed breaks ties.
 
-    `before` gives predecessors of a state among those of a depth, and `offered` are the steps that CPython has found.
+    `before` returns a state's predecessors in a given level. `offered` holds the steps that CPython computed.
     """
     trace = [target]
     for level in range(depth - 1, 0, -1):
-        by_python = [one for at, one, after in offered if at == level and after == target]
-        found = first_by_seed((*by_python, *before(target, level)), seed)
-        if found is None:
+        by_python = [
+            source for source_depth, source, after in offered if source_depth == level and after == target
+        ]
+        predecessor = first_by_seed((*by_python, *before(target, level)), seed)
+        if predecessor is None:
             raise InternalError(f"no state of depth {level} leads to one of the next level")
-        trace.append(target := found)
+        trace.append(target := predecessor)
     return trace[::-1]
 
 
 @frozen
 class StoredStates:
-    """The states of a search on disk; `poll` is asked now and then, and may raise."""
+    """The states of a disk search. `poll` is called periodically and may raise."""
 
     running: Divided
     files: PartFiles
@@ -58,34 +60,36 @@ class StoredStates:
     poll: Callable[[], None]
 
     def trace(self, words: Words, depth: int) -> list[Words]:
-        """The stored states that lead from an initial one to a state of some depth."""
+        """Return the stored states from an initial state to the state `words` at `depth`."""
         target = self.running.library.canonical(words)[0] if self.symmetry else words
         return trace_back(
             target, depth, self.running.offered(), self._before, self.seed
-        )  # a checkpoint may be older
+        )  # the checkpoint's list of offered steps may be stale
 
     def _before(self, target: Words, depth: int) -> Iterator[Words]:
-        """States of a level from which a step leads to the target: the first of each piece of the level."""
+        """Yield the first predecessor of `target` in each chunk of a level."""
         library = self.running.library
-        given = library.packed(target)
+        packed_target = library.packed(target)
 
-        def first_in(piece: tuple[int, range]) -> Words | None:
-            part, places = piece
-            states, best = library.room(len(places)), library.room()
-            self.files.read(part, places, addressof(states))
-            if not library.call("before", int(self.symmetry), given, states, len(places), self.seed, best):
+        def first_in(chunk: tuple[int, range]) -> Words | None:
+            partition, indices = chunk
+            states, best = library.room(len(indices)), library.room()
+            self.files.read(partition, indices, addressof(states))
+            if not library.call(
+                "before", int(self.symmetry), packed_target, states, len(indices), self.seed, best
+            ):
                 return None
             return library.split(best, 1)[0]
 
         with ThreadPoolExecutor(self.workers) as threads:
-            for found in threads.map(first_in, self._pieces(depth)):
+            for predecessor in threads.map(first_in, self._pieces(depth)):
                 self.poll()
-                if found is not None:
-                    yield found
+                if predecessor is not None:
+                    yield predecessor
 
     def _pieces(self, depth: int) -> Iterator[tuple[int, range]]:
         size = max(1, self.files.at_once // 16)
-        for number, part in enumerate(self.saved.parts):
-            places = part.in_level(depth)
-            for first in range(places.start, places.stop, size):
-                yield number, range(first, min(first + size, places.stop))
+        for number, partition in enumerate(self.saved.parts):
+            indices = partition.in_level(depth)
+            for first in range(indices.start, indices.stop, size):
+                yield number, range(first, min(first + size, indices.stop))

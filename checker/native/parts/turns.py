@@ -1,13 +1,14 @@
-"""Which parts of a search are in memory, and what becomes of them: the loop over levels and turns.
+"""The main loop of a disk search, which schedules partitions into memory level by level.
 
-    a level:  for some parts at a time     load their states, take in their parcels, expand them, save what is new
-              when all had their turn      the parcels that they have written are those of the next level
+Each BFS level takes one or more passes. A pass loads some partitions, merges their spill files, expands their
+frontier and saves the new states. When all partitions have had a pass, the spill files they wrote are the
+input of the next level.
 
-While all parts fit into memory there is one turn, which lasts for many levels: nothing is loaded again, and no parcel is
-written.  Where a turn ends does not matter, so every reason to stop ends one.
+While all partitions fit in memory, a single pass covers many levels, with no reloading and no spill files. A
+pass may end anywhere, so any reason to stop simply ends the pass.
 
-The rule it keeps: what is counted in a level ends up in the result only if an uninterrupted search counts it as well.  So the
-parts of a level are decided on together, though some may have been expanded by then.
+Invariant: the result includes only what an uninterrupted search would have counted. The decision to continue
+is therefore made for a whole level at once, even if some of its partitions are already expanded.
 """
 
 from __future__ import annotations
@@ -29,32 +30,33 @@ from checker.native.parts.parcels import Parcels
 from checker.native.parts.part_files import PartFiles
 
 TABLE_BYTES = 11
-"""What a state takes in a table that is filled to three quarters."""
+"""Hash table bytes per state at a load factor of 3/4."""
 
 SAVE_EVERY_S = 20.0
-"""Between two checkpoints."""
+"""Minimum interval between checkpoints."""
 
 SAVE_SHARE = 1 / 30
-"""Checkpoints take no more than this part of the time."""
+"""Maximum fraction of the run time spent on checkpoints."""
 
 CROWDED = 4
-"""A checkpoint comes early if the parcels that it frees take more than one part in so many of the room that is left."""
+"""A checkpoint is taken early if the spill files it would free exceed 1/N of the remaining disk space."""
 
 FINISHED = (Reason.EXHAUSTED, Reason.VIOLATED, Reason.INITIAL_ESCAPED, Reason.FAILED)
-"""Reasons after which the runtime does not go on."""
+"""Reasons after which the runtime cannot continue."""
 
 
 def pause_after(save_s: float) -> float:
-    """How long no checkpoint is needed after one that took so many seconds."""
+    """Return the interval until the next checkpoint, given that the last one took `save_s` seconds."""
     return max(SAVE_EVERY_S, save_s / SAVE_SHARE)
 
 
 @define
 class Turns:
-    """Takes a search as far as it can be taken.
+    """Runs a disk search, pass by pass, until it finishes or hits a limit.
 
-    `run` waits until the search is set aside or has finished, and says why.  `room_for` raises if the disk has no room for
-    so many bytes, and returns the bytes that are left.  `describe` adds to a checkpoint what is not known here.
+    `run` waits until the search is suspended or finished, and returns the reason. `room_for` raises if the
+    disk cannot take the given number of bytes, and otherwise returns the space left. `describe` adds the
+    caller's data to a checkpoint.
     """
 
     running: Divided
@@ -69,13 +71,13 @@ class Turns:
     room_for: Callable[[int], int]
     describe: Callable[[Checkpoint], None] = lambda _: None
     told: bool = False
-    """The runtime itself has ended the search, and has the counts of all of it."""
+    """True if the runtime ended the search itself, and so holds the complete counts."""
     decided: bool = False
-    """The search has ended at the end of a level, and `settled` is what an uninterrupted one would have counted."""
+    """True if the search ended between levels, so that `settled` is what an uninterrupted search would have counted."""
     regular: bool = False
-    """Nothing has interrupted the last turn: what is known of the search can be saved."""
+    """True if the last pass ended cleanly, so that the search can be saved."""
     saved_at: float = field(factory=time.monotonic)
-    """When the last checkpoint was begun."""
+    """When the last checkpoint was started."""
     loaded: LoadedParts = field(init=False)
     writer: CheckpointWriter = field(init=False)
     _parcels: Parcels = field(init=False)
@@ -83,13 +85,13 @@ class Turns:
     _written_bytes: int = 0
     _room_bytes: int = 0
     _spent_bytes: int = 0
-    """Of parcels that were taken in since the last checkpoint, which still needs them."""
+    """Size of the merged spill files that the last checkpoint still needs."""
     _freed_bytes: int = 0
-    """Of these, what the checkpoint frees that is being written."""
+    """The portion of `_spent_bytes` that the checkpoint in flight will free."""
     _save_s: float = 0.0
-    """How long the last checkpoint has held up the search."""
+    """How long the last checkpoint blocked the search."""
     _given: bool = False
-    """The runtime has the counts of all that was searched."""
+    """True while the runtime holds the tally of the whole search."""
 
     def __attrs_post_init__(self) -> None:
         self._most = len(self.saved.parts)
@@ -100,21 +102,21 @@ class Turns:
 
     @property
     def in_memory(self) -> bool:
-        """Whether all states are in memory, in breadth-first order."""
+        """True if all states are in memory, in breadth-first order."""
         return len(self.loaded.group) == len(self.saved.parts)
 
     # -- the loop --
 
     def begin(self) -> Reason:
-        """Search from the initial states on, and say why it ends."""
+        """Search from the initial states, and return why the search ended."""
         self._given = True
-        self.running.call("ask_save", 0)  # so there is something to resume, whatever ends the search
+        self.running.call("ask_save", 0)  # save early, so that there is always something to resume
         self.running.must("start")
         reason = self._ended(self.loaded.group, self._while_all_fits())
         return self.go_on() if reason is Reason.LEVEL else reason
 
     def go_on(self) -> Reason:
-        """Search from where the checkpoint stands, and say why it ends."""
+        """Continue from the checkpoint, and return why the search ended."""
         saved = self.saved
         if saved.decided:
             self.running.call("tally_close", self.settled.room)
@@ -140,9 +142,9 @@ class Turns:
                 return reason
 
     def _decided(self) -> Reason:
-        """What follows when all states of a depth are known: `NONE` to go on."""
+        """Decide what follows a complete level: a reason to stop, or `NONE` to continue."""
         saved = self.saved
-        if not any(len(part.in_level(saved.depth)) for part in saved.parts):
+        if not any(len(partition.in_level(saved.depth)) for partition in saved.parts):
             return Reason.EXHAUSTED
         reason = self.limits.reached(saved.depth, self.settled)
         if reason is not Reason.NONE:
@@ -152,7 +154,7 @@ class Turns:
         return Reason.NONE
 
     def _next_level(self) -> None:
-        """All parts are expanded: what they have sent is taken in next."""
+        """Advance to the next level, whose input is the spill files just written."""
         saved = self.saved
         saved.depth += 1
         saved.parcels, saved.next_parcels = saved.next_parcels, no_parcels(len(saved.parts))
@@ -163,19 +165,19 @@ class Turns:
 
     @property
     def elsewhere(self) -> Totals:
-        """What was counted and is not among the counts of the runtime; its states in memory are."""
-        found = self.counted.totals if not self._given else Totals()
-        found.distinct = self.saved.states - self.loaded.states
-        return found
+        """The counts that the runtime does not hold, such as the states that are only on disk."""
+        totals = self.counted.totals if not self._given else Totals()
+        totals.distinct = self.saved.states - self.loaded.states
+        return totals
 
-    def level_done(self, of_turn: float | None) -> float | None:
-        """Which share of the level is expanded, where the turn has expanded a share of its own; parts are equally large."""
+    def level_done(self, pass_done: float | None) -> float | None:
+        """Estimate the expanded fraction of the level from that of the current pass, assuming equal partitions."""
         if self.in_memory:
-            return of_turn
+            return pass_done
         saved, group = self.saved, self.loaded.group
         others = (number for number in range(len(saved.parts)) if number not in group and saved.taken[number])
         done = sum(saved.parts[number].expanded == saved.parts[number].complete for number in others)
-        return (done + len(group) * (of_turn or 0)) / len(saved.parts)
+        return (done + len(group) * (pass_done or 0)) / len(saved.parts)
 
     def _tally(self) -> Tally:
         self._given = False
@@ -185,18 +187,18 @@ class Turns:
         self._given = True
         self.running.give(self.counted)
 
-    # -- which parts --
+    # -- choosing partitions --
 
     def _next_parts(self) -> range:
-        """The next parts that have something to do and fit into memory together; none at the end of a level."""
+        """Return the next partitions that have work and fit in memory together. Empty at the end of a level."""
         saved = self.saved
         todo = [not taken for taken in saved.taken]
         if not any(todo):
-            todo = [part.expanded < part.complete for part in saved.parts]
+            todo = [partition.expanded < partition.complete for partition in saved.parts]
         if not any(todo):
             return range(0)
-        same = len(set(saved.taken)) == 1
-        if same and self._most == len(todo) and self._fits(saved.parts):
+        uniform = len(set(saved.taken)) == 1
+        if uniform and self._most == len(todo) and self._fits(saved.parts):
             return range(len(todo))
         first = last = todo.index(True)
         while last < len(todo) and todo[last] and last - first < self._most:
@@ -205,37 +207,37 @@ class Turns:
                 return range(first, max(first + 1, last - 1))
         return range(first, last)
 
-    def _fits(self, parts: Sequence[Part]) -> bool:
-        """Whether the states of some parts fit into memory, with what a turn will add."""
-        states = sum(part.states + part.growth for part in parts)
+    def _fits(self, partitions: Sequence[Part]) -> bool:
+        """True if the partitions fit in memory, including the states that a pass is expected to add."""
+        states = sum(partition.states + partition.growth for partition in partitions)
         return states * (self.files.state_bytes + TABLE_BYTES) <= self.memory_bytes
 
     def _load(self, group: range) -> bool:
-        """Bring as much of some parts into memory as their turn needs; False if there is not enough."""
+        """Load the states that a pass over `group` needs. Return False if they do not fit."""
         if len(group) == len(self.saved.parts):
             return self.loaded.load(group, by_level=True)
-        through = ParcelFilter(self.running.library, self.files, self.saved, self.workers)
+        bloom_filter = ParcelFilter(self.running.library, self.files, self.saved, self.workers)
         return self.loaded.load(
-            group, by_level=False, through=through if through.is_worth_it(group) else None
+            group, by_level=False, through=bloom_filter if bloom_filter.is_worth_it(group) else None
         )
 
     def _with_fewer(self, group: range) -> Reason:
-        """Memory was too small for some parts: fewer have a turn together."""
+        """Halve the number of partitions per pass after running out of memory, or give up at one."""
         if len(group) == 1:
             self.save()
             return Reason.MEMORY
         self._most = max(1, len(group) // 2)
         return Reason.LEVEL
 
-    # -- a turn --
+    # -- one pass --
 
     def _turn(self, group: range) -> Reason:
-        """Take some parts on, whose states are in memory; why that ends."""
+        """Run a pass over the loaded partitions, and return why it ended."""
         if not self.saved.taken[group.start]:
             self._parcels.need_files()
             reason = self._take(group)
             if reason is not Reason.LEVEL or self.in_memory:
-                return reason  # with all parts in memory the search does not stop between levels any more
+                return reason  # with all partitions in memory, the search no longer stops between levels
             if self.limits.ends_at(self.saved.depth) or (
                 self.settled.violated and not self.limits.keep_going
             ):
@@ -243,7 +245,7 @@ class Turns:
         return self._expand()
 
     def _ended(self, group: range, reason: Reason) -> Reason:
-        """Write what a turn has found, unless that was the end of the search; `LEVEL` if there is more to do."""
+        """Write the results of a pass, unless it finished the search. Return `LEVEL` if there is more to do."""
         self.regular = reason not in (Reason.INITIAL_ESCAPED, Reason.FAILED)
         if reason in FINISHED:
             return reason
@@ -264,7 +266,7 @@ class Turns:
         return reason
 
     def _take(self, group: range) -> Reason:
-        """Take in what was sent to some parts; `LEVEL` if all of it is there."""
+        """Merge the spill files of the partitions in `group`. Return `LEVEL` if all were merged."""
         reason, saved = Reason.LEVEL, self.saved
         for number in group:
             reason = self._take_one(number, saved.parcels[number])
@@ -275,15 +277,15 @@ class Turns:
             for number in group:
                 saved.taken[number] = True
                 self._spent_bytes += saved.parcels[number].records * self.files.record_bytes
-        found = self._tally()
-        self.settled.add(found)
-        self.counted.add(found)
+        tally = self._tally()
+        self.settled.add(tally)
+        self.counted.add(tally)
         return reason
 
     def _take_one(self, number: int, parcel: Parcel) -> Reason:
         total, depth = 0, self.saved.depth
-        for room, count in self.files.parcel(depth, number, parcel.records, self.files.at_once):
-            self.running.must("take", depth, room, count)
+        for buffer, count in self.files.parcel(depth, number, parcel.records, self.files.at_once):
+            self.running.must("take", depth, buffer, count)
             reason = self.run()
             total += int(self.running.call("taken"))
             if reason is not Reason.LEVEL:
@@ -293,7 +295,7 @@ class Turns:
         return Reason.LEVEL
 
     def _expand(self) -> Reason:
-        """Expand the states of this depth that are in memory; all further depths as well, where all states are."""
+        """Expand the loaded part of the frontier. If all states are in memory, continue with later levels too."""
         if self.in_memory and not any(parcel.records for parcel in self.saved.next_parcels):
             self._parcels.wait()
             self._give()
@@ -306,7 +308,7 @@ class Turns:
         return reason
 
     def _while_all_fits(self) -> Reason:
-        """Go from level to level until there is a reason to stop; save now and then."""
+        """Search level by level in memory, with periodic checkpoints, until there is a reason to stop."""
         while (reason := self.run()) is Reason.SAVE and self._at_level_end():
             self.save_from_memory()
             self.running.must("resume")
@@ -316,14 +318,14 @@ class Turns:
         return reason
 
     def _at_level_end(self) -> bool:
-        place = self.running.place()
-        return bool(place.stored == place.numbered)
+        position = self.running.place()
+        return bool(position.stored == position.numbered)
 
     def bring_back(self) -> bool:
-        """Bring the states of a search that has ended into memory, as the runtime would have them; False if they do not fit."""
+        """Load all states of a finished search in the runtime's order. Return False if they do not fit."""
         saved = self.saved
-        for part in saved.parts:  # the last level was empty
-            part.ends.pop()
+        for partition in saved.parts:  # the last level was empty
+            partition.ends.pop()
         saved.depth -= 1
         return self._fits(saved.parts) and self.loaded.load(range(len(saved.parts)), by_level=True)
 
@@ -331,11 +333,11 @@ class Turns:
 
     @property
     def pause_s(self) -> float:
-        """How long no checkpoint is needed after the last one."""
+        """The interval between the last checkpoint and the next."""
         return pause_after(self._save_s + self.writer.took_s)
 
     def save_end(self) -> None:
-        """Save a search that has a result: resuming the search gives the same result."""
+        """Save a search that has a result, so that resuming it reports the same result."""
         if self.told:
             self.counted = self._tally()
             self.write()
@@ -344,18 +346,18 @@ class Turns:
         self.save()
 
     def write(self) -> None:
-        """Write all that was found since the last time; OSError if the disk is full."""
-        saved, place, size = self.saved, self.running.place(), self.files.bytes
+        """Write everything found since the last write. Raises OSError if the disk is full."""
+        saved, position, size = self.saved, self.running.place(), self.files.bytes
         self._room_bytes = self.room_for(self.loaded.new_bytes)
-        if self.in_memory and place.depth > saved.depth:
-            saved.depth = int(place.depth)
+        if self.in_memory and position.depth > saved.depth:
+            saved.depth = int(position.depth)
             saved.next_parcels = no_parcels(len(saved.parts))
         self._parcels.flush()
         self.loaded.write()
         self._written_bytes = self.files.bytes - size
 
     def save_from_memory(self) -> None:
-        """Begin a checkpoint of a search whose states are written for this purpose only."""
+        """Write the states of a search that fits in memory, and start a checkpoint."""
         began = time.monotonic()
         self.counted = self._tally()
         self._give()  # at once: the checkpoint needs only a copy
@@ -364,12 +366,12 @@ class Turns:
         self._save_s = self.saved_at - began
 
     def save(self) -> None:
-        """Let all that was written count: a search that is resumed goes on from here."""
+        """Write a checkpoint and wait for it, so that a resumed search continues from here."""
         self.begin_save()
         self.finish_save()
 
     def begin_save(self) -> None:
-        """The same, but the search goes on while the disk works; only the first checkpoint is waited for."""
+        """Start a checkpoint in the background. Only the first checkpoint of a search is waited for."""
         began, saved = time.monotonic(), self.saved
         self.finish_save()
         saved.counted, saved.settled = self.counted.content, self.settled.content
@@ -384,7 +386,7 @@ class Turns:
             self.finish_save()
 
     def finish_save(self) -> None:
-        """Wait for the checkpoint that was begun, if any; OSError if it could not be written."""
+        """Wait for the checkpoint in flight, if any. Raises OSError if it could not be written."""
         try:
             if self.writer.finish():
                 self._spent_bytes -= self._freed_bytes

@@ -1,4 +1,4 @@
-"""Presents a divided search as a whole to the code that reads its outcome, although this process holds only a part."""
+"""Reports the totals of a partitioned search, although this process holds only some of its states."""
 
 from __future__ import annotations
 
@@ -12,26 +12,26 @@ from checker.native.parts.divided import Divided, Tally
 
 
 class Traced(Protocol):
-    """The stored states, wherever they are."""
+    """A store of states that can rebuild traces."""
 
     def trace(self, words: Words, depth: int) -> list[Words]:
-        """The stored states that lead from an initial one to a state of some depth."""
+        """Return the stored states from an initial state to the state `words` at `depth`."""
 
 
 @frozen
 class Unreachable:
-    """In place of states that were lost."""
+    """A placeholder for states that were lost."""
 
     why: str
 
     def trace(self, words: Words, depth: int) -> list[Words]:
-        """Raises OutOfBudget: no trace can be found."""
+        """Raise OutOfBudget, since no trace can be rebuilt."""
         raise OutOfBudget(self.why)
 
 
 @frozen
 class Whole:
-    """What is known of a search of which only a part is in memory."""
+    """The tally, level sizes and states of a search across all partitions."""
 
     tally: Tally
     levels: tuple[int, ...]
@@ -40,25 +40,25 @@ class Whole:
 
 
 class WholeSearch(Divided):
-    """A divided search that tells of all that was ever counted, once it is told that itself."""
+    """A partitioned search that reports results for all partitions once `whole` is set."""
 
     whole: Whole | None = None
 
     def counts(self) -> Counts:
-        """The counts of the whole search."""
-        found = super().counts()
+        """Return the counts of the whole search."""
+        counts = super().counts()
         if self.whole is not None:
             totals = self.whole.tally.totals
-            found.distinct, found.generated = totals.distinct, totals.generated
-            found.depth, found.queue = len(self.whole.levels), totals.distinct - totals.expanded
-        return found
+            counts.distinct, counts.generated = totals.distinct, totals.generated
+            counts.depth, counts.queue = len(self.whole.levels), totals.distinct - totals.expanded
+        return counts
 
     def levels(self) -> tuple[tuple[int, ...], int]:
-        """How many states each depth has, and how many depths are complete."""
+        """Return the size of each BFS level, and the number of complete levels."""
         return super().levels() if self.whole is None else (self.whole.levels, self.whole.complete)
 
     def trace(self, words: Words, depth: int, seconds: float | None = None) -> list[Words] | None:
-        """The stored states that lead to a state, from memory or from disk."""
+        """Return the path of stored states to a state, from memory or from disk."""
         if self.whole is None:
             return super().trace(words, depth, seconds)
         return self.whole.states.trace(words, depth)

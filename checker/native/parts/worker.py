@@ -1,7 +1,7 @@
-"""One of several processes that search together: it keeps some parts of the states in memory.
+"""A worker process of a distributed search, which holds some partitions in memory.
 
-A worker knows no spec.  It is given generated code, and what that code leaves to CPython goes back to the leader of the
-search.  All that goes in and out are numbers, texts and bytes.
+A worker does not need the spec. It receives generated C, and returns whatever needs CPython to the
+coordinator. Its inputs and outputs are only numbers, strings and bytes.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ from checker.native.parts.records import RecordRoom, Records
 from checker.native.parts.stored_trace import first_by_seed
 
 AT_ONCE = 1 << 18
-"""States that are copied between memory and files at a time."""
+"""Number of states copied between memory and files at a time."""
 
 
 @frozen
 class Job:
-    """What every worker of a search is told; `options` are those of `Options`.
+    """The configuration sent to every worker. `options` holds the fields of `Options`.
 
-    `groups` are the parts that each of them keeps, and `neighbours` is how many workers share a machine.
+    `groups` lists the partitions of each worker, and `neighbours` is the number of workers per machine.
     """
 
     source: cache.Source
@@ -50,7 +50,7 @@ class Job:
 
 @frozen
 class Suspension:
-    """Why a search was set aside, and what it leaves to CPython: actions of states, and predicates."""
+    """Why a worker's search was suspended, with the actions and predicates that CPython must evaluate."""
 
     reason: Reason
     escapes: list[tuple[Words, int]] = field(factory=list)
@@ -61,7 +61,7 @@ class Suspension:
 
 
 Answers = tuple[list[list[Offer]], list[bool]]
-"""The transitions of each escape, with the bounds that they leave, and what each predicate says."""
+"""CPython's results for a `Suspension`: the transitions of each escape, and the value of each predicate."""
 
 
 P = ParamSpec("P")
@@ -71,7 +71,7 @@ R = TypeVar("R")
 def working(
     method: Callable[Concatenate[PartitionWorker, P], R],
 ) -> Callable[Concatenate[PartitionWorker, P], R]:
-    """A method of a worker that searches: `halt` waits for its end."""
+    """Decorate a worker method that searches, so that `halt` waits for it to return."""
 
     @wraps(method)
     def at_work(self: PartitionWorker, /, *given: P.args, **options: P.kwargs) -> R:
@@ -82,7 +82,7 @@ def working(
 
 
 class PartitionWorker:
-    """Keeps the parts of one group; `number` says which."""
+    """The worker that owns the partitions `job.groups[number]`."""
 
     def __init__(self, job: Job, number: int) -> None:
         self._job, self._group = job, job.groups[number]
@@ -108,16 +108,17 @@ class PartitionWorker:
         self._loaded: LoadedParts | None = None
 
     def where(self) -> str:
-        """The name of this machine."""
+        """Return this machine's host name."""
         return os.uname().nodename
 
     # -- a level --
 
     @working
     def begin(self, initial: bool) -> Suspension:
-        """Find the initial states, or have none.
+        """Start the search, and compute the initial states if `initial` is True.
 
-        All workers begin with the smallest table.  So their tables grow in the same level, and none waits for that alone.
+        All workers start with the smallest hash table, so their tables grow at the same level and no single
+        worker holds up the rest.
         """
         if initial:
             self._running.must("begin")
@@ -127,14 +128,14 @@ class PartitionWorker:
         return self._aside()
 
     @working
-    def take(self, depth: int, *parcels: Records) -> Suspension:
-        """Take in what others have found at a depth.  If that raises questions, their `answer` goes on with it."""
-        count = self._arrived.gather(parcels) // self._running.record_bytes
+    def take(self, depth: int, *batches: Records) -> Suspension:
+        """Merge the batches of states at `depth`. If this suspends for CPython, `answer` continues the merge."""
+        count = self._arrived.gather(batches) // self._running.record_bytes
         self._running.must("take", depth, self._arrived.address, count)
         return self._aside()
 
     def close(self) -> tuple[int, bytes]:
-        """Close the level: how many states it has here, and all that was counted since the last time."""
+        """Close the level. Return its size on this worker, and the tally since the last call."""
         self._running.call("taken")
         before = int(self._running.place().numbered)
         self._running.must("close")
@@ -142,29 +143,29 @@ class PartitionWorker:
 
     @working
     def expand(self, depth: int) -> Suspension:
-        """Expand the level."""
+        """Expand this worker's part of the frontier."""
         self._running.must("expand", depth, 0)
         return self._aside()
 
     def collect(self) -> tuple[Records, ...]:
-        """What was found for each group of parts; it lasts until the next call."""
+        """Return one batch of successors for each worker. The batches are valid until the next call."""
         return tuple(map(self._collected, self._job.groups, self._leaving))
 
-    def _collected(self, group: range, room: RecordRoom) -> Records:
-        counts = [int(self._running.call("collect", part, None)) for part in group]
-        content = room.of_size(sum(counts) * self._running.record_bytes)
-        place = room.address
-        for part, count in zip(group, counts, strict=True):
+    def _collected(self, group: range, buffer: RecordRoom) -> Records:
+        counts = [int(self._running.call("collect", partition, None)) for partition in group]
+        content = buffer.of_size(sum(counts) * self._running.record_bytes)
+        address = buffer.address
+        for partition, count in zip(group, counts, strict=True):
             if count:
-                self._running.call("collect", part, place)
-                place += count * self._running.record_bytes
+                self._running.call("collect", partition, address)
+                address += count * self._running.record_bytes
         return Records(content)
 
     @working
     def answer(self, answers: Answers) -> Suspension:
-        """Go on with what CPython says.
+        """Continue with the results from CPython.
 
-        Steps come first: predicates may be asked of the states to which they lead.
+        Escaped actions are resolved first, because their successors may raise new predicate queries.
         """
         running, (escapes, holds) = self._running, answers
         if escapes:
@@ -173,19 +174,19 @@ class PartitionWorker:
             self._offered = True
             if running.call("questions"):
                 return self._asked()
-        for number, one in enumerate(holds):
-            running.must("answer", number, int(one))
-        left = int(running.call("settle"))
-        if left < 0:
-            raise InternalError(f"the runtime's settle failed ({left})")
+        for number, value in enumerate(holds):
+            running.must("answer", number, int(value))
+        pending = int(running.call("settle"))
+        if pending < 0:
+            raise InternalError(f"the runtime's settle failed ({pending})")
         self._offered = False
-        if left or self._reason is not Reason.NONE:
-            return self._asked()  # answers may raise new questions
+        if pending or self._reason is not Reason.NONE:
+            return self._asked()  # answers may raise new queries
         running.must("resume")
         return self._aside()
 
     def _aside(self) -> Suspension:
-        """Wait until the search is set aside."""
+        """Wait until the search is suspended or finished."""
         while (status := self._running.wait(1000)) is Status.RUNNING:
             continue
         finished = status is Status.FINISHED
@@ -193,54 +194,54 @@ class PartitionWorker:
         return Suspension(self._reason) if finished else self._asked()
 
     def _asked(self) -> Suspension:
-        """What is left to CPython: steps, or if there are none, predicates."""
+        """Return the pending escapes, or if there are none, the pending predicate queries."""
         escapes = [] if self._offered else self._running.escapes()
         return Suspension(self._reason, escapes, [] if escapes else self._running.questions())
 
     # -- at any time --
 
     def progress(self) -> tuple[int, int, int, int]:
-        """States so far, states generated since the last level, and how many of how many states of the level are expanded."""
-        seen = self._running.progress()
-        return seen.states, seen.generated, seen.level_done, seen.level
+        """Return the stored states, the states generated in this level, and the expanded and total frontier size."""
+        progress = self._running.progress()
+        return progress.states, progress.generated, progress.level_done, progress.level
 
     def halt(self) -> None:
-        """Search no more.  What was found up to the last level can be asked for afterwards."""
+        """Stop searching. The states up to the last complete level can still be queried."""
         self._running.call("stop")
         with self.at_work:
             return
 
-    # -- what it keeps --
+    # -- queries --
 
     def close_properties(self, tally: bytes) -> None:
-        """Ask no more for what has a witness."""
+        """Stop checking the properties that have a witness in `tally`."""
         self._running.call("tally_close", Tally(self._running.library, tally).room)
 
     def offered(self) -> list[tuple[int, Words, Words]]:
-        """The steps that CPython has found."""
+        """Return the steps that CPython computed."""
         return self._running.offered()
 
     def before(self, target: Words, depth: int) -> Words | None:
-        """The first state of a depth, in the order of the seed, from which a step leads to another state."""
+        """Return the first predecessor of `target` at `depth` in the seeded order, or None."""
         running, starts = self._running, self._running.level_starts()
         end = starts[depth] if depth < len(starts) else int(running.place().numbered)
         library, first = running.library, starts[depth - 1]
         seed = self._job.options["seed"]
-        room, best, found = library.room(AT_ONCE), library.room(), []
+        buffer, best, predecessors = library.room(AT_ONCE), library.room(), []
         while first < end:
             count = min(AT_ONCE, end - first)
-            running.call("states", first, count, room)
+            running.call("states", first, count, buffer)
             if library.call(
-                "before", self._job.options["symmetry"], library.packed(target), room, count, seed, best
+                "before", self._job.options["symmetry"], library.packed(target), buffer, count, seed, best
             ):
-                found.append(library.split(best, 1)[0])
+                predecessors.append(library.split(best, 1)[0])
             first += count
-        return first_by_seed(found, seed)
+        return first_by_seed(predecessors, seed)
 
     # -- on disk --
 
     def keep_in_folder(self, saved: Checkpoint, *, load: bool) -> None:
-        """Save states in the folder of the search from now on; with `load`, those that are there come into memory."""
+        """Save states to the search folder from now on. With `load`, first load the states already there."""
         running = self._running
         assert self._job.folder is not None
         files = PartFiles(self._job.folder, 8 * running.library.facts.words, running.record_bytes, AT_ONCE)
@@ -253,7 +254,7 @@ class PartitionWorker:
             raise MemoryError(f"the states of {len(self._group)} parts do not fit into memory")
 
     def save(self, depth: int) -> list[Part]:
-        """Write what was found since the last time, up to a depth; what is known of these parts then."""
+        """Write the new states up to `depth`, and return the metadata of this worker's partitions."""
         assert self._loaded is not None
         self._loaded.saved.depth = depth
         self._loaded.write()
@@ -262,6 +263,6 @@ class PartitionWorker:
 
 
 def groups_of(parts: int, workers: int) -> tuple[range, ...]:
-    """The parts, shared out evenly."""
+    """Distribute the partitions evenly among the workers."""
     ends = [parts * number // workers for number in range(workers + 1)]
     return tuple(range(first, last) for first, last in pairwise(ends))
