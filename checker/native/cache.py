@@ -26,7 +26,7 @@ from checker.native.compiler import WAIT_S, Compiler
 RUNTIME = Path(__file__).with_name("runtime")
 """Folder of the C runtime, which every compiled model includes."""
 
-SHARED = (RUNTIME.parent / "cycles" / "graph_view.h", RUNTIME / "rules.h")
+SHARED = (RUNTIME.parent / "cycles" / "graph_view.h", RUNTIME / "asserts.h")
 """Headers that are also included from outside their own folder."""
 
 UNUSED_DAYS = 30

@@ -40,6 +40,7 @@ class NativeModel:
     steps: tuple[str, ...]
     sometimes: tuple[str, ...]
     source: cache.Source
+    constants: dict[str, str]
 
 
 def compiled(
@@ -103,7 +104,8 @@ def native_model(
         if name == RUNNING:
             loaded.give(name, value)
     source = cache.Source(code.text, program.name, cache.content(code.text))
-    return NativeModel(loaded, code.codec, bounds, code.always, code.steps, code.sometimes, source)
+    constants = {name: repr(value) for name, _, value in program.constants}
+    return NativeModel(loaded, code.codec, bounds, code.always, code.steps, code.sometimes, source, constants)
 
 
 def _beginning_with(first: State, path: Path, codec: Codec) -> Library:

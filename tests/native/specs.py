@@ -116,7 +116,7 @@ class Spot:
 
 @frozen
 class Board(Model[Spot]):
-    """One level has 12,099 states, and a property of each is left to CPython: the search pauses within a parcel."""
+    """One level has 12,099 states, and a property of each is left to CPython: the search pauses within a batch."""
 
     @initial
     def begins(self) -> Spot:

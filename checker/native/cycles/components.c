@@ -1,26 +1,28 @@
-/* The strongly connected components of the product in which some loop is accepted and fair.
+/* Finds the strongly connected components (SCCs) of the product that contain a fair, accepting
+ * cycle.
  *
- * One array holds a rank for each node (Pearce, "A space-efficient algorithm for finding strongly
- * connected components", 2016). When a component is complete its fairness is judged at once. Where
- * only strong fairness is missing, the nodes that enable what is never taken are left out for ever
- * and the others become unseen again, so that the same walk takes them apart (Emerson & Lei 1987).
- * That is sound in the middle of the walk: all that a complete component leads to is ranked.
+ * A single array holds a rank for each node (Pearce, "A space-efficient algorithm for finding
+ * strongly connected components", 2016). Each SCC is checked for fairness as soon as it is
+ * complete. If only strong fairness fails, the nodes that enable a step that is never taken are
+ * removed, and the rest become unseen again, so that the same DFS decomposes them (Emerson & Lei
+ * 1987). This is sound in the middle of the DFS, because everything reachable from a complete SCC
+ * is already ranked.
  */
 
-/* The rank of a node that is on its way lies between UNSEEN and the others. A fair component has a
- * number from FAIR downwards, its nodes have it as their rank. */
+/* Ranks of nodes in progress lie between UNSEEN and the other constants. Fair SCCs are numbered
+ * from FAIR downwards, and their nodes have that number as their rank. */
 #define UNSEEN 0u
 #define FINISHED UINT32_MAX
-#define JUDGED (UINT32_MAX - 1)
+#define CHECKING (UINT32_MAX - 1)
 #define FAIR (UINT32_MAX - 2)
 
 #define NOTHING UINT64_MAX
 
 typedef struct Frame {
     uint64_t node;
-    uint32_t edge, move; /* where to go on */
+    uint32_t edge, move; /* where to resume the scan */
     uint32_t index;
-    bool around; /* an arc leads from the node to itself */
+    bool around; /* the node has a self-loop */
 } Frame;
 
 /* Marks in the words that matter for fairness: see Letters.fair_words. */
@@ -88,7 +90,8 @@ static bool node_push(Search *s, List *list, uint64_t node)
 
 /* -- fairness of a component -- */
 
-/* Finds what is enabled in the nodes of a component, which are now being judged. */
+/* Computes the marks enabled in some and in all nodes of an SCC, and flags the nodes as being
+ * checked. */
 static void marks_enabled(Components *c, const uint64_t *nodes, uint64_t count)
 {
     const List *words = &c->product->letters.fair_words;
@@ -97,7 +100,7 @@ static void marks_enabled(Components *c, const uint64_t *nodes, uint64_t count)
     memset(m->sometimes, 0, words->count * sizeof *word);
     memset(m->always, 0xff, words->count * sizeof *word);
     for (uint64_t i = 0; i < count; i++) {
-        ranks(c)[nodes[i]] = JUDGED;
+        ranks(c)[nodes[i]] = CHECKING;
         if (!words->count) continue;
         const uint64_t *enabled = enabled_at(c->product, nodes[i]);
         for (size_t j = 0; j < words->count; j++) {
@@ -107,8 +110,9 @@ static void marks_enabled(Components *c, const uint64_t *nodes, uint64_t count)
     }
 }
 
-/* What steps have to be taken inside: those that are weakly fair and enabled in every node, those
- * that are strongly fair and enabled in some. Goes on until nothing is missing; true if so. */
+/* Computes the marks that fairness requires but that are not yet taken inside the SCC: weakly fair
+ * ones enabled in every node, and strongly fair ones enabled in some. Returns true if there are
+ * none. */
 static bool marks_missing(Components *c)
 {
     const List *words = &c->product->letters.fair_words;
@@ -125,8 +129,8 @@ static bool marks_missing(Components *c)
     return !any;
 }
 
-/* Takes the arcs inside the component until they are in every acceptance set and miss no mark.
- * Returns the sets in which there is none. */
+/* Scans the SCC's internal arcs until they cover every acceptance set and required mark. Returns
+ * the sets that remain uncovered. */
 static uint64_t arcs_inside(Components *c, const uint64_t *nodes, uint64_t count)
 {
     const List *words = &c->product->letters.fair_words;
@@ -139,7 +143,7 @@ static uint64_t arcs_inside(Components *c, const uint64_t *nodes, uint64_t count
         Arc arc;
         Cursor cursor = arcs_of(c->product, nodes[i]);
         while (next_arc(c->product, &cursor, &arc)) {
-            if (ranks(c)[arc.target] != JUDGED) continue;
+            if (ranks(c)[arc.target] != CHECKING) continue;
             sets &= ~arc.accepts;
             if (served) continue;
             const uint64_t *taken = step_marks(c->product, arc.label);
@@ -165,9 +169,9 @@ static void rank_all(Components *c, const uint64_t *nodes, uint64_t count, uint3
     for (uint64_t i = 0; i < count; i++) ranks(c)[nodes[i]] = rank;
 }
 
-/* Leaves out the nodes that enable what is never taken; the others are to be seen once more. What
- * is weakly fair and missing is enabled in all of them: then nothing is left. */
-static void take_apart(Components *c, const uint64_t *nodes, uint64_t count)
+/* Removes the nodes that enable a missing mark, and queues the rest to be decomposed again. A
+ * missing weakly fair mark is enabled in every node, so it removes them all. */
+static void decompose(Components *c, const uint64_t *nodes, uint64_t count)
 {
     for (uint64_t i = 0; i < count; i++) {
         bool unserved = is_unserved(c, nodes[i]);
@@ -176,18 +180,18 @@ static void take_apart(Components *c, const uint64_t *nodes, uint64_t count)
     }
 }
 
-/* Judges a complete component that has arcs inside. */
-static void judge(Components *c, const uint64_t *nodes, uint64_t count)
+/* Checks a complete, non-trivial SCC for acceptance and fairness. */
+static void component_check(Components *c, const uint64_t *nodes, uint64_t count)
 {
     marks_enabled(c, nodes, count);
     uint64_t sets = arcs_inside(c, nodes, count);
     if (c->search->status != GOING) return;
     if (sets) rank_all(c, nodes, count, FINISHED);
-    else if (!marks_missing(c)) take_apart(c, nodes, count);
+    else if (!marks_missing(c)) decompose(c, nodes, count);
     else rank_all(c, nodes, count, c->next_fair--);
 }
 
-/* -- the walk -- */
+/* -- depth-first search -- */
 
 static bool frame_open(Components *c, uint64_t node)
 {
@@ -202,7 +206,7 @@ static bool frame_open(Components *c, uint64_t node)
     return true;
 }
 
-/* Goes on through the arcs of a frame; a node that is unseen, or NOTHING if there is none left. */
+/* Resumes scanning a frame's arcs. Returns the next unseen node, or NOTHING. */
 static uint64_t frame_scan(Components *c, Frame *f)
 {
     Cursor cursor = arcs_from(c->product, f->node, f->edge, f->move);
@@ -225,7 +229,8 @@ static uint64_t frame_scan(Components *c, Frame *f)
     return NOTHING;
 }
 
-/* A node whose arcs are done: part of a component that is not complete, or the last of one. */
+/* Finishes a node. It either stays on the stack of an incomplete SCC, or is the root of a complete
+ * one. */
 static void frame_close(Components *c)
 {
     Frame f = ((Frame *)c->frames.items)[--c->frames.count];
@@ -242,23 +247,23 @@ static void frame_close(Components *c)
         return;
     }
     if (!node_push(c->search, &c->open, f.node)) return;
-    judge(c, nodes_of(&c->open) + first, count);
+    component_check(c, nodes_of(&c->open) + first, count);
     c->open.count = first;
 }
 
-/* Whether there is a lasso, as far as is known. */
+/* True if a lasso is already known to exist. */
 static bool some_lasso(const Components *c)
 {
     return c->stops || c->next_fair != FAIR;
 }
 
-/* Whether nothing more is to be found out. */
+/* True if the search can stop. */
 static bool is_enough(const Components *c)
 {
     return c->search->status != GOING || (c->search->whether && some_lasso(c));
 }
 
-static void walk_from(Components *c, uint64_t node)
+static void dfs_from(Components *c, uint64_t node)
 {
     if (ranks(c)[node] != UNSEEN || !frame_open(c, node)) return;
     while (c->frames.count && !is_enough(c)) {
@@ -268,14 +273,14 @@ static void walk_from(Components *c, uint64_t node)
     }
 }
 
-/* Ranks every node that can be reached, or as many as it takes to know whether there is a lasso. */
+/* Ranks every reachable node, or only as many as needed to decide whether a lasso exists. */
 static void components_find(Components *c)
 {
     const GraphView *view = c->search->view;
     for (uint64_t i = 0; i < view->initial_count && !is_enough(c); i++) {
-        walk_from(c, view->initial[i]);
+        dfs_from(c, view->initial[i]);
         while (c->again.count && !is_enough(c))
-            walk_from(c, nodes_of(&c->again)[--c->again.count]);
+            dfs_from(c, nodes_of(&c->again)[--c->again.count]);
     }
     components_free_lists(c);
 }

@@ -1,8 +1,8 @@
-/* The search for a fair lasso in a graph of states, from the question to the answer.
+/* The entry point of the search for a fair lasso in a state graph.
  *
- * This is the one file that is compiled; it includes the others. `search.py` mirrors the
- * structures that it is handed. Nothing here knows a model, only numbers, letters and an
- * automaton.
+ * This is the only file that is compiled, and it includes the others. `search.py` mirrors the
+ * structures of its interface. The search is independent of any model: it sees only state numbers,
+ * labels and an automaton.
  */
 #define _GNU_SOURCE
 
@@ -13,7 +13,7 @@
 #include "product.c"
 #include "components.c"
 #include "paths.c"
-#include "round.c"
+#include "loop.c"
 #include "lasso.c"
 
 #define EXPORT __attribute__((visibility("default")))
@@ -23,11 +23,11 @@ typedef struct Question {
     Automaton automaton;
     Fairness fair;
     uint64_t memory_bytes;
-    uint64_t whether;         /* 1: no more is asked than whether there is a lasso */
+    uint64_t whether;         /* 1: only decide whether a lasso exists */
     const int *stop;
 } Question;
 
-/* The states of a lasso, the labels of the steps between them, and the place where it goes on. */
+/* A lasso: its states, the labels of the steps between them, and the index where its loop starts. */
 typedef struct Answer {
     uint64_t count, loop;
     uint32_t *states, *labels;
@@ -77,17 +77,17 @@ static void search_run(Search *s, Answer *a)
     product_close(&product);
 }
 
-/* Answers a question. Returns a Status; with FOUND, there may be something for cycles_free. */
-EXPORT int cycles_find(const Question *question, Answer *answer)
+/* Runs a query and returns a Status. After FOUND, release the result with cycles_free. */
+EXPORT int cycles_find(const Question *query, Answer *answer)
 {
-    RULE(view_is_whole(question->view) && automaton_is_whole(&question->automaton));
+    ASSERT(view_is_valid(query->view) && automaton_is_valid(&query->automaton));
     Search search = {
-        .view = question->view,
-        .automaton = &question->automaton,
-        .fair = &question->fair,
-        .memory = { question->memory_bytes, 0 },
-        .whether = question->whether,
-        .stop = question->stop,
+        .view = query->view,
+        .automaton = &query->automaton,
+        .fair = &query->fair,
+        .memory = { query->memory_bytes, 0 },
+        .whether = query->whether,
+        .stop = query->stop,
         .status = GOING,
     };
     *answer = (Answer){ 0 };

@@ -1,10 +1,8 @@
-/* The graph of a model's states, as the search for fair lassos reads it, and what is asked of its
- * letters.
+/* The state graph as the lasso search reads it, and the guards on its labels.
  *
- * The maker of the graph owns the arrays and leaves them alone while a search reads them.
- * `view.py` mirrors these structures field by field. A row of `state_bits` is a state's letter:
- * first its atoms, then the marks of the steps that are enabled. A row of `step_bits` is a step's
- * marks.
+ * The graph's owner must not change the arrays while a search reads them. `view.py` mirrors these
+ * structures field by field. A row of `state_bits` is a state's letter: its atoms, then the marks
+ * of its enabled steps. A row of `step_bits` holds a step's marks.
  */
 #ifndef GRAPH_VIEW_H
 #define GRAPH_VIEW_H
@@ -13,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "../runtime/rules.h"
+#include "../runtime/asserts.h"
 
 typedef struct GraphView {
     uint64_t states, edges, initial_count, state_labels, step_labels; /* counts */
@@ -27,12 +25,12 @@ typedef struct GraphView {
     const uint64_t *step_bits;       /* rows of mark_words words */
 } GraphView;
 
-/* What some bits of a row are to be: those of `mask`, as in `wanted`. */
+/* A test that the bits of one word under `mask` equal `wanted`. */
 typedef struct Test {
     uint64_t word, mask, wanted;
 } Test;
 
-/* Some guards: guard g makes the tests begins[g] to begins[g + 1]. */
+/* A list of guards. Guard g consists of the tests from begins[g] up to begins[g + 1]. */
 typedef struct Guards {
     uint64_t count;
     const uint64_t *begins;
@@ -49,8 +47,8 @@ static inline bool guard_passes(const Guards *guards, uint64_t guard, const uint
     return true;
 }
 
-/* For rules: whether each state, each edge and each label of a graph is one that it has. */
-static inline __attribute__((unused)) bool view_is_whole(const GraphView *v)
+/* For assertions: true if every state number, offset and label in the graph is in range. */
+static inline __attribute__((unused)) bool view_is_valid(const GraphView *v)
 {
     bool whole = v->offsets[0] == 0 && v->offsets[v->states] == v->edges;
     for (uint64_t i = 0; i < v->states; i++)

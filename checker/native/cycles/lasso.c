@@ -1,20 +1,20 @@
-/* From fair components to a short lasso.
+/* Builds a short lasso from the fair SCCs.
  *
- * Nodes are met nearest first. Where a behaviour may end, the way there is a lasso; from a node of
- * a fair component a round trip makes one. The first such node has the shortest stem; a few more
- * that are not much farther are tried, and the least length of stem and loop together wins.
- * Everything goes by the numbers of states, so the answer is the same in every run.
+ * Nodes are visited breadth-first. A path to a node where the behaviour may stutter forever is a
+ * lasso by itself, and a node in a fair SCC gives one together with a loop. The first such node has
+ * the shortest stem. A few slightly deeper nodes are tried as well, and the shortest total length
+ * wins. All choices follow state numbers, so the result is deterministic.
  */
 
-#define MOST_TRIPS 64
-#define FARTHER 8           /* how much longer than the shortest a stem may be */
-#define MORE_WORK 5000000   /* arcs looked at to find something shorter */
+#define MAX_LOOPS 64
+#define FARTHER 8           /* maximum excess over the shortest stem */
+#define MORE_WORK 5000000   /* extra arcs to scan for a shorter lasso */
 
 typedef struct Lasso {
     Search *search;
     Components *components;
     Paths stems;
-    Round round;
+    Loop round;
     bool found;
     uint64_t first;  /* the length of the shortest stem */
     uint64_t total;  /* the length of the best stem and loop */
@@ -27,14 +27,14 @@ static bool lasso_open(Lasso *l, Components *c)
 {
     l->search = c->search;
     l->components = c;
-    return paths_open(&l->stems, c->product) && round_open(&l->round, c);
+    return paths_open(&l->stems, c->product) && loop_open(&l->round, c);
 }
 
 static void lasso_close(Lasso *l)
 {
     if (l->search) list_free(l->search, &l->loop, sizeof(Step));
     paths_close(&l->stems);
-    round_close(&l->round);
+    loop_close(&l->round);
 }
 
 static bool stems_begin(Lasso *l)
@@ -68,19 +68,19 @@ static void lasso_keep(Lasso *l, size_t end, uint64_t stem, uint64_t total)
     l->total = total;
 }
 
-static bool trips_left(const Lasso *l)
+static bool loops_left(const Lasso *l)
 {
-    return l->trips < MOST_TRIPS && l->round.work <= l->round.most_work;
+    return l->trips < MAX_LOOPS && l->round.work <= l->round.most_work;
 }
 
-/* Tries a round trip from a step of the stems, which is so long. */
-static void try_trip(Lasso *l, size_t place, uint64_t stem)
+/* Tries to close a loop from the node at `place`, whose stem has length `stem`. */
+static void try_loop(Lasso *l, size_t place, uint64_t stem)
 {
-    Round *r = &l->round;
+    Loop *r = &l->round;
     uint64_t most = l->found ? l->total - stem - 1 : UINT64_MAX;
-    if (!trips_left(l)) return;
+    if (!loops_left(l)) return;
     l->trips++;
-    bool done = round_trip(r, steps_of(&l->stems.steps)[place].node, most);
+    bool done = loop_build(r, steps_of(&l->stems.steps)[place].node, most);
     if (l->search->status != GOING) return;
     if (!done && !l->found) l->search->status = FAULT;
     if (!done) return;
@@ -91,15 +91,15 @@ static void try_trip(Lasso *l, size_t place, uint64_t stem)
     r->walk = kept;
 }
 
-/* Whether something shorter may still be found from stems of this length on. */
+/* True if a stem of this length or more could still give a shorter lasso. */
 static bool is_worth_it(const Lasso *l, uint64_t stem)
 {
     if (!l->found) return true;
     if (stem > l->total || stem > l->first + FARTHER) return false;
-    return l->components->stops || trips_left(l);
+    return l->components->stops || loops_left(l);
 }
 
-/* Finds the best lasso; there is one, or the search has a fault. */
+/* Finds the best lasso. One must exist, so failing to find it is an internal error. */
 static void lasso_find(Lasso *l)
 {
     uint64_t stem = 0;
@@ -119,7 +119,7 @@ static void lasso_find(Lasso *l)
             break;
         }
         if (in_fair_component(l->components, node) && (!l->found || stem + 1 < l->total))
-            try_trip(l, place, stem);
+            try_loop(l, place, stem);
         stems_expand(l, place);
     }
     if (l->search->status == GOING) l->search->status = l->found ? FOUND : FAULT;

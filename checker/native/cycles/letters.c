@@ -1,22 +1,22 @@
-/* Letters as the automaton sees them: labels sorted by which of its guards they pass.
+/* Groups labels by the automaton guards that they pass.
  *
- * States whose letters pass the same guards are of one class: for the automaton they are alike,
- * and classes are few where labels may be many. A step's label keeps a bit for each guard of
- * steps.
+ * States whose letters pass the same guards form a class, which the automaton cannot tell apart.
+ * There are few classes even when there are many labels. Each step label gets one bit per step
+ * guard.
  */
 
-#define QUIET 0x80000000u /* with a class: nothing is enabled that is to be fair */
-#define MOST_CLASSES 0x7fffffffu
+#define QUIET 0x80000000u /* flag on a class: no fair step is enabled */
+#define MAX_CLASSES 0x7fffffffu
 
 typedef struct Letters {
     uint64_t guard_words, fit_words;
     List classes;       /* rows of guard_words words: the guards that a class passes */
     uint32_t *class_of; /* of each state label, with QUIET */
     uint64_t *fits;     /* of each step label a row of fit_words words: the guards passed */
-    uint64_t *still;    /* one more such row: the guards that the absence of a step passes */
+    uint64_t *still;    /* the guards that a stuttering step passes */
     uint32_t *places;   /* a hash table of classes, 0 for none, else one more than the class */
     uint64_t place_count;
-    List fair_words; /* which words of marks have any that is to be fair */
+    List fair_words; /* indices of the words that contain a fair mark */
     uint64_t class_count;
 } Letters;
 
@@ -60,7 +60,7 @@ static void class_place(Letters *l, uint64_t class)
 /* Makes the table of classes large enough for one more. */
 static bool classes_ready(Search *s, Letters *l)
 {
-    if (l->class_count == MOST_CLASSES) s->status = MEMORY;
+    if (l->class_count == MAX_CLASSES) s->status = MEMORY;
     if (s->status != GOING) return false;
     if (l->class_count * 2 < l->place_count) return true;
     uint64_t larger = l->place_count * 4 + 64;
@@ -74,7 +74,7 @@ static bool classes_ready(Search *s, Letters *l)
     return true;
 }
 
-/* The class that passes just these guards, known or new. */
+/* Finds or creates the class that passes exactly these guards. */
 static bool class_of_row(Search *s, Letters *l, const uint64_t *row, uint32_t *class)
 {
     if (!classes_ready(s, l)) return false;
@@ -97,7 +97,7 @@ static const uint64_t *state_letter(const GraphView *view, uint64_t label)
     return view->state_bits + label * (view->atom_words + view->mark_words);
 }
 
-/* Whether no steps are enabled that are to be fair. */
+/* True if no fair step is enabled in states with this label. */
 static bool is_quiet(const Search *s, const Letters *l, uint64_t label)
 {
     const uint64_t *enabled = state_letter(s->view, label) + s->view->atom_words;

@@ -1,7 +1,7 @@
-/* Memory: lists that grow, and large arrays of zeros that cost nothing where they are not written.
+/* Growable lists, and large zeroed arrays whose pages are committed only when written.
  *
- * All of it counts against the budget of the search. Where there is none left the search gets the
- * status MEMORY and goes no further; a function that was refused memory returns at once.
+ * All memory is charged to the search's budget. When it runs out, the status becomes MEMORY and the
+ * function that needed the memory returns at once.
  */
 
 static bool memory_take(Search *s, uint64_t bytes)
@@ -52,8 +52,8 @@ static void list_free(Search *s, List *list, size_t size)
 
 #define PAGE_BYTES 4096
 
-/* An array of zeros. One that would need much of the budget is counted page by page, as it is
- * written: then `met` has a byte for each page. */
+/* A zeroed array. If it would take a large share of the budget, each page is charged when first
+ * written, and `met` has a flag for each page. */
 typedef struct Pages {
     void *at;
     uint64_t bytes;
@@ -113,7 +113,7 @@ static void pages_close(Pages *pages)
     *pages = (Pages){ 0 };
 }
 
-/* To be called before a byte is written for the first time; false if there is no memory for it. */
+/* Call before the first write to a byte. Returns false if its page exceeds the budget. */
 static inline bool pages_touch(Search *s, Pages *pages, uint64_t byte)
 {
     if (!pages->met || pages->met[byte / PAGE_BYTES]) return true;

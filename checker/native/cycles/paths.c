@@ -1,14 +1,14 @@
-/* Shortest paths through the product: breadth first, each step with the one before it. */
+/* Shortest paths in the product, by breadth-first search with parent pointers. */
 
 #define NO_STEP UINT32_MAX
-#define MOST_STEPS (UINT32_MAX - 1)
+#define MAX_STEPS (UINT32_MAX - 1)
 
 typedef struct Step {
     uint64_t node;
-    uint32_t before, label; /* the place of the step before it; the label of the arc to the node */
+    uint32_t before, label; /* index of the parent step; label of the arc to the node */
 } Step;
 
-/* The nodes that a search has met, in its order, and a bit for each node of the product. */
+/* The visited nodes in BFS order, and a visited bit for each node of the product. */
 typedef struct Paths {
     Search *search;
     List steps;
@@ -34,13 +34,13 @@ static inline Step *steps_of(const List *list)
 
 static bool step_push(Search *s, List *list, Step step)
 {
-    if (list->count == MOST_STEPS) s->status = MEMORY;
+    if (list->count == MAX_STEPS) s->status = MEMORY;
     if (s->status != GOING || !list_ready(s, list, sizeof step)) return false;
     steps_of(list)[list->count++] = step;
     return true;
 }
 
-/* Whether a node is met for the first time. */
+/* Marks a node as visited. Returns true on the first visit. */
 static inline bool paths_meet(Paths *w, uint64_t node)
 {
     uint64_t *met = w->met.at;
@@ -49,7 +49,7 @@ static inline bool paths_meet(Paths *w, uint64_t node)
     return true;
 }
 
-/* Forgets everything, in the time that it took to learn it. */
+/* Resets the search, in time proportional to the number of visited nodes. */
 static void paths_clear(Paths *w)
 {
     uint64_t *met = w->met.at;
@@ -57,7 +57,7 @@ static void paths_clear(Paths *w)
     w->steps.count = 0;
 }
 
-/* How many steps lead to a place, the first one not counted. */
+/* The number of arcs on the path to the step at `place`. */
 static uint64_t paths_length(const Paths *w, size_t place)
 {
     uint64_t length = 0;

@@ -1,7 +1,9 @@
-/* The product of the graph with the automaton: which arcs leave a node, and where one may stop.
+/* The product of the graph and the automaton: the arcs from a node, and the nodes where a behaviour
+ * may stutter forever.
  *
- * Arcs are not stored. For a class of states and a state of the automaton, the edges that the
- * state's letter allows are listed on first use; what is left to look at is each step's label.
+ * Arcs are not stored. For each class of states and each automaton state, the automaton edges that
+ * the state's letter allows are listed on first use. Only each step's label then remains to be
+ * tested.
  */
 
 /* An edge of the automaton that a state's letter allows. */
@@ -20,8 +22,8 @@ typedef struct Product {
     Letters letters;
     uint64_t width; /* states of the automaton */
     Pages rows;     /* of each class and each state of the automaton */
-    Pages stays;    /* the same: UNKNOWN, or whether a run may stay there for ever */
-    List blocks;    /* of memory for moves; in the last one there is room for more */
+    Pages stays;    /* likewise: UNKNOWN, or whether stuttering forever is accepted */
+    List blocks;    /* storage for moves; the last block has spare room */
     Move *room;
     uint64_t room_left;
 } Product;
@@ -77,7 +79,7 @@ static inline const uint64_t *step_marks(const Product *p, uint32_t label)
 
 /* -- arcs -- */
 
-/* Room for so many moves, which stays where it is. */
+/* Returns space for `count` moves at a stable address. */
 static Move *moves_room(Product *p, uint64_t count)
 {
     Search *s = p->search;
@@ -112,20 +114,20 @@ row_list(Product *p, Row *row, uint64_t class, uint64_t place)
     *row = (Row){ moves, count + 1 };
 }
 
-/* An arc of the product, apart from where it begins. */
+/* An arc of the product, without its source. */
 typedef struct Arc {
     uint64_t target, accepts;
     uint32_t label;
 } Arc;
 
-/* A place among the arcs that leave a node. */
+/* An iterator over the arcs from a node. */
 typedef struct Cursor {
     uint64_t edge, end;
     const Move *moves;
     uint32_t move, count;
 } Cursor;
 
-/* The arcs of a node from a place on: so many edges and moves after the first. */
+/* Returns an iterator over a node's arcs that starts at the given edge and move. */
 static inline Cursor arcs_from(Product *p, uint64_t node, uint32_t edge, uint32_t move)
 {
     const GraphView *view = p->search->view;
@@ -163,13 +165,14 @@ static inline bool next_arc(const Product *p, Cursor *c, Arc *arc)
 
 /* -- stopping -- */
 
-/* Whether an edge may be taken again and again by letters of one class, with no step. */
+/* True if a stuttering step in this class of states can take an automaton edge. */
 static inline bool stays_by(const Product *p, const uint64_t *guards, const Edge *edge)
 {
     return bit_at(guards, edge->state_guard) && bit_at(p->letters.still, edge->step_guard);
 }
 
-/* Leaves in `alive` only states that lead, among these, to an edge that is in some of `sets`. */
+/* Keeps in `alive` only the states that can reach, within `alive`, an edge in `sets`. Returns true
+ * if it removed any. */
 static bool only_leading(const Product *p, const uint64_t *guards, uint64_t sets, uint8_t *alive)
 {
     enum { LEADING = 2 };
@@ -194,8 +197,9 @@ static bool only_leading(const Product *p, const uint64_t *guards, uint64_t sets
     return fewer;
 }
 
-/* Finds the states in which a run may stay, with a letter of this class and no step any more. What
- * is alive in the end leads to an edge of each set, and then again (Emerson & Lei 1986). */
+/* Finds the automaton states that accept stuttering forever in this class of states. At the fixed
+ * point, every live state can reach an edge of each acceptance set, again and again (Emerson & Lei
+ * 1986). */
 static bool stays_list(Product *p, uint64_t class)
 {
     const uint64_t *guards = class_row(&p->letters, class), sets = p->search->automaton->sets;
@@ -220,7 +224,8 @@ static bool stays_list(Product *p, uint64_t class)
     return done;
 }
 
-/* Whether a behaviour may end in a node: no fairness forbids it, and the automaton accepts it. */
+/* True if a behaviour may stutter forever in a node: fairness allows it, and the automaton accepts
+ * it. */
 static inline bool may_stop(Product *p, uint64_t node)
 {
     uint32_t class = class_with_quiet(p, state_of(p, node));

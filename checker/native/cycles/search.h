@@ -1,8 +1,8 @@
-/* What the parts of the search share: the automaton as it is handed over, memory, and the product.
+/* Definitions shared by the lasso search: the automaton, the memory budget and the search state.
  *
- * A node is a state of the graph together with one of the automaton, which is called its place:
- * place * states + state. So a place that few states are met in costs little. Nothing here
- * recurses: a graph may be as deep as it is large.
+ * A product node pairs a graph state with an automaton state, called its place, and is numbered
+ * place * states + state. A place that few states reach therefore touches little memory. Nothing
+ * recurses, because a graph may be as deep as it is large.
  */
 #ifndef SEARCH_H
 #define SEARCH_H
@@ -32,8 +32,8 @@ typedef struct Automaton {
     Guards state_guards, step_guards;
 } Automaton;
 
-/* For rules: whether each state, set and guard that an edge names is one that the automaton has. */
-static inline __attribute__((unused)) bool automaton_is_whole(const Automaton *a)
+/* For assertions: true if every state, set and guard that an edge refers to is in range. */
+static inline __attribute__((unused)) bool automaton_is_valid(const Automaton *a)
 {
     bool whole = a->begins[0] == 0;
     for (uint64_t i = 0; i < a->states; i++) whole &= a->begins[i] <= a->begins[i + 1];
@@ -46,7 +46,7 @@ static inline __attribute__((unused)) bool automaton_is_whole(const Automaton *a
     return whole;
 }
 
-/* Marks that are to be fair, as rows of mark_words words. */
+/* The weakly and the strongly fair marks, as rows of mark_words words. */
 typedef struct Fairness {
     const uint64_t *weak, *strong;
 } Fairness;
@@ -55,13 +55,13 @@ typedef struct Memory {
     uint64_t budget, used;
 } Memory;
 
-/* One search: what is asked, what it may use, and how it stands. */
+/* One search: its inputs, its memory budget and its status. */
 typedef struct Search {
     const GraphView *view;
     const Automaton *automaton;
     const Fairness *fair;
     Memory memory;
-    bool whether;    /* no lasso is asked for, only whether there is any */
+    bool whether;    /* only decide whether a lasso exists */
     const int *stop; /* set by another thread */
     uint64_t ticks;
     Status status;
@@ -69,7 +69,7 @@ typedef struct Search {
 
 #define LOOK_EVERY 1024
 
-/* Whether to go on; asked at every node. Looks at the stop flag now and then. */
+/* True if the search should continue. Called at every node, and polls the stop flag periodically. */
 static inline bool going(Search *s)
 {
     if (++s->ticks % LOOK_EVERY == 0 && s->status == GOING

@@ -24,6 +24,9 @@ FORMAT, VERSION = "quorate.search", 2
 OUTDATED = 1
 """Searches in this format version did not check invariants on out-of-bounds states, so they must be restarted."""
 
+STORED_KEYS = {"spills": "parcels", "next_spills": "next_parcels"}
+"""The key in `search.json` of each `Checkpoint` field that is stored under another name."""
+
 
 @define
 class Part:
@@ -60,7 +63,7 @@ class Part:
 
 
 @define
-class Parcel:
+class SpillFile:
     """The saved metadata of one spill file: its number of records, and the sum of their hashes."""
 
     records: int = 0
@@ -75,7 +78,8 @@ class Checkpoint:
     work so far. `settled` is the tally that an uninterrupted search has after finding all states at `depth`,
     and `decided` is True once that tally has shown that the search must continue. `taken` says which
     partitions have merged their spill file for `depth`. `asked` holds the runtime options that determine what
-    is checked. With `kept`, the files stay after the search has a result.
+    is checked. `constants` holds the `repr` of each
+    constant of the model. With `kept`, the files stay after the search has a result.
     """
 
     identity: str
@@ -86,14 +90,15 @@ class Checkpoint:
     kept: bool = False
     depth: int = 1
     parts: list[Part] = Factory(list)
-    parcels: list[Parcel] = Factory(list)
-    next_parcels: list[Parcel] = Factory(list)
+    spills: list[SpillFile] = Factory(list)
+    next_spills: list[SpillFile] = Factory(list)
     taken: list[bool] = Factory(list)
     decided: bool = False
     counted: bytes = b""
     settled: bytes = b""
     offered: list[tuple[int, Words, Words]] = Factory(list)
     left_to_python: dict[str, int] = Factory(dict)
+    constants: dict[str, str] = Factory(dict)
     version: int = VERSION
 
     @property
@@ -117,14 +122,15 @@ class Checkpoint:
         return tuple(levels), min(complete, len(levels))
 
 
-def no_parcels(parts: int) -> list[Parcel]:
+def no_spills(parts: int) -> list[SpillFile]:
     """Return an empty spill file entry for each partition."""
-    return [Parcel() for _ in range(parts)]
+    return [SpillFile() for _ in range(parts)]
 
 
 def write(folder: Path, checkpoint: Checkpoint) -> None:
     """Atomically replace the folder's checkpoint."""
-    content = {"format": FORMAT, "version": checkpoint.version, **asdict(checkpoint)}
+    fields = {STORED_KEYS.get(name, name): value for name, value in asdict(checkpoint).items()}
+    content = {"format": FORMAT, "version": checkpoint.version, **fields}
     for name in ("counted", "settled"):
         content[name] = b64encode(content[name]).decode("ascii")
     content["digest"] = _digest(content)
@@ -189,8 +195,8 @@ def _digest(content: dict[str, Any]) -> str:
 
 def _checkpoint(content: dict[str, Any]) -> Checkpoint:
     content["parts"] = [Part(**entry) for entry in content["parts"]]
-    for name in ("parcels", "next_parcels"):
-        content[name] = [Parcel(**entry) for entry in content[name]]
+    for name, key in STORED_KEYS.items():
+        content[name] = [SpillFile(**entry) for entry in content.pop(key)]
     for name in ("counted", "settled"):
         content[name] = b64decode(content[name], validate=True)
     content["offered"] = [(depth, tuple(entry), tuple(after)) for depth, entry, after in content["offered"]]

@@ -64,7 +64,7 @@ class CheckpointWriter:
         written.exception()  # Ctrl-C may end the wait, and then the checkpoint is still pending
         self._pending = None
         written.result()
-        self.files.remove_parcels(saved.depth, saved.taken)
+        self.files.remove_spills(saved.depth, saved.taken)
         return True
 
     def abandon(self) -> None:

@@ -198,7 +198,7 @@ class DiskSearch(NativeSearch):
         scheduler = self._turns
         elapsed = now - scheduler.saved_at
         if elapsed > scheduler.pause_s:
-            scheduler.running.call("ask_save", int(elapsed > scheduler.pause_s + LONG_LEVEL_S))
+            scheduler.running.call("request_save", int(elapsed > scheduler.pause_s + LONG_LEVEL_S))
 
     def _describe(self, saved: Checkpoint) -> None:
         saved.left_to_python = dict(self.host.escaped)

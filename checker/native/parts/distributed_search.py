@@ -331,7 +331,7 @@ class DistributedSearch(NativeSearch):
 def _must_be_between_levels(saved: Checkpoint, disk: DiskOptions) -> None:
     """Raise CallError if the search was suspended mid-level, which only a single process can finish."""
     started = any(partition.expanded > partition.last_level for partition in saved.parts)
-    waiting = any(parcel.records for parcel in saved.next_parcels)
+    waiting = any(spill.records for spill in saved.next_spills)
     if not saved.counted or (all(saved.taken) and not started and not waiting):
         return
     raise CallError(

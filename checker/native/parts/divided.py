@@ -35,28 +35,28 @@ class _Recalled(ctypes.Structure):
 
 
 _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
-    "divide": (c_int, (c_void_p, c_uint64)),
+    "partition": (c_int, (c_void_p, c_uint64)),
     "keep": (c_int, (c_void_p, c_uint64, c_uint64)),
     "begin": (c_int, (c_void_p,)),
-    "parcel_file": (c_int, (c_void_p, c_uint64, c_int)),
+    "spill_file": (c_int, (c_void_p, c_uint64, c_int)),
     "send": (c_int, (c_void_p,)),
     "waiting": (c_uint64, (c_void_p,)),
     "sent": (c_uint64, (c_void_p, c_uint64, POINTER(c_uint64))),
     "collect": (c_uint64, (c_void_p, c_uint64, c_void_p)),
     "record_words": (c_uint64, ()),
-    "aside": (c_int, (c_void_p,)),
-    "ask_save": (None, (c_void_p, c_uint64)),
+    "suspend_reason": (c_int, (c_void_p,)),
+    "request_save": (None, (c_void_p, c_uint64)),
     "settle": (c_int64, (c_void_p,)),
     "drain": (c_int, (c_void_p,)),
     "close": (c_int, (c_void_p,)),
     "place": (None, (c_void_p, POINTER(Place))),
     "level_starts": (c_uint64, (c_void_p, c_void_p)),
-    "deal": (c_int, (c_void_p, c_uint64, c_uint64, c_void_p, c_void_p, c_void_p)),
+    "split": (c_int, (c_void_p, c_uint64, c_uint64, c_void_p, c_void_p, c_void_p)),
     "sum": (c_uint64, (c_void_p, c_uint64)),
     "filter_add": (None, (c_void_p, c_uint64, c_void_p, c_uint64)),
     "filter_pass": (c_uint64, (c_void_p, c_uint64, c_void_p, c_uint64, POINTER(c_uint64))),
     "clear": (c_void_p, (c_void_p, c_uint64)),
-    "recall": (c_int, (c_void_p, POINTER(_Recalled), c_void_p)),
+    "restore": (c_int, (c_void_p, POINTER(_Recalled), c_void_p)),
     "take": (c_int, (c_void_p, c_uint64, c_void_p, c_uint64)),
     "taken": (c_uint64, (c_void_p,)),
     "expand": (c_int, (c_void_p, c_uint64, c_uint64)),
@@ -138,7 +138,7 @@ class Divided(Running):
             library.declare(name, result, arguments)
         super().__init__(library, options)
         self.parts = parts
-        self.must("divide", parts)
+        self.must("partition", parts)
         self.record_bytes = 8 * int(library.call("record_words"))
 
     # -- loading --
@@ -153,16 +153,16 @@ class Divided(Running):
         numbers = recalled.depth, recalled.states, recalled.numbered, recalled.expanded, recalled.expected
         layout = _Recalled(*numbers, len(recalled.starts))
         starts = (c_uint64 * max(1, len(recalled.starts)))(*recalled.starts)
-        code = int(self.call("recall", byref(layout), starts))
+        code = int(self.call("restore", byref(layout), starts))
         if code not in (0, -1):
-            raise InternalError(f"the runtime's recall failed ({code})")
+            raise InternalError(f"the runtime's restore failed ({code})")
         return code == 0
 
     # -- position --
 
     def aside(self) -> Reason:
         """Return why the search was suspended, or `NONE` if it is only waiting for CPython."""
-        return Reason(self.call("aside"))
+        return Reason(self.call("suspend_reason"))
 
     def place(self) -> Place:
         """Return the position of the search."""
@@ -180,7 +180,7 @@ class Divided(Running):
     def deal(self, first: int, count: int, buffer: Any) -> tuple[list[int], list[int]]:
         """Copy states to a buffer, grouped by partition. Return the count and the sum of hashes of each partition."""
         counts, sums = (c_uint64 * self.parts)(), (c_uint64 * self.parts)()
-        self.must("deal", first, count, buffer, counts, sums)
+        self.must("split", first, count, buffer, counts, sums)
         return counts[:], sums[:]
 
     def sent(self, partition: int) -> tuple[int, int]:

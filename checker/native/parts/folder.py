@@ -12,7 +12,7 @@ from checker.lang.errors import CallError
 from checker.native.compiled_model import NativeModel
 from checker.native.library import Options
 from checker.native.parts import checkpoint, part_files
-from checker.native.parts.checkpoint import Checkpoint, Part, no_parcels
+from checker.native.parts.checkpoint import Checkpoint, Part, no_spills
 
 ASKED = ("always", "step", "sometimes", "deadlock", "keep_going", "compact_bits", "symmetry")
 """The runtime options that determine what a search checks and stores."""
@@ -40,13 +40,27 @@ def claimed(disk: DiskOptions, model: NativeModel, spec: str, options: Options) 
                 part_files.remove(folder, made=saved.made_folder)
 
 
-def discard_outdated(disk: DiskOptions, spec: str) -> DiskOptions | None:
-    """Remove an outdated search of this spec, and return the options that start it again; None for any other search."""
-    if checkpoint.read(disk.folder).version != checkpoint.OUTDATED:
+def _is_outdated(saved: Checkpoint, spec: str, model: NativeModel | None) -> bool:
+    """True if the same search was saved in an old format, or by different generated code or another runtime.
+
+    Another spec or other constants mean another search, which a mistaken resume must not delete.
+    """
+    if saved.spec != spec:
+        return False
+    if model is None:  # TEMPORARY
+        return saved.version == checkpoint.OUTDATED
+    if any(saved.constants.get(name, value) != value for name, value in model.constants.items()):
+        return False
+    return saved.version == checkpoint.OUTDATED or saved.identity != model.source.identity
+
+
+def discard_outdated(disk: DiskOptions, spec: str, model: NativeModel | None = None) -> DiskOptions | None:
+    """Delete an outdated search and return the options that restart it. Return None for any other search."""
+    if not _is_outdated(checkpoint.read(disk.folder), spec, model):
         return None
     with part_files.alone(disk.folder):
         saved = checkpoint.read(disk.folder)  # again, under the lock
-        if saved.version != checkpoint.OUTDATED or saved.spec != spec:
+        if not _is_outdated(saved, spec, model):
             return None
         (disk.folder / checkpoint.NAME).unlink()  # first, so that a crash leaves no damaged search
         part_files.remove(disk.folder, made=saved.made_folder)
@@ -68,10 +82,11 @@ def _checkpoint_of(disk: DiskOptions, model: NativeModel, spec: str, options: Op
         made_folder=created,
         kept=disk.keep,
         parts=[Part() for _ in range(disk.parts)],
-        parcels=no_parcels(disk.parts),
-        next_parcels=no_parcels(disk.parts),
+        spills=no_spills(disk.parts),
+        next_spills=no_spills(disk.parts),
         taken=[True] * disk.parts,
         decided=True,
+        constants=model.constants,
     )
 
 

@@ -16,8 +16,8 @@ from checker.lang.errors import InternalError
 from checker.native.library import Reason
 from checker.native.parts.checkpoint import Checkpoint, Part, damaged
 from checker.native.parts.divided import Divided, Recalled
-from checker.native.parts.parcel_filter import ParcelFilter
 from checker.native.parts.part_files import PartFiles
+from checker.native.parts.spill_filter import SpillFilter
 
 
 @define
@@ -58,7 +58,7 @@ class LoadedParts:
 
     # -- loading --
 
-    def load(self, group: range, *, by_level: bool, through: ParcelFilter | None = None) -> bool:
+    def load(self, group: range, *, by_level: bool, through: SpillFilter | None = None) -> bool:
         """Replace the states in memory with those of the partitions in `group`. Return False if they do not fit.
 
         States loaded `through` a filter are enough to merge the spill files, but not to tell whether a
@@ -95,7 +95,7 @@ class LoadedParts:
     def _expanded(self) -> int:
         return sum(part.expanded for part in self.parts) - self.left_out
 
-    def _read(self, address: int, through: ParcelFilter | None) -> None:
+    def _read(self, address: int, through: SpillFilter | None) -> None:
         """Read the states to `address`, verifying each partition's checksum once per process."""
         sums = dict.fromkeys(self.group, 0)
         if through is None:

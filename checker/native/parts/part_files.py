@@ -23,7 +23,7 @@ from attrs import define, field
 from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.budget import GIB
 from checker.lang.errors import CallError
-from checker.native.parts.checkpoint import NAME, Parcel, Part, damaged, exists, read, sync_folder
+from checker.native.parts.checkpoint import NAME, Part, SpillFile, damaged, exists, read, sync_folder
 
 LOCK = "search.lock"
 """The lock file held by the process that runs the search."""
@@ -38,8 +38,8 @@ class PartFiles:
     record_bytes: int
     at_once: int
     _states: list[int] = field(factory=list)
-    _parcels: list[int] = field(factory=list)
-    _open_parcels: list[Path] = field(factory=list)
+    _spills: list[int] = field(factory=list)
+    _open_spills: list[Path] = field(factory=list)
     _not_synced: list[Path] = field(factory=list)
     _changed: set[int] = field(factory=set)
 
@@ -53,20 +53,20 @@ class PartFiles:
             for number, part in enumerate(parts)
         ]
 
-    def close_parcels(self) -> None:
+    def close_spills(self) -> None:
         """Close the spill files that are open for writing."""
-        self._not_synced += self._open_parcels
-        for handle in self._parcels:
+        self._not_synced += self._open_spills
+        for handle in self._spills:
             os.close(handle)
-        self._parcels, self._open_parcels = [], []
+        self._spills, self._open_spills = [], []
 
-    def open_parcels(self, parcels: Sequence[Parcel], depth: int) -> None:
+    def open_spills(self, spills: Sequence[SpillFile], depth: int) -> None:
         """Open the spill files of a level for appending, and truncate them to their recorded lengths."""
-        self.close_parcels()
-        for number, parcel in enumerate(parcels):
-            path = self.parcel_path(depth, number)
-            self._open_parcels.append(path)
-            self._parcels.append(self._opened(path, parcel.records * self.record_bytes))
+        self.close_spills()
+        for number, spill in enumerate(spills):
+            path = self.spill_path(depth, number)
+            self._open_spills.append(path)
+            self._spills.append(self._opened(path, spill.records * self.record_bytes))
 
     def states_path(self, partition: int) -> Path:
         """Return the path of a partition's state file."""
@@ -82,13 +82,13 @@ class PartFiles:
             os.ftruncate(handle, length)
         return handle
 
-    def parcel_path(self, depth: int, partition: int) -> Path:
+    def spill_path(self, depth: int, partition: int) -> Path:
         """Return the path of a partition's spill file for a level."""
         return self.folder / f"parcel-{depth}-{partition:03}"
 
     def close(self) -> None:
         """Close all files."""
-        self.close_parcels()
+        self.close_spills()
         for handle in self._states:
             os.close(handle)
         self._states = []
@@ -115,15 +115,15 @@ class PartFiles:
 
     # -- spill files --
 
-    def parcel_handle(self, partition: int) -> int:
+    def spill_handle(self, partition: int) -> int:
         """Return the file descriptor to which the runtime appends a partition's records."""
-        return self._parcels[partition]
+        return self._spills[partition]
 
-    def parcel(self, depth: int, partition: int, records: int, at_once: int) -> Iterator[tuple[Any, int]]:
+    def read_spill(self, depth: int, partition: int, records: int, at_once: int) -> Iterator[tuple[Any, int]]:
         """Yield the records of a spill file as (buffer, count) chunks. Each chunk overwrites the previous one."""
         if not records:
             return  # there may be no file
-        path = self.parcel_path(depth, partition)
+        path = self.spill_path(depth, partition)
         buffer = ctypes.create_string_buffer(min(records, at_once) * self.record_bytes)
         try:
             handle = os.open(path, os.O_RDONLY)
@@ -139,7 +139,7 @@ class PartFiles:
         finally:
             os.close(handle)
 
-    def remove_parcels(self, depth: int, taken: Sequence[bool]) -> None:
+    def remove_spills(self, depth: int, taken: Sequence[bool]) -> None:
         """Remove the spill files of levels before `depth`, and those at `depth` that have been merged."""
         for path in ours(self.folder):
             if path.name.startswith("parcel-"):
@@ -151,7 +151,7 @@ class PartFiles:
 
     def take_unsynced(self) -> list[Path]:
         """Return the files written since the last call."""
-        paths = [*map(self.states_path, self._changed), *self._open_parcels, *self._not_synced]
+        paths = [*map(self.states_path, self._changed), *self._open_spills, *self._not_synced]
         self._changed.clear()
         self._not_synced.clear()
         return [*dict.fromkeys(paths)]

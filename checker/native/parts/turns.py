@@ -20,14 +20,14 @@ from attrs import define, field
 
 from checker.native.library import Reason
 from checker.native.parts import checkpoint
-from checker.native.parts.checkpoint import Checkpoint, Parcel, Part, damaged, no_parcels
+from checker.native.parts.checkpoint import Checkpoint, Part, SpillFile, damaged, no_spills
 from checker.native.parts.checkpoint_writer import CheckpointWriter
 from checker.native.parts.divided import Divided, Tally, Totals
 from checker.native.parts.limits import Limits
 from checker.native.parts.loaded_parts import LoadedParts
-from checker.native.parts.parcel_filter import ParcelFilter
-from checker.native.parts.parcels import Parcels
 from checker.native.parts.part_files import PartFiles
+from checker.native.parts.spill_filter import SpillFilter
+from checker.native.parts.spill_writer import SpillWriter
 
 TABLE_BYTES = 11
 """Hash table bytes per state at a load factor of 3/4."""
@@ -80,7 +80,7 @@ class Turns:
     """When the last checkpoint was started."""
     loaded: LoadedParts = field(init=False)
     writer: CheckpointWriter = field(init=False)
-    _parcels: Parcels = field(init=False)
+    _spill_writer: SpillWriter = field(init=False)
     _most: int = field(init=False)
     _written_bytes: int = 0
     _room_bytes: int = 0
@@ -97,7 +97,7 @@ class Turns:
         self._most = len(self.saved.parts)
         everything = range(self._most)
         self.loaded = LoadedParts(self.running, self.files, self.saved, self.run, everything)
-        self._parcels = Parcels(self.running, self.files, self.saved)
+        self._spill_writer = SpillWriter(self.running, self.files, self.saved)
         self.writer = CheckpointWriter(self.files)
 
     @property
@@ -110,7 +110,7 @@ class Turns:
     def begin(self) -> Reason:
         """Search from the initial states, and return why the search ended."""
         self._given = True
-        self.running.call("ask_save", 0)  # save early, so that there is always something to resume
+        self.running.call("request_save", 0)  # save early, so that there is always something to resume
         self.running.must("start")
         reason = self._ended(self.loaded.group, self._while_all_fits())
         return self.go_on() if reason is Reason.LEVEL else reason
@@ -157,11 +157,11 @@ class Turns:
         """Advance to the next level, whose input is the spill files just written."""
         saved = self.saved
         saved.depth += 1
-        saved.parcels, saved.next_parcels = saved.next_parcels, no_parcels(len(saved.parts))
+        saved.spills, saved.next_spills = saved.next_spills, no_spills(len(saved.parts))
         saved.taken, saved.decided = [False] * len(saved.parts), False
         self.settled = self.counted.copy()
         self.room_for(2 * self._written_bytes)
-        self._parcels.to_files()
+        self._spill_writer.to_files()
 
     @property
     def elsewhere(self) -> Totals:
@@ -216,7 +216,7 @@ class Turns:
         """Load the states that a pass over `group` needs. Return False if they do not fit."""
         if len(group) == len(self.saved.parts):
             return self.loaded.load(group, by_level=True)
-        bloom_filter = ParcelFilter(self.running.library, self.files, self.saved, self.workers)
+        bloom_filter = SpillFilter(self.running.library, self.files, self.saved, self.workers)
         return self.loaded.load(
             group, by_level=False, through=bloom_filter if bloom_filter.is_worth_it(group) else None
         )
@@ -234,7 +234,7 @@ class Turns:
     def _turn(self, group: range) -> Reason:
         """Run a pass over the loaded partitions, and return why it ended."""
         if not self.saved.taken[group.start]:
-            self._parcels.need_files()
+            self._spill_writer.need_files()
             reason = self._take(group)
             if reason is not Reason.LEVEL or self.in_memory:
                 return reason  # with all partitions in memory, the search no longer stops between levels
@@ -269,39 +269,39 @@ class Turns:
         """Merge the spill files of the partitions in `group`. Return `LEVEL` if all were merged."""
         reason, saved = Reason.LEVEL, self.saved
         for number in group:
-            reason = self._take_one(number, saved.parcels[number])
+            reason = self._take_one(number, saved.spills[number])
             if reason is not Reason.LEVEL:
                 break
         else:
             self.running.must("close")
             for number in group:
                 saved.taken[number] = True
-                self._spent_bytes += saved.parcels[number].records * self.files.record_bytes
+                self._spent_bytes += saved.spills[number].records * self.files.record_bytes
         tally = self._tally()
         self.settled.add(tally)
         self.counted.add(tally)
         return reason
 
-    def _take_one(self, number: int, parcel: Parcel) -> Reason:
+    def _take_one(self, number: int, spill: SpillFile) -> Reason:
         total, depth = 0, self.saved.depth
-        for buffer, count in self.files.parcel(depth, number, parcel.records, self.files.at_once):
+        for buffer, count in self.files.read_spill(depth, number, spill.records, self.files.at_once):
             self.running.must("take", depth, buffer, count)
             reason = self.run()
             total += int(self.running.call("taken"))
             if reason is not Reason.LEVEL:
                 return reason
-        if total % 2**64 != parcel.total:
-            raise damaged(self.files.parcel_path(depth, number), "its content has changed")
+        if total % 2**64 != spill.total:
+            raise damaged(self.files.spill_path(depth, number), "its content has changed")
         return Reason.LEVEL
 
     def _expand(self) -> Reason:
         """Expand the loaded part of the frontier. If all states are in memory, continue with later levels too."""
-        if self.in_memory and not any(parcel.records for parcel in self.saved.next_parcels):
-            self._parcels.wait()
+        if self.in_memory and not any(spill.records for spill in self.saved.next_spills):
+            self._spill_writer.wait()
             self._give()
             self.running.must("expand", self.saved.depth, 1)
             return self._while_all_fits()
-        self._parcels.need_files()
+        self._spill_writer.need_files()
         self.running.must("expand", self.saved.depth, 0)
         reason = self.run()
         self.counted.add(self._tally())
@@ -351,8 +351,8 @@ class Turns:
         self._room_bytes = self.room_for(self.loaded.new_bytes)
         if self.in_memory and position.depth > saved.depth:
             saved.depth = int(position.depth)
-            saved.next_parcels = no_parcels(len(saved.parts))
-        self._parcels.flush()
+            saved.next_spills = no_spills(len(saved.parts))
+        self._spill_writer.flush()
         self.loaded.write()
         self._written_bytes = self.files.bytes - size
 

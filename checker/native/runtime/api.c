@@ -1,21 +1,22 @@
-/* What else the host may call: making and freeing a search, reading its results, single states.
+/* The rest of the host's API: creating and freeing a search, and reading its results.
  *
- * Results may be read while no worker runs: before the start, or after quorate_wait has returned
- * something else than "running". quorate_progress and quorate_stop may be called at any time.
+ * Results may be read only while no worker runs: before the start, or after quorate_wait has
+ * returned a status other than "running". quorate_progress and quorate_stop may be called at any
+ * time.
  */
 
-/* LISTS_BYTES: what short lists take before anybody counts them. */
-enum { MOST_WORKERS = 1024, LISTS_BYTES = 4096 };
+/* LISTS_BYTES: a fixed allowance for short lists, whose memory is not tracked. */
+enum { MAX_WORKERS = 1024, LISTS_BYTES = 4096 };
 
-/* Whether results may be read: see the head of this file. */
-static MAYBE_UNUSED bool is_at_rest(const Search *s)
+/* True if no worker is running, so that results may be read. */
+static MAYBE_UNUSED bool is_idle(const Search *s)
 {
     return !s->thread_count || s->joined;
 }
 
-static bool options_make_sense(const Options *o)
+static bool options_are_valid(const Options *o)
 {
-    if (o->order > ORDER_WALKS || o->workers > MOST_WORKERS) return false;
+    if (o->order > ORDER_WALKS || o->workers > MAX_WORKERS) return false;
     if (o->compact_bits && (o->compact_bits < 32 || o->compact_bits > 64)) return false;
     if (o->compact_bits && o->order != ORDER_BREADTH) return false;
     if (o->order == ORDER_WALKS && (!o->behaviours || !o->walk_depth || o->symmetry)) return false;
@@ -35,7 +36,7 @@ static bool worker_begin(Search *s, Worker *w)
     w->batch_limit = BATCH;
     w->symmetry = s->options.symmetry;
     w->compact = s->options.compact_bits != 0;
-    w->kept_size = SHARES;
+    w->owned_size = BUCKETS;
     memcpy(w->asked, s->asked, sizeof w->asked);
     return w->batch != NULL;
 }
@@ -54,7 +55,7 @@ static bool workers_make(Search *s)
     return made;
 }
 
-/* The table to begin with, and an arena as large as the budget could ever fill. */
+/* Allocates the initial table, and reserves the largest arena that the budget could fill. */
 static bool storage_make(Search *s)
 {
     const Options *o = &s->options;
@@ -63,7 +64,7 @@ static bool storage_make(Search *s)
     s->table.slots_per_line = narrow ? 16 : 8;
     if (o->compact_bits) s->table.tag_mask = UINT64_MAX >> (64 - o->compact_bits);
     s->state_bytes = o->compact_bits ? 0 : STATE_WORDS * 8 + (o->order == ORDER_DEPTH ? 48 : 0);
-    uint64_t lines = o->table_slots ? o->table_slots / s->table.slots_per_line : FEWEST_LINES;
+    uint64_t lines = o->table_slots ? o->table_slots / s->table.slots_per_line : MIN_LINES;
     uint64_t affordable = bytes_left(s) / (CACHE_LINE + s->table.slots_per_line * s->state_bytes);
     if (lines > affordable) lines = affordable;
     if (!table_map(&s->table, lines ? lines : 1)) return false;
@@ -73,7 +74,7 @@ static bool storage_make(Search *s)
     return arena_open(&s->arena, capacity + (o->workers + 2) * CHUNK, o->compact_bits != 0);
 }
 
-/* Ends a search that may still run, and gives back all that it had. */
+/* Stops the search if it is running, and frees all its memory. */
 EXPORT void quorate_free(Search *s)
 {
     if (!s) return;
@@ -89,7 +90,7 @@ EXPORT void quorate_free(Search *s)
     table_unmap(&s->table);
     arena_close(&s->arena);
     void *lists[] = { s->workers, s->threads, s->segments, s->levels,
-                      s->stack, s->parents, s->offered, s->division, s };
+                      s->stack, s->parents, s->offered, s->partitioning, s };
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) free(lists[i]);
 }
 
@@ -100,10 +101,10 @@ static Search *search_make(void)
     Search *s = memory;
     memset(s, 0, sizeof *s);
     s->arena.file = -1;
-    pthread_mutex_t *mutexes[] = { &s->gate, &s->meeting, &s->telling, &s->arena.extending };
+    pthread_mutex_t *mutexes[] = { &s->gate, &s->barrier, &s->status_lock, &s->arena.extending };
     for (int i = 0; i < 4; i++) pthread_mutex_init(mutexes[i], NULL);
     pthread_cond_init(&s->met, NULL);
-    pthread_cond_init(&s->told, NULL);
+    pthread_cond_init(&s->status_changed, NULL);
     return s;
 }
 
@@ -112,11 +113,11 @@ static uint64_t mask_of(int count)
     return count ? UINT64_MAX >> (64 - count) : 0;
 }
 
-/* A search that has not started. NULL, and an error code, if there cannot be one. */
+/* Creates a search without starting it. Returns NULL and sets `error` on failure. */
 EXPORT Search *quorate_new(const Options *options, int *error)
 {
     static const Strategy *const strategies[] = { &breadth_first, &depth_first, &random_walks };
-    *error = options_make_sense(options) ? ERROR_MEMORY : ERROR_OPTIONS;
+    *error = options_are_valid(options) ? ERROR_MEMORY : ERROR_OPTIONS;
     Search *s = *error == ERROR_OPTIONS ? NULL : search_make();
     if (!s) return NULL;
     s->options = *options;
@@ -137,7 +138,7 @@ EXPORT Search *quorate_new(const Options *options, int *error)
     return s;
 }
 
-/* level, level_done: the states of the level that is expanded, and how many of them are. */
+/* level: the size of the current frontier. level_done: how much of it is expanded. */
 typedef struct Progress { uint64_t states, generated, depth, queue, bytes, level, level_done; } Progress;
 
 EXPORT void quorate_progress(Search *s, Progress *progress)
@@ -156,9 +157,8 @@ EXPORT void quorate_progress(Search *s, Progress *progress)
     progress->level_done = (at < end ? at : end) - from;
 }
 
-/* represented: the states that the stored ones stand for, 128 bits, right unless saturated.
- * walks: behaviours walked; abandoned: those of them that ended where generated code could not go
- * on. */
+/* represented: the total size of the stored orbits, in 128 bits, valid unless `saturated`. walks:
+ * the number of random walks. abandoned: the walks cut short by an escape. */
 typedef struct Counts {
     uint64_t distinct, generated, depth, queue;
     uint64_t represented_low, represented_high, saturated;
@@ -179,7 +179,7 @@ static uint64_t bits_effective(uint64_t bits, uint64_t states, uint64_t compared
 
 EXPORT void quorate_counts(Search *s, Counts *counts)
 {
-    RULE(is_at_rest(s));
+    ASSERT(is_idle(s));
     Count represented = 0;
     uint64_t expanded = 0;
     *counts = (Counts){ .distinct = stored_states(s), .depth = s->depth };
@@ -212,11 +212,11 @@ EXPORT int quorate_reason(Search *s)
     return s->reason;
 }
 
-/* Per action, and last for the initial states: how often it was taken, how many new states it
- * gave. */
+/* Writes how often each action was taken and how many new states it found. The last entry is for
+ * the initial states. */
 EXPORT void quorate_actions(Search *s, uint64_t *taken, uint64_t *added)
 {
-    RULE(is_at_rest(s));
+    ASSERT(is_idle(s));
     for (int action = 0; action <= ACTIONS; action++) {
         taken[action] = added[action] = 0;
         for (uint64_t i = 0; i < s->options.workers; i++) {
@@ -226,12 +226,12 @@ EXPORT void quorate_actions(Search *s, uint64_t *taken, uint64_t *added)
     }
 }
 
-/* How often a bound was left, and first where: at which depth, from which state by which action
- * (ACTIONS: an initial state). Returns how often. */
+/* Returns how often a bound was exceeded, and writes the depth, source state and action of the
+ * first occurrence. The action is ACTIONS for an initial state. */
 EXPORT uint64_t quorate_bound(Search *s, uint64_t number, uint64_t *depth, int64_t *action,
                               uint64_t *parent)
 {
-    RULE(is_at_rest(s));
+    ASSERT(is_idle(s));
     Bound first = { .depth = 0 };
     if (!number || number > BOUNDARY) return 0;
     for (uint64_t i = 0; i < s->options.workers; i++) {
@@ -248,7 +248,7 @@ EXPORT uint64_t quorate_bound(Search *s, uint64_t number, uint64_t *depth, int64
 /* The best witness of a property so far; NULL if there is no such property. */
 static const Witness *witness_best(const Search *s, uint64_t kind, uint64_t property)
 {
-    RULE(is_at_rest(s));
+    ASSERT(is_idle(s));
     static const uint64_t counts[] = { ALWAYS, STEPS, SOMETIMES, RESTS };
     if (kind > KIND_DEADLOCK || property >= counts[kind]) return NULL;
     int number = witness_number((Kind)kind, (int)property);
@@ -260,9 +260,9 @@ static const Witness *witness_best(const Search *s, uint64_t kind, uint64_t prop
     return witness;
 }
 
-/* The witness of a property's violation, of a deadlock (property STUCK), of a state that every step
- * leads back to (STUTTERING), or that a `sometimes` is reached: the states in its trace, or 0 if
- * there is none. A step property has two states: before and after. */
+/* Writes the witness of a violation, a deadlock (property STUCK), a state with only self-loops
+ * (STUTTERING) or a `sometimes` property. Returns the length of its trace, or 0 if there is no
+ * witness. A step property's witness has two states, before and after. */
 EXPORT uint64_t quorate_witness(Search *s, uint64_t kind, uint64_t property, uint64_t *words)
 {
     const Witness *witness = witness_best(s, kind, property);
@@ -279,14 +279,15 @@ EXPORT int quorate_overflows(Search *s, uint64_t kind, uint64_t property)
     return witness && witness->overflow;
 }
 
-/* Lets every search of this library begin with one state, instead of the initial ones. */
+/* Makes every search in this library start from one state instead of the initial states. */
 EXPORT void quorate_begin_with(const uint64_t *words)
 {
     words_copy(first_words, words);
     first_given = true;
 }
 
-/* Says before the start that an action is a fault: one that the bounds rule out is no way out. */
+/* Marks an action as a fault, before the search starts. A fault that the bounds prune does not
+ * prevent a deadlock. */
 EXPORT int quorate_fault(Search *s, uint64_t action)
 {
     if (s->thread_count || action >= ACTIONS) return ERROR_STATE;
@@ -294,11 +295,11 @@ EXPORT int quorate_fault(Search *s, uint64_t action)
     return ERROR_NONE;
 }
 
-/* How many states were first found at each of the search's depths; the last may not be all. Returns
- * how many levels are complete. Only breadth-first searches know. */
+/* Writes the size of each BFS level, the last of which may be incomplete. Returns the number of
+ * complete levels, or 0 for other search orders. */
 EXPORT uint64_t quorate_levels(Search *s, uint64_t *states)
 {
-    RULE(is_at_rest(s));
+    ASSERT(is_idle(s));
     if (s->options.order != ORDER_BREADTH) return 0;
     for (uint64_t i = 0; i < s->depth; i++) {
         uint64_t end = i + 1 < s->level_count ? s->levels[i + 1] : s->positions;
@@ -307,10 +308,11 @@ EXPORT uint64_t quorate_levels(Search *s, uint64_t *states)
     return s->complete_depth;
 }
 
-/* Copies stored states, in breadth-first order, from a number on; returns how many there were. */
+/* Copies up to `count` states in BFS order, starting at number `from`. Returns how many were
+ * copied. */
 EXPORT uint64_t quorate_states(Search *s, uint64_t from, uint64_t count, uint64_t *out)
 {
-    RULE(is_at_rest(s));
+    ASSERT(is_idle(s));
     if (from >= s->positions) return 0;
     if (count > s->positions - from) count = s->positions - from;
     size_t segment = segment_of(s, from);
@@ -319,8 +321,8 @@ EXPORT uint64_t quorate_states(Search *s, uint64_t from, uint64_t count, uint64_
     return count;
 }
 
-/* What the model is: the size of its states, how many it has of what, and whether orbits are
- * known. */
+/* The model's state size, its numbers of actions, bounds and properties, and whether it supports
+ * symmetry. */
 typedef struct Facts {
     uint64_t words, bits, actions, bounds, always, steps, sometimes, symmetry;
 } Facts;

@@ -1,13 +1,14 @@
-/* Batches: successors wait until their cache lines have come, then enter the table together.
+/* Batched insertion: successors wait until their cache lines are prefetched, then enter the table
+ * together.
  *
- * An entry that finds no room stays in its batch, which then grows, while the workers go to a
- * meeting where the table grows; no successor is ever dropped for lack of room. Where a worker is
- * alone the table grows on the spot. This file knows no order of search.
+ * If the table is full, an entry stays in its batch, which grows, until the workers reach the
+ * barrier and resize the table. No successor is dropped for lack of room. A worker that runs alone
+ * resizes the table immediately.
  */
 
 typedef enum { ROOM_NONE, ROOM_FOUND, ROOM_GROWN } Room;
 
-/* Finds room for more states while no worker runs; after ROOM_GROWN the table is to be rebuilt. */
+/* Makes room for more states while no worker runs. After ROOM_GROWN the table must be rebuilt. */
 static Room make_room(Search *s)
 {
     STORE(s->full, 0);
@@ -21,7 +22,8 @@ static Room make_room(Search *s)
     return s->room > 0 && s->table.line_count ? ROOM_FOUND : ROOM_NONE;
 }
 
-/* The same for a worker that is alone: false, and a meeting is called, if there is no room. */
+/* Makes room immediately if the worker runs alone. Otherwise, or on failure, requests a barrier and
+ * returns false. */
 static bool make_room_alone(Worker *w)
 {
     Search *s = w->search;
@@ -36,8 +38,8 @@ static bool make_room_alone(Worker *w)
     return true;
 }
 
-/* A state was stored: it is counted, and asked what is asked of every state. */
-static inline void state_greet(Worker *w, const Entry *e)
+/* Counts a newly stored state and checks its state properties. */
+static inline void state_stored(Worker *w, const Entry *e)
 {
     w->added[e->action]++;
 #if SYMMETRY
@@ -51,11 +53,11 @@ static inline void state_greet(Worker *w, const Entry *e)
 #else
     state_unpack(e->words, &s);
 #endif
-    ask_state(w, &s, e->words, w->depth + 1);
+    check_state(w, &s, e->words, w->depth + 1);
 }
 
-/* Gives a batch that has to wait more space; without memory its successors are lost, and the
- * search with them. */
+/* Doubles the capacity of a blocked batch. If that fails, its successors are lost and the search
+ * fails. */
 static void batch_widen(Worker *w)
 {
     Entry *wider = realloc(w->batch, 2 * (size_t)w->batch_limit * sizeof(Entry));
@@ -68,15 +70,15 @@ static void batch_widen(Worker *w)
     halt_for(w->search, &w->search->failed);
 }
 
-/* Looks at every entry's first line and drops what is known at once. There is no branch on the
- * outcome, so the look-ups overlap; what remains has been asked for again where that helps. */
+/* Probes each entry's first cache line and drops the states found there. The loop is branch-free,
+ * so the lookups overlap. For the remaining entries it prefetches what is needed next. */
 static inline void batch_sift(Worker *w)
 {
     if (w->compact || !w->line_count) return;
     Entry *const batch = w->batch;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < w->batched; i++) {
-        bool known = first_look(w, &batch[i]);
+        bool known = first_probe(w, &batch[i]);
         batch[kept] = batch[i];
         kept += !known;
     }
@@ -92,11 +94,11 @@ static void __attribute__((noinline)) batch_flush(Worker *w)
     for (Entry *e = batch; e < end; e++) {
         Insertion result = table_insert(w, e);
         while (UNLIKELY(result == FULL) && make_room_alone(w)) result = table_insert(w, e);
-        if (result == NEW) state_greet(w, e);
+        if (result == NEW) state_stored(w, e);
         else if (UNLIKELY(result == FULL)) batch[waiting++] = *e;
     }
     w->batched = waiting;
-    /* In a batch that stayed wide, lines would leave the cache before they are looked at. */
+    /* In an oversized batch, prefetched lines would be evicted before they are used. */
     if (!waiting && w->batch_limit > BATCH) w->batch_limit = BATCH;
     else if (2 * (uint64_t)waiting > w->batch_limit) batch_widen(w);
 }

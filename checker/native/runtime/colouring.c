@@ -1,9 +1,9 @@
-/* Colourings: identities in cells, which are split by what is seen of their members.
+/* Colour refinement: an ordered partition of the identities into cells, which are split by their
+ * members' signatures.
  *
- * A colouring gives each identity the number of identities in the cells before its own. So cells
- * are in order, a finer colouring keeps the order of the cells that it splits, and a colouring
- * without two of one colour is itself a permutation: it sends each identity to its colour. Which
- * cell is set apart, and what for, symmetry.c knows.
+ * An identity's colour is the number of identities in earlier cells. Refinement therefore preserves
+ * the order of cells, and a discrete colouring is a permutation that maps each identity to its
+ * colour. symmetry.c chooses which cell to individualise.
  */
 
 /* Identities by cells: `order` lists them by colour. */
@@ -14,7 +14,7 @@ typedef struct Colouring {
 
 typedef struct Cell { int from, size; } Cell;
 
-/* The cell that begins at a place of the order. */
+/* The cell that starts at index `from` of `order`. */
 static inline Cell cell_at(const Colouring *c, int from)
 {
     int to = from + 1;
@@ -22,7 +22,7 @@ static inline Cell cell_at(const Colouring *c, int from)
     return (Cell){ from, to - from };
 }
 
-/* The colouring that tells only the sorts apart. */
+/* The initial colouring, with one cell for each sort. */
 static inline void colouring_begin(Colouring *c)
 {
     c->cells = 0;
@@ -33,7 +33,7 @@ static inline void colouring_begin(Colouring *c)
     }
 }
 
-/* Puts the members of each cell into the order of their marks. */
+/* Sorts the members of each cell by their signatures. */
 static inline void cells_sort(Colouring *c, const uint64_t *mark)
 {
     for (int i = 1; i < IDENTITIES; i++) {
@@ -48,7 +48,7 @@ static inline void cells_sort(Colouring *c, const uint64_t *mark)
     }
 }
 
-/* Splits every cell by the marks of its members. */
+/* Splits every cell by the signatures of its members. */
 static inline void cells_split(Colouring *c, const uint64_t *mark)
 {
     cells_sort(c, mark);
@@ -65,8 +65,8 @@ static inline void cells_split(Colouring *c, const uint64_t *mark)
     }
 }
 
-/* Splits cells by what is seen of their members until nothing more splits. `again`: not for the
- * first time, so that nothing new is seen where identities do not stand beside others. */
+/* Refines a colouring to a fixed point. `again` means that it was refined before, in which case
+ * signatures can only change if they depend on other identities (JOINT). */
 static inline void colouring_refine(const State *s, Colouring *c, bool again)
 {
     for (int before = 0; before != c->cells && c->cells < IDENTITIES; again = true) {
@@ -78,8 +78,8 @@ static inline void colouring_refine(const State *s, Colouring *c, bool again)
     }
 }
 
-/* Puts the identity at one place of the order before the rest of its cell. */
-static void set_apart(const State *s, Colouring *c, Cell cell, Place one)
+/* Individualises an identity: moves it to a new cell before the rest of its cell, then refines. */
+static void individualise(const State *s, Colouring *c, Cell cell, Place one)
 {
     for (int i = cell.from + 1; i < cell.from + cell.size; i++) {
         if (c->order[i] == one) {

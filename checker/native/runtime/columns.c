@@ -1,14 +1,15 @@
-/* Representatives of states that are a column of bits for each identity, beside bits of no identity.
+/* Canonical forms for states that consist of one column of bits per identity, plus bits that belong
+ * to no identity.
  *
- * Exchanging identities exchanges their columns and does nothing else; generated code has checked
- * that, and says which bits are whose (column_mask). So columns in ascending order are the one
- * representative, and an orbit has as many states as the columns have different orders.
+ * The code generator has checked that permuting identities only permutes their columns, and
+ * column_mask gives each column's bits. The canonical form has the columns in ascending order, and
+ * the orbit's size is the number of distinct orderings of the columns.
  */
 #if defined(__BMI2__)
 #include <immintrin.h>
 #endif
 
-/* The bits of a word under a mask, side by side. */
+/* Packs the bits selected by a mask into the low bits (PEXT). */
 static inline uint64_t bits_gather(uint64_t word, uint64_t mask)
 {
 #if defined(__BMI2__)
@@ -20,7 +21,7 @@ static inline uint64_t bits_gather(uint64_t word, uint64_t mask)
 #endif
 }
 
-/* The other way: the lowest bits, one to each place of a mask. */
+/* Spreads the low bits over the positions selected by a mask (PDEP). */
 static inline uint64_t bits_scatter(uint64_t bits, uint64_t mask)
 {
 #if defined(__BMI2__)
@@ -54,8 +55,8 @@ static inline void column_put(uint64_t *words, const uint64_t *mask, uint64_t co
     }
 }
 
-/* How many orders the columns have after one more, of a sort of which `before` are there and
- * `equal` of those are the same: times (before + 1) / (equal + 1), which is exact. */
+/* Updates the number of distinct orderings for one more column. Its sort has `before` earlier
+ * columns, `equal` of which are identical to it. The division is exact. */
 static inline Count orders_grow(Count orders, uint64_t before, uint64_t equal)
 {
     if (orders <= UINT64_MAX / IDENTITIES) return (uint64_t)orders * (before + 1) / (equal + 1);
@@ -63,7 +64,7 @@ static inline Count orders_grow(Count orders, uint64_t before, uint64_t equal)
     return orders * (before + 1) / (equal + 1);
 }
 
-/* Sorts the columns of each sort, and returns how many different orders they have. */
+/* Sorts the columns within each sort, and returns the number of distinct orderings. */
 static inline Count columns_sort(uint64_t *column)
 {
     Count orders = 1;

@@ -1,12 +1,11 @@
-/* Depth-first search, by one worker, with an explicit stack of arena indices.
+/* Single-threaded depth-first search with an explicit stack of arena indices.
  *
- * It differs from breadth-first search in which waiting state comes next, and in nothing else: a
- * state is stored, counted and asked when it is first generated. Depth is that of the path on
- * which a state was first found. Because there are no levels, each state remembers its parent
- * here.
+ * It differs from BFS only in which state is expanded next: a state is still stored, counted and
+ * checked when it is first generated. A state's depth is the length of the path on which it was
+ * first found. There are no levels to rebuild traces from, so each state records its parent.
  */
 
-/* What is pushed: the place of a state, and the depth at which it was found. */
+/* Pushes a state's arena index and the depth at which it was found. */
 static bool stack_push(Search *s, uint64_t index, uint64_t depth)
 {
     if (!list_reserve(&s->stack, &s->stack_capacity, s->stack_count + 2, sizeof(uint64_t)))
@@ -16,8 +15,8 @@ static bool stack_push(Search *s, uint64_t index, uint64_t depth)
     return true;
 }
 
-/* A new state, stored last: its parent is remembered (0: none, else the index + 1). It waits. */
-static void deep_store(Worker *w)
+/* Records the parent of the state just stored (its index + 1, or 0 for none), and pushes the state. */
+static void dfs_store(Worker *w)
 {
     Search *s = w->search;
     uint64_t index = w->next_index - 1, depth = w->depth + 1;
@@ -30,20 +29,20 @@ static void deep_store(Worker *w)
     if (depth > s->depth) s->depth = depth;
 }
 
-static void deep_insert(Worker *w, Entry *e)
+static void dfs_insert(Worker *w, Entry *e)
 {
     entry_complete(w, e);
     Insertion result = table_insert(w, e);
     while (result == FULL && make_room_alone(w)) result = table_insert(w, e);
     if (result != NEW) return;
-    deep_store(w);
-    state_greet(w, e);
+    dfs_store(w);
+    state_stored(w, e);
 }
 
-static void deep_found(Worker *w, const State *t, Entry *e, int bound)
+static void dfs_found(Worker *w, const State *t, Entry *e, int bound)
 {
     if (bound) left_type(w, t, bound);
-    else if (successor_admitted(w, t, e->words)) deep_insert(w, e);
+    else if (successor_admitted(w, t, e->words)) dfs_insert(w, e);
 }
 
 /* With a seed, shuffles the states that were pushed since the stack had `from` words. */
@@ -60,11 +59,11 @@ static void stack_shuffle(Search *s, size_t from)
     }
 }
 
-static void deep_share(Worker *w)
+static void dfs_share(Worker *w)
 {
     Search *s = w->search;
     table_adopt(w);
-    w->visit = deep_found;
+    w->visit = dfs_found;
     if (!s->started) s->initial_escaped = !initial_find(w);
     s->started = true;
     for (uint64_t steps = 0; !halted(s) && s->stack_count; steps++) {
@@ -77,14 +76,14 @@ static void deep_share(Worker *w)
         stack_shuffle(s, before);
         if (w->escaped) STORE(s->halt, 1);
         if (steps % 64) continue;
-        worker_show(w);
+        worker_publish(w);
         STORE(s->shown_depth, s->depth);
         STORE(s->shown_bytes, bytes_used(s));
     }
-    worker_show(w);
+    worker_publish(w);
 }
 
-static Step deep_decide(Search *s, Worker *w)
+static Step dfs_decide(Search *s, Worker *w)
 {
     (void)w;
     halt_clear(s);
@@ -95,10 +94,10 @@ static Step deep_decide(Search *s, Worker *w)
         bool enough = s->options.max_states && stored_states(s) >= s->options.max_states;
         return search_cut(s, enough ? REASON_STATES : REASON_MEMORY);
     }
-    if (told_to_stop(s)) return search_cut(s, REASON_STOPPED);
+    if (stop_requested(s)) return search_cut(s, REASON_STOPPED);
     if (s->lists) return search_pause(s);
     if (s->stack_count) return STEP_SHARE;
     return search_finish(s, s->cut ? REASON_DEPTH : REASON_EXHAUSTED);
 }
 
-static const Strategy depth_first = { deep_share, deep_decide };
+static const Strategy depth_first = { dfs_share, dfs_decide };

@@ -1,9 +1,6 @@
-/* Expansion: one state in, all its successors out, and what escapes on the way.
- *
- * This file knows neither where the state came from nor where the successors go.
- */
+/* Computes all successors of one state and records any escapes, independently of the search order. */
 
-/* Puts the actions from `from` up to `to` of the state in hand onto the list for the host. */
+/* Queues the actions from..to-1 of the current state for the host. */
 static void escape_note(Worker *w, int from, int to)
 {
     Search *s = w->search;
@@ -22,9 +19,9 @@ static void escape_note(Worker *w, int from, int to)
     if (s && ADD(s->lists, (uint64_t)(to - from)) >= LIST_LIMIT) STORE(s->halt, 1);
 }
 
-/* The running action has escaped: what it has counted is taken back, and the next one may begin.
- * An escape before the first action concerns them all. */
-static MAYBE_UNUSED void action_take_back(Worker *w)
+/* Rolls back the counts of an action that escaped, and moves on to the next action. An escape
+ * before the first action applies to all of them. */
+static MAYBE_UNUSED void action_roll_back(Worker *w)
 {
     w->taken[w->action] = w->taken_before;
     memset(w->pending, 0, sizeof w->pending);
@@ -58,13 +55,13 @@ static inline void successors_find(Worker *w, const State *s, const uint64_t *wo
     Landing here;
     w->landing = &here;
     asking = w;
-    if (LANDING_BEGIN(here)) action_take_back(w);
+    if (LANDING_BEGIN(here)) action_roll_back(w);
 #endif
     if (w->first < ACTIONS) model_successors(w, w->state, w->first);
     action_settle(w);
 }
 
-/* The one state that everything begins with, where it is no initial state of the model: api.c. */
+/* The state that replaces the initial states after quorate_begin_with. */
 static uint64_t first_words[STATE_WORDS];
 static bool first_given;
 
@@ -76,7 +73,7 @@ static void first_find(Worker *w)
     found_initial(w, &s);
 }
 
-/* Runs the model's start. False: it escaped, or an initial state leaves a bound. */
+/* Generates the initial states. Returns false on an escape or an out-of-bounds initial state. */
 static bool initial_find(Worker *w)
 {
     expansion_begin(w, NULL, nowhere);
@@ -85,7 +82,7 @@ static bool initial_find(Worker *w)
     Landing here;
     w->landing = &here;
     asking = w;
-    if (LANDING_BEGIN(here)) action_take_back(w);
+    if (LANDING_BEGIN(here)) action_roll_back(w);
     else
 #endif
         if (first_given) first_find(w);
@@ -94,11 +91,11 @@ static bool initial_find(Worker *w)
     return w->escaped == 0;
 }
 
-/* No step leads from the state in hand to another one. What that makes of it is left to the host
- * while some of its actions are. */
-static __attribute__((noinline, cold)) void state_rests(Worker *w, const State *s)
+/* Handles a state with no successor other than itself. If some of its actions escaped, the deadlock
+ * check waits for the host. */
+static __attribute__((noinline, cold)) void dead_end_handle(Worker *w, const State *s)
 {
-    if (!w->escaped) ask_rest(w, w->any ? STUTTERING : STUCK, s, w->words, w->depth);
+    if (!w->escaped) check_dead_end(w, w->any ? STUTTERING : STUCK, s, w->words, w->depth);
     for (uint64_t i = 1; i <= w->escaped && i <= w->escape_count; i++) {
         Escape *escaped = &w->escapes[w->escape_count - i];
         escaped->any = w->any;
@@ -113,5 +110,5 @@ static inline void state_expand(Worker *w, const uint64_t *words)
     state_unpack(words, &s);
     successors_find(w, &s, words);
     w->expanded++;
-    if (UNLIKELY(!(w->any & w->leaves))) state_rests(w, &s);
+    if (UNLIKELY(!(w->any & w->leaves))) dead_end_handle(w, &s);
 }

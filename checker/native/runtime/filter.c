@@ -1,7 +1,8 @@
-/* A Bloom filter of the states in a parcel: it tells which stored states the parcel cannot have.
+/* A Bloom filter over a spill file, used to skip stored states that the file cannot contain.
  *
- * A state sets three bits of one word, all chosen by its hash. So a state of the parcel always passes, and of the
- * others a few. The table decides on whatever passes, so a filter loses no state and adds none.
+ * Each state sets three bits of one word, chosen by its hash. States in the spill file always pass,
+ * as do a few others. The hash table decides on everything that passes, so the filter neither loses
+ * nor adds states.
  */
 
 static inline uint64_t filter_bits(uint64_t hash)
@@ -23,7 +24,8 @@ EXPORT void quorate_filter_add(uint64_t *filter, uint64_t size, const uint64_t *
     }
 }
 
-/* Moves the states that pass to the front, and returns how many they are. `sum` gets the sum of the hashes of all. */
+/* Moves the states that pass the filter to the front, and returns their number. `sum` receives the
+ * sum of the hashes of all states. */
 EXPORT uint64_t quorate_filter_pass(const uint64_t *filter, uint64_t size, uint64_t *states, uint64_t count,
                                     uint64_t *sum)
 {

@@ -1,8 +1,8 @@
-/* Making the graph of a finished search: what the host calls. See graph.h.
+/* The host's API for building the state graph of a finished search; see graph.h.
  *
- * quorate_graph_expand and quorate_graph_finish take as long as they take; another thread may ask
- * quorate_graph_done and call quorate_graph_stop meanwhile. Generated code with letters includes
- * this file after search.c.
+ * quorate_graph_expand and quorate_graph_finish block until they are done. Another thread may call
+ * quorate_graph_done and quorate_graph_stop meanwhile. Models with temporal properties include this
+ * file after search.c.
  */
 #include "graph.h"
 #include "graph_labels.c"
@@ -20,7 +20,7 @@ static void *graph_work(void *argument)
     return NULL;
 }
 
-/* Runs a share of something in every thread. */
+/* Runs a task in every thread, and waits for all of them. */
 static void graph_run(Graph *g, void (*share)(GraphThread *c))
 {
     pthread_t *threads = graph_new_array(g, g->thread_count, sizeof *threads);
@@ -41,7 +41,7 @@ static bool graph_thread_make(Graph *g, GraphThread *c)
     c->graph = g;
     c->steps.width = MARK_WORDS;
     c->states.width = GRAPH_LETTER;
-    if (!graph_take(g, sizeof(Worker))) return false;
+    if (!graph_charge(g, sizeof(Worker))) return false;
     c->worker = scratch_new(g->symmetry, graph_found, c);
     if (!c->worker) {
         graph_end(g, GRAPH_NO_ROOM);
@@ -70,14 +70,14 @@ static void graph_thread_free(GraphThread *c)
     batch_free(g, &c->batch);
     free(c->edges);
     free(c->escapes);
-    graph_give(g, c->edge_capacity * sizeof(GraphEdge)
+    graph_refund(g, c->edge_capacity * sizeof(GraphEdge)
                   + c->escape_capacity * sizeof(GraphEscape));
-    if (c->worker) graph_give(g, sizeof(Worker));
+    if (c->worker) graph_refund(g, sizeof(Worker));
     scratch_free(c->worker);
 }
 
-/* What is only needed while the graph is made. */
-static void graph_tidy(Graph *g)
+/* Frees the data that is only needed during construction. */
+static void graph_free_scratch(Graph *g)
 {
     for (uint64_t i = 0; g->block && i < g->blocks; i++) block_close(g, &g->block[i]);
     for (uint64_t i = 0; g->thread && i < g->thread_count; i++) graph_thread_free(&g->thread[i]);
@@ -88,7 +88,7 @@ static void graph_tidy(Graph *g)
     free(g->escapes);
     free(g->patches);
     free(g->offers);
-    graph_give(g, g->escape_capacity * 2 * sizeof *g->escapes
+    graph_refund(g, g->escape_capacity * 2 * sizeof *g->escapes
                   + g->patch_capacity * sizeof *g->patches
                   + g->offer_capacity * sizeof *g->offers);
     g->block = NULL;
@@ -100,9 +100,9 @@ static void graph_tidy(Graph *g)
     g->escape_capacity = g->patch_capacity = g->offer_capacity = 0;
 }
 
-/* A graph of a search that no thread works at, to be made by so many threads; NULL if it cannot
- * even begin. The search's table goes, for nobody stores anything any more; the search itself
- * must be freed after the graph. */
+/* Creates an empty graph for an idle search, to be built by `workers` threads. Returns NULL on
+ * failure. Frees the search's hash table, since no more states will be stored. The search must
+ * outlive the graph. */
 EXPORT Graph *quorate_graph_new(Search *s, uint64_t workers)
 {
     void *memory = NULL;
@@ -123,7 +123,7 @@ EXPORT Graph *quorate_graph_new(Search *s, uint64_t workers)
 EXPORT void quorate_graph_free(Graph *g)
 {
     if (!g) return;
-    graph_tidy(g);
+    graph_free_scratch(g);
     void *arrays[] = { g->place, g->offsets, g->state_label, g->initial, g->targets,
                        g->step_label, g->state_bits, g->step_bits, g };
     for (size_t i = 0; i < sizeof arrays / sizeof *arrays; i++) free(arrays[i]);
@@ -141,8 +141,8 @@ static bool graph_make(Graph *g)
     return !graph_ended(g) && graph_threads_make(g);
 }
 
-/* Numbers and expands the states, in no more than so many bytes; returns why it has ended early,
- * or 0. */
+/* Numbers and expands the states, using at most `bytes` of memory. Returns 0, or the reason for
+ * stopping early. */
 EXPORT int quorate_graph_expand(Graph *g, uint64_t bytes)
 {
     g->budget = bytes;
@@ -154,7 +154,8 @@ EXPORT int quorate_graph_expand(Graph *g, uint64_t bytes)
     return LOAD(g->why);
 }
 
-/* Puts everything together, after the host has answered; returns why it has ended early, or 0. */
+/* Assembles the graph once the host has resolved the escapes. Returns 0, or the reason for stopping
+ * early. */
 EXPORT int quorate_graph_finish(Graph *g)
 {
     uint64_t state_labels = 0, step_labels = 0;
@@ -172,7 +173,7 @@ EXPORT int quorate_graph_finish(Graph *g)
     }
     if (!graph_ended(g)) graph_run(g, copy_share);
     if (!graph_ended(g)) graph_show(g, state_labels, step_labels);
-    graph_tidy(g);
+    graph_free_scratch(g);
     return LOAD(g->why);
 }
 
@@ -182,7 +183,7 @@ EXPORT const GraphView *quorate_graph_view(const Graph *g)
     return &g->view;
 }
 
-/* How many edges of the finished graph are steps that leave the bounds. */
+/* The number of edges that represent out-of-bounds steps. */
 EXPORT uint64_t quorate_graph_beyond(const Graph *g)
 {
     return g->beyond;
@@ -199,7 +200,7 @@ EXPORT uint64_t quorate_graph_done(Graph *g)
     return LOAD(g->done);
 }
 
-/* The bytes that the graph holds, and held at most. */
+/* Writes the current and the peak memory use. */
 EXPORT void quorate_graph_bytes(Graph *g, uint64_t *bytes)
 {
     bytes[0] = LOAD(g->bytes);
@@ -214,7 +215,7 @@ EXPORT int quorate_graph_state(const Graph *g, uint64_t number, uint64_t *words)
     return ERROR_NONE;
 }
 
-/* Which atoms are true of some state, and which of all. */
+/* Writes the atoms that are true in some state, and those true in every state. */
 EXPORT void quorate_graph_ever(const Graph *g, uint64_t *some, uint64_t *all)
 {
     for (int word = 0; word < ATOM_WORDS; word++) {

@@ -1,23 +1,20 @@
-/* The graph of a finished search: its stored states with their letters, and the steps between
- * them.
+/* The state graph of a finished search: the stored states, their labels, and the edges.
  *
- * A graph is made in three stages. graph_numbers.c gives each stored state a number that depends
- * neither on who stored it nor on how many workers there are. graph_expand.c expands every state
- * again, block by block, by threads that share nothing but a cursor. Then the host answers what
- * escaped (graph_offers.c), and graph_join.c puts the blocks together into the arrays of a
- * GraphView. All bytes are counted before they are taken; the rule is that nothing is taken that
- * the budget does not allow.
+ * Construction has three stages. graph_numbers.c numbers the states, independently of thread
+ * scheduling. graph_expand.c expands every state again, block by block, in threads that share only
+ * a cursor. Finally the host resolves the escapes (graph_offers.c), and graph_join.c concatenates
+ * the blocks into a GraphView. Every allocation is charged to the memory budget before it is made.
  *
- * A step that changes nothing is no step. One that several actions make is one step, with the marks
- * of all. One that leads to a state that is not stored is no edge, but makes its marks enabled; and
- * one that leaves the bounds of types or the boundary is an edge back to its own state, with the
- * mark GRAPH_BEYOND. With symmetry the states are representatives of orbits, and so are the ends of
- * edges; whether a step changes something, or two are the same, is asked of the states themselves.
+ * A step that changes nothing is dropped. A step that several actions can take becomes one edge
+ * with all their marks. A step to a state that is not stored adds no edge, but its marks count as
+ * enabled. A step that exceeds a bound or the boundary becomes a self-loop with the mark
+ * GRAPH_BEYOND. With symmetry, states and edge targets are canonical forms, but whether a step
+ * changes the state, or equals another step, is decided on the concrete states.
  */
 #ifndef GRAPH_H
 #define GRAPH_H
 
-#include "rules.h"
+#include "asserts.h"
 
 #include "../cycles/graph_view.h"
 #include "letters.h"
@@ -25,15 +22,15 @@
 enum {
     GRAPH_BATCH = 256,                            /* steps, or states, between prefetch and look-up */
     GRAPH_BLOCK = 256,                            /* states that a thread expands at a time */
-    GRAPH_ATOMS = ACTIONS,                        /* stands for an action: the atoms escaped */
-    GRAPH_STEPS = ACTIONS + 1,                    /* the same for all steps of a state */
+    GRAPH_ATOMS = ACTIONS,                        /* pseudo-action: the atoms escaped */
+    GRAPH_STEPS = ACTIONS + 1,                    /* pseudo-action: the steps escaped */
     GRAPH_BEYOND = MARKS - 1,                     /* the mark of steps that leave the bounds */
     GRAPH_LETTER = ATOM_WORDS + MARK_WORDS        /* words of a state's letter */
 };
 
 #define GRAPH_NOWHERE UINT32_MAX                  /* no state, no label */
 
-/* Why making a graph has ended early. The first one that a thread meets stands. */
+/* Why construction stopped early. The first reason reported by any thread wins. */
 enum {
     GRAPH_MADE,
     GRAPH_STOPPED,
@@ -42,7 +39,7 @@ enum {
     GRAPH_NO_START
 };
 
-/* Different rows of bits, numbered in the order in which they came. */
+/* An interning table for rows of bits, numbered in order of insertion. */
 typedef struct GraphLabels {
     uint64_t *rows;
     uint32_t *slots;                              /* number + 1, or 0 */
@@ -52,15 +49,15 @@ typedef struct GraphLabels {
 
 typedef struct GraphEdge { uint32_t target, label; } GraphEdge;
 
-/* A step out of a state, by all actions that make it. Where it leads, how that is stored, its hash and
- * its slot mean nothing unless it is `inside`. */
+/* A step from a state, merged over all actions that take it. The target, its stored form, its hash
+ * and its slot are valid only if `inside` is set. */
 typedef struct GraphStep {
     uint64_t after[STATE_WORDS];
 #if SYMMETRY
     uint64_t stored[STATE_WORDS];
 #endif
     uint64_t hash, slot, marks[MARK_WORDS];
-    uint32_t known;                               /* its place in the table of steps */
+    uint32_t known;                               /* its index in the table of steps */
     bool inside;
 } GraphStep;
 
@@ -72,52 +69,52 @@ typedef struct GraphExpanded {
     bool steps_escaped, atoms_escaped;
 } GraphExpanded;
 
-/* Some states and their steps: graph_steps.c. */
+/* A batch of expanded states and their steps; see graph_steps.c. */
 typedef struct GraphBatch {
     GraphStep *steps;
     size_t step_count, step_capacity;
-    size_t first;                                 /* step of the state in hand */
-    uint32_t *known;                              /* its steps by where they lead, from 1; 0: free */
+    size_t first;                                 /* first step of the current state */
+    uint32_t *known;                              /* hash table of its steps, 1-based; 0: free */
     size_t known_count;
     size_t state_count;
     GraphExpanded states[GRAPH_BATCH];
 } GraphBatch;
 
-/* From states to slots: graph_table.c. */
+/* A hash table from states to slots; see graph_table.c. */
 typedef struct GraphTable {
     const Search *search;
     uint64_t *slots, line_count;
 } GraphTable;
 
-/* What a block of states has given: edges one state after the other, with labels of one thread. */
+/* The edges of one block of states, in state order, with thread-local labels. */
 typedef struct GraphBlock {
     GraphEdge *edges;
-    uint64_t count, room;                         /* edges, and how many there is memory for */
+    uint64_t count, room;                         /* number of edges, and capacity */
     uint32_t thread;
 } GraphBlock;
 
-/* The steps of a state where generated code could not run some action, or its atoms. */
+/* A state whose steps or atoms generated code could not compute. */
 typedef struct GraphEscape { uint32_t state; int32_t action; } GraphEscape;
 
-/* What the host has found out about a state that escaped. */
+/* The label that the host computed for an escaped state. */
 typedef struct GraphPatch { uint64_t letter[GRAPH_LETTER]; uint32_t state, label; } GraphPatch;
 
-/* A step that the host has found. */
+/* An edge that the host computed. */
 typedef struct GraphOffer { uint32_t state; GraphEdge edge; } GraphOffer;
 
 typedef struct Graph Graph;
 
-/* What one thread holds; the last one is the host's. */
+/* Per-thread data. The last entry belongs to the host. */
 typedef struct GraphThread {
     Graph *graph;
     Worker *worker;
     GraphLabels steps, states;
     GraphBatch batch;
-    GraphEdge *edges;                             /* of the block in hand */
+    GraphEdge *edges;                             /* of the current block */
     size_t edge_count, edge_capacity;
     GraphEscape *escapes;
     size_t escape_count, escape_capacity;
-    uint32_t *to_step, *to_state;                 /* own labels to those of the graph */
+    uint32_t *to_step, *to_state;                 /* thread-local label to final label */
     uint64_t marks[MARK_WORDS];
 } GraphThread;
 
@@ -128,7 +125,7 @@ struct Graph {
     uint32_t *place;                              /* of each state: its index in the arena */
     GraphTable table;
     uint32_t *number;                             /* of each slot of the table */
-    uint64_t *offsets;                            /* at first the number of edges, one place on */
+    uint64_t *offsets;                            /* initially edge counts, shifted by one */
     uint32_t *state_label;
     GraphBlock *block;
     GraphThread *thread;
@@ -143,13 +140,13 @@ struct Graph {
     uint32_t *targets, *step_label;
     uint64_t *state_bits, *step_bits;
     uint64_t edges, beyond;                       /* `beyond`: those that leave the bounds */
-    void (*share)(GraphThread *c);                  /* what the threads do now */
+    void (*share)(GraphThread *c);                  /* the task that the threads are running */
     GraphView view;
 
     uint64_t cursor __attribute__((aligned(128)));    /* shared: the next block */
     uint64_t done;                                /* shared: states that were expanded */
     uint64_t bytes, peak_bytes;                   /* shared */
-    int why;                                      /* shared: why it has ended early */
+    int why;                                      /* shared: why construction stopped */
 };
 
 /* --- memory ---------------------------------------------------------------------------- */
@@ -165,8 +162,8 @@ static bool graph_ended(Graph *g)
     return LOAD(g->why) != GRAPH_MADE;
 }
 
-/* Counts bytes that are about to be taken. False, and the graph has ended, if too many. */
-static bool graph_take(Graph *g, uint64_t bytes)
+/* Charges an allocation to the budget. Returns false and aborts construction if it does not fit. */
+static bool graph_charge(Graph *g, uint64_t bytes)
 {
     uint64_t taken = ADD(g->bytes, bytes) + bytes;
     if (taken <= g->budget) {
@@ -178,20 +175,20 @@ static bool graph_take(Graph *g, uint64_t bytes)
     return false;
 }
 
-static void graph_give(Graph *g, uint64_t bytes)
+static void graph_refund(Graph *g, uint64_t bytes)
 {
-    RULE(LOAD(g->bytes) >= bytes);
+    ASSERT(LOAD(g->bytes) >= bytes);
     ADD(g->bytes, -bytes);
 }
 
-/* Memory for so many items, all zero; NULL, and the graph has ended, if there is none. */
+/* Allocates a zeroed array. Returns NULL and aborts construction if out of memory. */
 static void *graph_new_array(Graph *g, uint64_t count, uint64_t size)
 {
     if (!count) count = 1;
-    if (!graph_take(g, count * size)) return NULL;
+    if (!graph_charge(g, count * size)) return NULL;
     void *memory = calloc(count, size);
     if (memory) return memory;
-    graph_give(g, count * size);
+    graph_refund(g, count * size);
     graph_end(g, GRAPH_NO_ROOM);
     return NULL;
 }
@@ -200,7 +197,7 @@ static void graph_drop_array(Graph *g, void *memory, uint64_t count, uint64_t si
 {
     if (!memory) return;
     free(memory);
-    graph_give(g, (count ? count : 1) * size);
+    graph_refund(g, (count ? count : 1) * size);
 }
 
 static uint64_t block_bytes(const GraphBlock *block)
@@ -209,14 +206,14 @@ static uint64_t block_bytes(const GraphBlock *block)
     return (block->room * sizeof(GraphEdge) / PAGE + 1) * PAGE;
 }
 
-/* Large memory, all zero, that is touched here and there; NULL, and the graph has ended, if there is
- * none. */
+/* Maps a large zeroed region for random access. Returns NULL and aborts construction if out of
+ * memory. */
 static void *graph_new_pages(Graph *g, uint64_t bytes)
 {
-    if (!graph_take(g, bytes)) return NULL;
+    if (!graph_charge(g, bytes)) return NULL;
     void *memory = pages_map(bytes);
     if (memory) return memory;
-    graph_give(g, bytes);
+    graph_refund(g, bytes);
     graph_end(g, GRAPH_NO_ROOM);
     return NULL;
 }
@@ -225,23 +222,23 @@ static void graph_drop_pages(Graph *g, void *memory, uint64_t bytes)
 {
     if (!memory) return;
     munmap(memory, bytes);
-    graph_give(g, bytes);
+    graph_refund(g, bytes);
 }
 
-/* Gives a block memory for so many edges; false, and the graph has ended, if there is none. It has
- * pages of its own: a heap would keep what is freed in its middle, and blocks are freed while the
- * arrays of the graph fill. */
+/* Allocates a block's edges. Returns false and aborts construction if out of memory. Each block has
+ * its own mapping: blocks are freed while the final arrays fill, and malloc would not return that
+ * memory to the system. */
 static bool block_open(Graph *g, GraphBlock *block, uint64_t room)
 {
     block->room = room;
-    if (!graph_take(g, block_bytes(block))) return false;
+    if (!graph_charge(g, block_bytes(block))) return false;
     int flags = MAP_PRIVATE | MAP_ANONYMOUS;
     void *memory = mmap(NULL, block_bytes(block), PROT_READ | PROT_WRITE, flags, -1, 0);
     if (memory != MAP_FAILED) {
         block->edges = memory;
         return true;
     }
-    graph_give(g, block_bytes(block));
+    graph_refund(g, block_bytes(block));
     graph_end(g, GRAPH_NO_ROOM);
     return false;
 }
@@ -250,22 +247,22 @@ static void block_close(Graph *g, GraphBlock *block)
 {
     if (!block->edges) return;
     munmap(block->edges, block_bytes(block));
-    graph_give(g, block_bytes(block));
+    graph_refund(g, block_bytes(block));
     block->edges = NULL;
 }
 
-/* Makes room in a list; false, and the graph has ended, if there is none. */
+/* Grows a list. Returns false and aborts construction if out of memory. */
 static bool graph_reserve(Graph *g, void *list, size_t *capacity, size_t needed, size_t size)
 {
     if (needed <= *capacity) return true;
     size_t larger = *capacity * 2 > needed ? *capacity * 2 : needed + 14;
-    if (!graph_take(g, (larger - *capacity) * size)) return false;
+    if (!graph_charge(g, (larger - *capacity) * size)) return false;
     size_t before = *capacity;
     if (list_reserve(list, capacity, larger, size)) {
         if (*capacity > larger) ADD(g->bytes, (*capacity - larger) * size);
         return true;
     }
-    graph_give(g, (larger - before) * size);
+    graph_refund(g, (larger - before) * size);
     graph_end(g, GRAPH_NO_ROOM);
     return false;
 }

@@ -1,4 +1,4 @@
-/* Every stored state is expanded once more: its letter, and the edges that leave it. */
+/* Expands every stored state again to compute its label and outgoing edges. */
 
 /* --- the edges of a state -------------------------------------------------------------- */
 
@@ -29,8 +29,8 @@ static void edges_sort(GraphEdge *edges, size_t count)
     }
 }
 
-/* Sorts the edges of a state and keeps one of those that are equal; how many remain. */
-static size_t edges_tidy(GraphEdge *edges, size_t count)
+/* Sorts and deduplicates a state's edges. Returns how many remain. */
+static size_t edges_deduplicate(GraphEdge *edges, size_t count)
 {
     size_t kept = 0;
     edges_sort(edges, count);
@@ -39,7 +39,7 @@ static size_t edges_tidy(GraphEdge *edges, size_t count)
     return kept;
 }
 
-/* Finds the slots of all states to which the steps in hand lead, and asks for their numbers. */
+/* Looks up the slot of each step's target in the batch, and prefetches its number. */
 static void steps_look_up(const Graph *g, GraphBatch *b)
 {
     GraphStep *const end = b->steps + b->step_count;
@@ -52,7 +52,7 @@ static void steps_look_up(const Graph *g, GraphBatch *b)
     }
 }
 
-/* Where a step leads; GRAPH_NOWHERE if that is not stored. */
+/* The number of a step's target, or GRAPH_NOWHERE if it is not stored. */
 static inline uint32_t step_target(const Graph *g, const GraphStep *step, const GraphExpanded *state)
 {
     if (!step->inside) return (uint32_t)state->number;
@@ -67,7 +67,7 @@ static bool graph_escape_note(GraphThread *c, uint64_t state, int64_t action)
     return true;
 }
 
-/* Makes edges of the steps in hand, and labels of the letters. */
+/* Converts the batch's steps to edges, and interns their labels. */
 static void batch_settle(GraphThread *c)
 {
     Graph *g = c->graph;
@@ -84,7 +84,7 @@ static void batch_settle(GraphThread *c)
             if (target == GRAPH_NOWHERE) continue;
             edges[count++] = (GraphEdge){ target, label_of(g, &c->steps, step->marks) };
         }
-        count = edges_tidy(edges, count);
+        count = edges_deduplicate(edges, count);
         c->edge_count += count;
         g->offsets[state->number + 1] = count;
         g->state_label[state->number] = label_of(g, &c->states, state->letter);
@@ -95,9 +95,9 @@ static void batch_settle(GraphThread *c)
     batch_clear(b);
 }
 
-/* --- who does what --------------------------------------------------------------------- */
+/* --- work distribution --------------------------------------------------------------- */
 
-/* Keeps the edges of the block in hand. */
+/* Saves the edges of the current block. */
 static void block_keep(GraphThread *c, uint64_t number)
 {
     GraphBlock *block = &c->graph->block[number];
@@ -127,7 +127,7 @@ static void expansion_share(GraphThread *c)
 
 /* --- initial states -------------------------------------------------------------------- */
 
-static void graph_begun(Worker *w, const State *t, Entry *e, int bound)
+static void graph_initial_found(Worker *w, const State *t, Entry *e, int bound)
 {
     Graph *g = ((GraphThread *)w->context)->graph;
     uint64_t stored[STATE_WORDS];
@@ -146,12 +146,12 @@ static int numbers_compare(const void *a, const void *b)
     return (one > other) - (one < other);
 }
 
-/* The numbers of the initial states that are stored, each once. False if one escapes. */
+/* Collects the distinct numbers of the stored initial states. Returns false on an escape. */
 static bool initial_list(Graph *g)
 {
     Worker *w = g->thread[g->thread_count - 1].worker;
     size_t kept = 0;
-    w->visit = graph_begun;
+    w->visit = graph_initial_found;
     bool found = initial_find(w);
     if (g->initial_count) qsort(g->initial, g->initial_count, sizeof(uint32_t), numbers_compare);
     for (size_t i = 0; i < g->initial_count; i++)

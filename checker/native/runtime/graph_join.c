@@ -1,7 +1,7 @@
-/* From blocks to arrays: labels get their final numbers, what the host offered is put in, and the
- * edges of all states come to lie one after the other, sorted by target and label. */
+/* Concatenates the blocks into the final arrays: renumbers the labels, adds the host's edges, and
+ * sorts each state's edges by target and label. */
 
-/* Gives what one block holds its final labels. */
+/* Replaces a block's thread-local labels with the final ones. */
 static void block_relabel(Graph *g, uint64_t number, uint64_t from, uint64_t to)
 {
     const GraphBlock *block = &g->block[number];
@@ -22,7 +22,7 @@ static void relabel_share(GraphThread *c)
         block_relabel(c->graph, block, from, to);
 }
 
-/* The letters of states that the host has looked at become labels like others. */
+/* Interns the state labels that the host computed. */
 static bool patches_label(Graph *g)
 {
     GraphThread *host = graph_host(g);
@@ -42,7 +42,7 @@ static void patches_settle(Graph *g)
         g->offers[i].edge.label = host->to_step[g->offers[i].edge.label];
 }
 
-/* Puts offered edges, from one place in their list to another, into the block of their states. */
+/* Inserts the host's edges offer..end-1 into the block of their source states. */
 static void block_extend(Graph *g, uint64_t number, size_t offer, size_t end)
 {
     GraphBlock *block = &g->block[number], wider = { .thread = block->thread };
@@ -56,7 +56,7 @@ static void block_extend(Graph *g, uint64_t number, size_t offer, size_t end)
         old += size;
         for (; offer < end && g->offers[offer].state == from; offer++)
             edges[size++] = g->offers[offer].edge;
-        g->offsets[from + 1] = edges_tidy(edges, size);
+        g->offsets[from + 1] = edges_deduplicate(edges, size);
         wider.count += g->offsets[from + 1];
     }
     block_close(g, block);
@@ -73,14 +73,14 @@ static void offers_settle(Graph *g)
     }
 }
 
-/* Numbers of edges become places of edges. */
+/* Converts edge counts to offsets with a prefix sum. */
 static void offsets_sum(Graph *g)
 {
     for (uint64_t i = 0; i < g->states; i++) g->offsets[i + 1] += g->offsets[i];
     g->edges = g->offsets[g->states];
 }
 
-/* Whether a step with a final label leaves the bounds. */
+/* True if a final step label marks an out-of-bounds step. */
 static bool label_is_beyond(const Graph *g, uint32_t label)
 {
     const uint64_t *row = g->step_bits + (size_t)label * MARK_WORDS;
@@ -113,5 +113,5 @@ static void graph_show(Graph *g, uint64_t state_labels, uint64_t step_labels)
         .state_label = g->state_label, .initial = g->initial,
         .state_bits = g->state_bits, .step_bits = g->step_bits
     };
-    RULE(view_is_whole(&g->view));
+    ASSERT(view_is_valid(&g->view));
 }

@@ -1,9 +1,9 @@
-/* Labels: each different set of bits gets a number, so that an edge holds 32 bits for all its
+/* Label interning: each distinct bit set gets a number, so an edge needs only 32 bits for its
  * marks.
  *
- * Every thread numbers what it meets in its own order. In the end all are numbered anew, in the
- * order of their bits, so that the numbers do not depend on the threads. A label is known by all
- * its bits, never by a hash alone.
+ * Each thread numbers the labels it sees. At the end all labels are renumbered in the order of
+ * their bits, so the numbers do not depend on the threads. Labels are compared by all their bits,
+ * never by hash alone.
  */
 
 static const uint64_t *label_row(const GraphLabels *labels, uint32_t label)
@@ -18,7 +18,7 @@ static uint64_t row_hash(const uint64_t *row, int width)
     return hash;
 }
 
-/* The order of rows: by the last word first. */
+/* Compares rows, most significant word first. */
 static int row_compare(const uint64_t *a, const uint64_t *b, int width)
 {
     for (int i = width - 1; i >= 0; i--)
@@ -36,7 +36,7 @@ static size_t label_slot(const GraphLabels *labels, const uint64_t *row)
     }
 }
 
-/* Doubles the table of slots, which must stay half empty. */
+/* Doubles the hash table, which must stay at most half full. */
 static bool labels_widen(Graph *g, GraphLabels *labels)
 {
     size_t before = labels->slot_count, wanted = before ? 2 * before : 64;
@@ -50,7 +50,8 @@ static bool labels_widen(Graph *g, GraphLabels *labels)
     return true;
 }
 
-/* The number of a row; GRAPH_NOWHERE, and the graph has ended, without memory. */
+/* Interns a row and returns its number. Returns GRAPH_NOWHERE and aborts construction if out of
+ * memory. */
 static uint32_t label_of(Graph *g, GraphLabels *labels, const uint64_t *row)
 {
     if (2 * (labels->count + 1) > labels->slot_count && !labels_widen(g, labels))
@@ -73,13 +74,13 @@ static void labels_free(Graph *g, GraphLabels *labels)
 {
     graph_drop_array(g, labels->slots, labels->slot_count, labels->slots ? sizeof(uint32_t) : 0);
     free(labels->rows);
-    graph_give(g, labels->capacity * (size_t)labels->width * sizeof(uint64_t));
+    graph_refund(g, labels->capacity * (size_t)labels->width * sizeof(uint64_t));
     *labels = (GraphLabels){ .width = labels->width };
 }
 
 /* --- all labels together --------------------------------------------------------------- */
 
-/* A label of one thread on its way to its final number. */
+/* A thread-local label, and where to write its final number. */
 typedef struct LabelEntry { const uint64_t *row; uint32_t *goal; int width; } LabelEntry;
 
 static int entries_compare(const void *a, const void *b)
@@ -88,7 +89,8 @@ static int entries_compare(const void *a, const void *b)
     return row_compare(one->row, other->row, one->width);
 }
 
-/* Numbers sorted entries, and copies each row once, if there is somewhere to. How many rows. */
+/* Returns the number of distinct rows among sorted entries. Unless `bits` is NULL, also numbers the
+ * entries and copies each distinct row there. */
 static uint64_t entries_number(const LabelEntry *entries, size_t count, uint64_t *bits)
 {
     uint64_t found = 0;
@@ -103,7 +105,7 @@ static uint64_t entries_number(const LabelEntry *entries, size_t count, uint64_t
     return found;
 }
 
-/* Makes the final rows of the labels of all threads; `step` says which. False without memory. */
+/* Merges the step labels or the state labels of all threads. Returns false if out of memory. */
 static bool labels_join(Graph *g, bool step, uint64_t **bits, uint64_t *count)
 {
     size_t total = 0, at = 0;

@@ -1,13 +1,13 @@
-/* Numbers for states: level by level as the search met them, and within a level by their words.
+/* Numbers the states by BFS level, and within a level by their words.
  *
- * So neighbours have numbers near each other, and the same search gives the same numbers with any
- * number of workers. Levels are sorted at the same time, each by one thread. Back from a state to its
- * number lead graph_table.c and an array that goes by its slots.
+ * Neighbouring states thus get nearby numbers, and the numbering does not depend on the number of
+ * workers. Levels are sorted in parallel, one per thread. To find a state's number, graph_table.c
+ * gives its slot, which indexes an array of numbers.
  */
 
 typedef struct GraphKey { uint64_t first; const uint64_t *words; } GraphKey;
 
-/* The keys of a level, and room to sort them. */
+/* The sort keys of a level, with scratch space for sorting. */
 typedef struct GraphKeys { GraphKey *keys; uint64_t room; } GraphKeys;
 
 static int keys_compare(const void *a, const void *b)
@@ -22,7 +22,7 @@ static inline const uint64_t *graph_words(const Graph *g, uint64_t number)
     return arena_at(g->search, g->place[number]);
 }
 
-/* Moves keys in the order of one byte of their first words. */
+/* One radix sort pass, on one byte of the first word. */
 static void keys_move(const GraphKey *from, GraphKey *to, uint64_t count, int shift)
 {
     uint64_t places[256] = { 0 }, before = 0;
@@ -35,8 +35,8 @@ static void keys_move(const GraphKey *from, GraphKey *to, uint64_t count, int sh
     for (uint64_t i = 0; i < count; i++) to[places[from[i].first >> shift & 255]++] = from[i];
 }
 
-/* Sorts keys by their first words, byte by byte from the last one on, and then those by all words
- * whose first word is the same. Returns where they are: here, or in the room behind. */
+/* Radix-sorts keys by their first word, then sorts ties by all words. Returns the sorted array,
+ * which is either `keys` or the scratch space after it. */
 static GraphKey *keys_sort(GraphKey *keys, uint64_t count)
 {
     enum { FEW = 512 };
@@ -67,7 +67,7 @@ static void keys_drop(Graph *g, GraphKeys *k)
     *k = (GraphKeys){ 0 };
 }
 
-/* Numbers the states of one level, which have breadth-first numbers. */
+/* Numbers the states of one level, given by their BFS numbers from..to-1. */
 static void level_number(Graph *g, GraphKeys *k, uint64_t from, uint64_t to)
 {
     const Search *s = g->search;
@@ -112,7 +112,7 @@ static inline uint32_t graph_number(const Graph *g, const uint64_t *words, uint6
     return slot == NO_SLOT ? GRAPH_NOWHERE : g->number[slot];
 }
 
-/* The states of the next block that no thread has taken; false if there is none. */
+/* Claims the next block of states. Returns false if none is left. */
 static bool graph_block_claim(Graph *g, uint64_t *block, uint64_t *from, uint64_t *to)
 {
     *block = ADD(g->cursor, 1);
@@ -130,7 +130,7 @@ static void numbers_share(GraphThread *c)
         for (uint64_t i = from; i < to; i++) __builtin_prefetch(graph_words(g, i), 0, 0);
         for (uint64_t i = from; i < to; i++) {
             hashes[i - from] = words_hash(graph_words(g, i));
-            table_ask_for(&g->table, hashes[i - from]);
+            table_prefetch(&g->table, hashes[i - from]);
         }
         for (uint64_t i = from; i < to; i++)
             g->number[table_enter(&g->table, graph_words(g, i), hashes[i - from])] = (uint32_t)i;

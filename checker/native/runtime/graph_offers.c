@@ -1,8 +1,7 @@
-/* What the host does for a graph: the actions and atoms of states that generated code left to
- * it.
+/* The host's API for the actions and atoms that escaped during graph construction.
  *
- * The host answers the escapes in their order: it begins one (quorate_graph_answer), and offers
- * every step of that action that changes the state, or the atoms. No thread runs meanwhile.
+ * The host resolves the escapes in order. It selects one with quorate_graph_answer, then supplies
+ * either the atoms or every step that changes the state. No thread runs meanwhile.
  */
 
 static int escapes_compare(const void *a, const void *b)
@@ -39,8 +38,8 @@ EXPORT uint64_t quorate_graph_escapes(const Graph *g)
     return g->escape_count;
 }
 
-/* Begins an answer: writes the state, and returns the action, ACTIONS for the atoms. The numbers
- * must come in their order. */
+/* Selects an escape: writes its state and returns its action, or ACTIONS for the atoms. Escapes
+ * must be selected in order. */
 EXPORT int64_t quorate_graph_answer(Graph *g, uint64_t number, uint64_t *words)
 {
     if (number >= g->escape_count) return ERROR_STATE;
@@ -59,8 +58,8 @@ EXPORT int64_t quorate_graph_answer(Graph *g, uint64_t number, uint64_t *words)
     return escape.action;
 }
 
-/* Offers a step of the state that is answered: where it leads, NULL if it leaves bounds or
- * boundary, and the marks that it has from all actions that make it. */
+/* Adds a step from the selected state. `words` is its target, or NULL if it exceeds a bound or the
+ * boundary. `marks` is the union over all actions that take it. */
 EXPORT int quorate_graph_offer(Graph *g, const uint64_t *words, const uint64_t *marks)
 {
     if (!g->patch_count) return ERROR_STATE;
@@ -80,7 +79,7 @@ EXPORT int quorate_graph_offer(Graph *g, const uint64_t *words, const uint64_t *
     return ERROR_NONE;
 }
 
-/* Offers the atoms of the state that is answered. */
+/* Sets the atoms of the selected state. */
 EXPORT int quorate_graph_atoms(Graph *g, const uint64_t *atoms)
 {
     if (!g->patch_count) return ERROR_STATE;

@@ -1,7 +1,7 @@
-/* The steps of some states at a time, so that their look-ups wait for memory together.
+/* Collects the steps of several states in a batch, so that their cache misses overlap.
  *
- * A step that several actions make is one step, with the marks of all. graph_expand.c turns the
- * steps into edges.
+ * A step that several actions can take is recorded once, with all their marks. graph_expand.c turns
+ * the steps into edges.
  */
 
 static inline const uint64_t *step_stored(const GraphStep *step)
@@ -18,8 +18,7 @@ static bool batch_is_full(const GraphBatch *b)
     return b->step_count >= GRAPH_BATCH || b->state_count == GRAPH_BATCH;
 }
 
-/* Enters a step of the state in hand among those that are known by where they lead; the step that
- * leads there already, or this. */
+/* Returns the current state's earlier step with the same target, or registers and returns this one. */
 static inline GraphStep *step_known(GraphBatch *b, GraphStep *step, uint64_t hash)
 {
     GraphStep *steps = b->steps + b->first;
@@ -31,14 +30,14 @@ static inline GraphStep *step_known(GraphBatch *b, GraphStep *step, uint64_t has
     return step;
 }
 
-/* Forgets where the steps of the state in hand lead. */
+/* Clears the table of the current state's steps. */
 static void steps_forget(GraphBatch *b)
 {
     for (size_t i = b->first; i < b->step_count; i++)
         if (b->steps[i].inside) b->known[b->steps[i].known] = 0;
 }
 
-/* Makes room for one more step; false, and the graph has ended, if there is none. */
+/* Makes room for one more step. Returns false and aborts construction if out of memory. */
 static bool __attribute__((noinline)) steps_widen(Graph *g, GraphBatch *b)
 {
     size_t own = b->step_count - b->first, before = b->known_count;
@@ -93,7 +92,7 @@ static void graph_found(Worker *w, const State *t, Entry *e, int bound)
     words_stored(w->symmetry, step->after, step->stored);
     step->hash = words_hash(step->stored);
 #endif
-    table_ask_for(&c->graph->table, step->hash);
+    table_prefetch(&c->graph->table, step->hash);
 }
 
 /* Finds the atoms of a state; false if one of them escapes. */
@@ -112,7 +111,7 @@ static __attribute__((noinline)) bool atoms_find(Worker *w, const State *s, uint
     return true;
 }
 
-/* Expands a stored state: its letter, and its steps. What escapes is left out, and noted. */
+/* Computes a stored state's label and steps. Anything that escapes is omitted and flagged. */
 static GraphExpanded *batch_expand(GraphThread *c, uint64_t number, const uint64_t *words)
 {
     GraphBatch *b = &c->batch;
@@ -146,7 +145,7 @@ static void batch_clear(GraphBatch *b)
 static void batch_free(Graph *g, GraphBatch *b)
 {
     free(b->steps);
-    graph_give(g, b->step_capacity * sizeof(GraphStep));
+    graph_refund(g, b->step_capacity * sizeof(GraphStep));
     graph_drop_array(g, b->known, b->known_count, sizeof *b->known);
     *b = (GraphBatch){ 0 };
 }

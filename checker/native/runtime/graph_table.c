@@ -1,8 +1,8 @@
 /* A hash table from stored states to slots, filled once.
  *
- * It is made of cache lines, like the table in table.c. A slot says which state it holds: the
- * state + 1 where that fits, or else bits of its hash and its index in the arena + 1. Slots never
- * move, so other arrays can be indexed by them.
+ * Like the table in table.c, it consists of cache lines. A slot holds the state + 1 if that fits,
+ * and otherwise some hash bits and the arena index + 1. Slots never move, so they can index other
+ * arrays.
  */
 
 enum {
@@ -17,13 +17,12 @@ static inline uint64_t table_line(const GraphTable *table, uint64_t hash)
     return scale(hash, table->line_count);
 }
 
-static inline void table_ask_for(const GraphTable *table, uint64_t hash)
+static inline void table_prefetch(const GraphTable *table, uint64_t hash)
 {
     __builtin_prefetch(table->slots + 8 * table_line(table, hash), 1, 0);
 }
 
-/* Enters a state of the arena, which differs from all others; its slot. Other threads
- * may enter states at the same time. */
+/* Inserts a state that is not yet in the table, and returns its slot. Thread-safe. */
 static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint64_t hash)
 {
     uint64_t index = (uint64_t)(words - table->search->arena.words) / STATE_WORDS;
@@ -35,7 +34,7 @@ static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint
         }
 }
 
-/* Which slots of a line may hold a state; where slots are states, the one that does. */
+/* A mask of the slots in a line that may hold a state. Exact if slots hold whole states. */
 static inline unsigned slots_likely(const uint64_t *line, const uint64_t *words, uint64_t hash)
 {
     const uint64_t mask = SLOT_IS_STATE ? UINT64_MAX : UINT64_MAX << 32;
@@ -45,13 +44,13 @@ static inline unsigned slots_likely(const uint64_t *line, const uint64_t *words,
     return likely;
 }
 
-/* The state that a slot names, where slots are no states. */
+/* The state that a slot refers to, if slots hold indices. */
 static inline const uint64_t *slot_words(const GraphTable *table, uint64_t seen)
 {
     return arena_at(table->search, (uint32_t)seen - (uint64_t)1);
 }
 
-/* Once the line of a state has come, asks for the state that is likely to be the same. */
+/* Prefetches the candidate state, once the table's cache line has arrived. */
 static inline void table_look_ahead(const GraphTable *table, const uint64_t *words, uint64_t hash)
 {
     if (SLOT_IS_STATE) return;

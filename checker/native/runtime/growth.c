@@ -1,14 +1,14 @@
-/* Growing the table: how large it is, how full it may be, and how it is filled again.
+/* Sizing and rebuilding the hash table.
  *
- * The arena has every state, so the old table is dropped first and the new one is filled from the
- * arena, by all workers. States are never held twice; the peak is arena + new table. The budget
- * of memory is kept here: it limits how many states may be stored before the next growth.
+ * The arena holds every state, so the old table is freed first and all workers refill the new one
+ * from the arena. Peak memory is thus the arena plus the new table. The memory budget is enforced
+ * here, by limiting how many states may be stored before the next resize.
  */
 
 #define SMALL_TABLE ((uint64_t)64 << 20)    /* bytes: below, tables grow by 4 */
 #define LARGE_TABLE ((uint64_t)128 << 20)   /* from here on by 1.5, in between by 2 */
 
-/* The first free slot on the way of a hash; other workers may take it first. */
+/* The first free slot on a hash's probe sequence. Another worker may take it first. */
 static inline uint64_t slot_free(const Table *table, uint64_t hash)
 {
     const uint64_t per_line = table->slots_per_line;
@@ -19,8 +19,7 @@ static inline uint64_t slot_free(const Table *table, uint64_t hash)
     }
 }
 
-/* Enters up to BATCH states of the arena, all known to differ, into a table that has none of
- * them. */
+/* Inserts up to BATCH distinct states from the arena into a table that has none of them. */
 static void rebuild_batch(const Search *s, uint64_t from, uint64_t count)
 {
     const Table *table = &s->table;
@@ -41,7 +40,7 @@ static void rebuild_segment(const Search *s, uint64_t from, uint64_t to)
     for (; from < to; from += BATCH) rebuild_batch(s, from, to - from < BATCH ? to - from : BATCH);
 }
 
-/* Part `i` of the arena: a block of closed levels, or what one worker has stored since. */
+/* Reinserts piece `i` of the arena: a block of the closed levels, or one worker's newer states. */
 static bool rebuild_part(Search *s, uint64_t i)
 {
     uint64_t block = 64 * BATCH, blocks = (s->positions + block - 1) / block;
@@ -64,7 +63,7 @@ static bool rebuild_part(Search *s, uint64_t i)
     return true;
 }
 
-/* A worker's share of filling the new table; they divide it among themselves. */
+/* Helps to refill the new table. All workers call this and share the work. */
 static void table_rebuild(Search *s)
 {
     while (rebuild_part(s, ADD(s->part, 1))) continue;
@@ -76,16 +75,16 @@ static inline void table_adopt(Worker *w)
     w->line_count = w->search->table.line_count;
 }
 
-/* How full the table may be, in percent. Below that it is fast; when memory allows no larger one,
- * it goes on as long as it works at all. With 80 and growth by 1.5 a large table of one-word
- * states takes at most 15 bytes a state, and the arena 8. */
+/* The maximum load factor in percent. It is higher, and lookups slower, once memory allows no
+ * larger table. With a load of 80% and growth by 1.5, a large table of one-word states takes at
+ * most 15 bytes per state, and the arena 8. */
 static uint64_t table_fill(const Search *s)
 {
     if (s->table_is_last) return 92;
     return s->table.line_count * CACHE_LINE < LARGE_TABLE ? 70 : 80;
 }
 
-/* How many states may be stored: by load, by memory, and by what was asked. */
+/* The maximum number of states, given the load factor, the memory budget and max_states. */
 static uint64_t table_limit(const Search *s)
 {
     uint64_t lines = s->table.line_count;
@@ -97,7 +96,7 @@ static uint64_t table_limit(const Search *s)
     return limit;
 }
 
-/* Takes back what the workers have not used, and hands out what the table now allows. */
+/* Reclaims the workers' unused quotas, and recomputes how many more states may be stored. */
 static void room_renew(Search *s)
 {
     uint64_t stored = stored_states(s), limit = table_limit(s);
@@ -105,7 +104,7 @@ static void room_renew(Search *s)
     STORE(s->room, limit > stored ? (int64_t)(limit - stored) : 0);
 }
 
-/* How many lines the next table has: the usual growth, or what the budget still allows. */
+/* The number of lines in the next table: the normal growth, capped by the budget. */
 static uint64_t table_next_size(const Search *s)
 {
     uint64_t lines = s->table.line_count;
@@ -132,9 +131,9 @@ static void table_unmap(Table *table)
     table->line_count = 0;
 }
 
-/* Replaces the table by a larger, empty one, to be filled by table_rebuild. False, and the table
- * as it was, if memory does not allow it; should the machine not even give back what it had,
- * there is no table any more: the arena is whole, but nothing new can be stored. */
+/* Replaces the table with a larger, empty one for table_rebuild to fill. Returns false and keeps
+ * the old table if the budget is too small. If the allocation itself fails, no table is left: the
+ * arena is intact, but no more states can be stored. */
 static bool table_grow(Search *s)
 {
     uint64_t lines = table_next_size(s);

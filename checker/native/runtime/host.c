@@ -1,9 +1,10 @@
-/* What the host does for a search that generated code could not finish: escapes and questions.
+/* The host's API for escapes (actions) and queries (predicates) that generated code could not
+ * evaluate.
  *
- * A search that needs the host has no running worker. The host answers every escape by picking it
- * (quorate_answering) and offering each successor of that action (quorate_offer), answers every
- * question (quorate_answer), and only then lets the search go on (quorate_resume). Successors
- * that were found before the escape may be offered again: the offer is what counts.
+ * No worker runs while a search waits for the host. The host selects each escape
+ * (quorate_answering) and supplies every successor of that action (quorate_offer), answers each
+ * query (quorate_answer), and then calls quorate_resume. Successors found before the escape may be
+ * supplied again, and only the host's are counted.
  */
 
 static Escape *escape_numbered(Search *s, uint64_t number)
@@ -15,11 +16,11 @@ static Escape *escape_numbered(Search *s, uint64_t number)
     return NULL;
 }
 
-static Ask *question_numbered(Search *s, uint64_t number)
+static Query *query_numbered(Search *s, uint64_t number)
 {
     for (uint64_t i = 0; i < s->options.workers; i++) {
-        if (number < s->workers[i].ask_count) return &s->workers[i].asks[number];
-        number -= s->workers[i].ask_count;
+        if (number < s->workers[i].query_count) return &s->workers[i].queries[number];
+        number -= s->workers[i].query_count;
     }
     return NULL;
 }
@@ -40,7 +41,7 @@ EXPORT int64_t quorate_escape(Search *s, uint64_t number, uint64_t *words)
     return escaped->action;
 }
 
-/* Which escape the offers that follow belong to. */
+/* Selects the escape that the following calls of quorate_offer belong to. */
 EXPORT int quorate_answering(Search *s, uint64_t number)
 {
     s->answering = s->joined ? escape_numbered(s, number) : NULL;
@@ -60,16 +61,16 @@ static bool offered_note(Search *s, const Worker *w, const uint64_t *words)
     return true;
 }
 
-/* Takes a successor within its bounds into the search. */
+/* Inserts an in-bounds successor into the search. */
 static void offer_store(Worker *w, const uint64_t *words)
 {
     Entry *e = &w->batch[w->batched];
     words_copy(e->words, words);
     if (w->visit) {
-        deep_insert(w, e);
+        dfs_insert(w, e);
         return;
     }
-    entry_hand_on(w, e);
+    entry_dispatch(w, e);
     batch_flush(w);
 }
 
@@ -82,14 +83,13 @@ static void offer_take(Worker *w, const uint64_t *words, uint64_t bound)
     }
     State t;
     state_unpack(words, &t);
-    ask_step(w, &t, words);
+    check_step(w, &t, words);
     if (bound == BOUNDARY) left_boundary(w, &t, words);
     else offer_store(w, words);
 }
 
-/* Offers one successor of the escape that is being answered. `bound` is 0, or the number of the
- * bound that the successor leaves (then its words are not looked at), or BOUNDS + 1 if it lies
- * beyond the boundary. */
+/* Supplies one successor of the selected escape. `bound` is 0, the number of the exceeded bound
+ * (`words` is then ignored), or BOUNDS + 1 for a state outside the boundary. */
 EXPORT int quorate_offer(Search *s, int64_t action, const uint64_t *words, uint64_t bound)
 {
     Escape *escaped = s->answering;
@@ -128,38 +128,37 @@ EXPORT int quorate_refute(Search *s, uint64_t kind, uint64_t property)
 EXPORT uint64_t quorate_questions(Search *s)
 {
     uint64_t count = 0;
-    for (uint64_t i = 0; i < s->options.workers; i++) count += s->workers[i].ask_count;
+    for (uint64_t i = 0; i < s->options.workers; i++) count += s->workers[i].query_count;
     return count;
 }
 
-/* Writes a question: the state, and after it for a step property the state after the step. Returns
- * its kind times 64 plus the property's number, or an error code. */
+/* Writes a query's state, followed by the successor for a step property. Returns kind * 64 +
+ * property, or an error code. */
 EXPORT int64_t quorate_question(Search *s, uint64_t number, uint64_t *words)
 {
-    const Ask *question = question_numbered(s, number);
-    if (!s->joined || !question) return ERROR_STATE;
-    words_copy(words, question->words);
-    if (question->kind == KIND_STEP) words_copy(words + STATE_WORDS, question->after);
-    return (int64_t)question->kind * 64 + question->property;
+    const Query *query = query_numbered(s, number);
+    if (!s->joined || !query) return ERROR_STATE;
+    words_copy(words, query->words);
+    if (query->kind == KIND_STEP) words_copy(words + STATE_WORDS, query->after);
+    return (int64_t)query->kind * 64 + query->property;
 }
 
-/* Tells whether the predicate holds; for a deadlock the predicate is that the state is final. */
+/* Answers a query. For a deadlock query, `holds` means that the state is final. */
 EXPORT int quorate_answer(Search *s, uint64_t number, uint64_t holds)
 {
-    Ask *question = question_numbered(s, number);
-    if (!s->joined || !question) return ERROR_STATE;
-    question->answered = true;
-    if ((question->kind == KIND_SOMETIMES) != (holds != 0)) return ERROR_NONE;
-    if (question->kind == KIND_DEADLOCK)
-        rest_note(&s->workers[0], question->property, question->depth, question->words);
+    Query *query = query_numbered(s, number);
+    if (!s->joined || !query) return ERROR_STATE;
+    query->answered = true;
+    if ((query->kind == KIND_SOMETIMES) != (holds != 0)) return ERROR_NONE;
+    if (query->kind == KIND_DEADLOCK)
+        dead_end_note(&s->workers[0], query->property, query->depth, query->words);
     else
-        witness_note(&s->workers[0], question->kind, question->property, question->depth,
-                     question->words, question->after);
+        witness_note(&s->workers[0], query->kind, query->property, query->depth,
+                     query->words, query->after);
     return ERROR_NONE;
 }
 
-/* What the escapes of one state, numbered from..to-1, make of it: it may be that none of its steps
- * leads to another one. */
+/* Runs the deadlock check that was deferred for one state, whose escapes are from..to-1. */
 static void escaped_settle(Worker *w, size_t from, size_t to)
 {
     const Escape *first = &w->escapes[from];
@@ -173,13 +172,13 @@ static void escaped_settle(Worker *w, size_t from, size_t to)
     State state;
     uint64_t known = w->stuttering;
     state_unpack(first->words, &state);
-    int final = ask_rest(w, any ? STUTTERING : STUCK, &state, first->words, first->depth);
+    int final = check_dead_end(w, any ? STUTTERING : STUCK, &state, first->words, first->depth);
     if (final != ESCAPED && w->stuttering == known) return;
     for (size_t i = from; i < to; i++)
         w->loops[w->escapes[i].action] |= w->escapes[i].offered != 0;
 }
 
-/* Settles the states some of whose actions the host has run, one after the other. */
+/* Runs the deferred deadlock checks for all states with escapes. */
 static void escapes_settle(Worker *w)
 {
     for (size_t from = 0, to; from < w->escape_count; from = to) {
@@ -191,23 +190,23 @@ static void escapes_settle(Worker *w)
     w->escape_count = 0;
 }
 
-/* Whether nothing is left for the host to do. */
+/* True if the host has answered every escape and query. */
 static bool answers_complete(const Search *s)
 {
     bool complete = true;
     for (uint64_t i = 0; i < s->options.workers; i++) {
         const Worker *w = &s->workers[i];
         for (size_t j = 0; j < w->escape_count; j++) complete &= w->escapes[j].answered;
-        for (size_t j = 0; j < w->ask_count; j++) complete &= w->asks[j].answered;
+        for (size_t j = 0; j < w->query_count; j++) complete &= w->queries[j].answered;
     }
     return complete;
 }
 
-/* Forgets the questions that are answered and settles the escapes; new questions may remain. */
+/* Clears the answered queries and completes the escapes, which may raise new queries. */
 static void answers_settle(Search *s)
 {
     s->answering = NULL;
     STORE(s->lists, 0);
-    for (uint64_t i = 0; i < s->options.workers; i++) s->workers[i].ask_count = 0;
+    for (uint64_t i = 0; i < s->options.workers; i++) s->workers[i].query_count = 0;
     for (uint64_t i = 0; i < s->options.workers; i++) escapes_settle(&s->workers[i]);
 }

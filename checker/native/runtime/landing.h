@@ -1,11 +1,11 @@
-/* Where an escape lands: the place to which a running expansion or predicate goes back.
+/* Non-local jumps for escapes: an escape returns to the start of the running expansion or
+ * predicate.
  *
- * On x86 the compiler's own pair of builtins keeps three words, which costs next to nothing each
- * time that a state is expanded. Elsewhere clang has no such pair, and the C library's serves. The
- * rules kept here: no signal mask is saved, since that is a call of the system on a Mac; what jumps
- * is never inlined into the function where it lands.
+ * On x86 the compiler builtins save only three words, which is cheap enough for every expansion.
+ * Clang lacks them elsewhere, so the C library is used. The signal mask is never saved, because
+ * that is a system call on macOS. The function that jumps is never inlined into the jump's target.
  *
- * LANDING_BEGIN is 0 at first and something else after the jump. It must stand in the function that
+ * LANDING_BEGIN returns 0 at first and non-zero after the jump. It must appear in the function that
  * owns the Landing, and only as the whole condition of an `if`.
  */
 #ifndef LANDING_H

@@ -1,4 +1,5 @@
-/* Letters: what temporal properties see of states and steps. The part that generated code calls.
+/* Letters are the labels that temporal properties see on states and steps. Generated code calls
+ * these helpers.
  *
  * A program with letters defines, besides what model.h reads,
  *
@@ -6,14 +7,14 @@
  *     #define ATOMS 3           predicates over a state, numbered from 0
  *     #define MARKS 12          choices of steps, numbered from 0
  *
- * and model_atom. Before an action hands a successor to found(), it calls its own function that
- * notes the step's marks in w->letter_marks, unless that is NULL, as in every search. graph.c is
- * what asks for them. Both may escape.
+ * and model_atom. Before an action passes a successor to found(), it records the step's marks in
+ * w->letter_marks. That pointer is NULL during a search, and only graph.c sets it. Both the atoms
+ * and the marks may escape.
  */
 #ifndef LETTERS_H
 #define LETTERS_H
 
-#include "rules.h"
+#include "asserts.h"
 
 enum {
     ATOM_WORDS = ATOMS ? (ATOMS + 63) / 64 : 1,       /* 64-bit words of a set of atoms */
@@ -29,11 +30,11 @@ static inline MAYBE_UNUSED void letter_begin(Worker *w)
 
 static inline MAYBE_UNUSED void letter_mark(Worker *w, int mark)
 {
-    RULE(w->letter_marks && mark >= 0 && mark < MARKS);
+    ASSERT(w->letter_marks && mark >= 0 && mark < MARKS);
     w->letter_marks[mark / 64] |= (uint64_t)1 << mark % 64;
 }
 
-/* Whether a successor stays within the bounds of types and within the boundary. */
+/* True if a successor is within the bounds of its types and inside the boundary. */
 static MAYBE_UNUSED bool letter_inside(Worker *w, const State *t)
 {
     uint64_t words[STATE_WORDS];

@@ -1,17 +1,16 @@
-/* Memory: growing lists, and the arena that holds every stored state.
+/* Growable lists, and the arena that holds every stored state.
  *
- * The arena is one large range of addresses, reserved at the start and touched as it fills.
- * Workers claim chunks of it and append; nothing is ever moved or freed, so a state's index and
- * address stay good for the whole search. The arena is also the queue: a level is a stretch of
- * breadth-first numbers, and segments map these numbers to indices, because chunks of several
- * workers interleave.
+ * The arena is one large address range, reserved up front and committed as it fills. Workers claim
+ * chunks and append to them. Nothing is moved or freed, so a state's index and address stay valid
+ * for the whole search. The arena doubles as the BFS queue: a level is a range of BFS numbers, and
+ * segments map those numbers to indices, because the workers' chunks interleave.
  *
- * With hash compaction the arena lies in a file, and levels that were expanded may leave memory.
- * The file is made in the folder that TMPDIR names, or else in /tmp; it has no name any more and
- * vanishes with the process. This file knows no table, no model and no order of search.
+ * With hash compaction the arena is backed by a file, so expanded levels can be paged out. The file
+ * is created in TMPDIR, or else /tmp, and unlinked at once.
  */
 
-/* Makes room for `needed` items of `size` bytes. False, and nothing changed, if there is none. */
+/* Grows a list to hold `needed` items of `size` bytes. Returns false and changes nothing if out of
+ * memory. */
 static bool list_reserve(void *list, size_t *capacity, size_t needed, size_t size)
 {
     if (needed <= *capacity) return true;
@@ -34,7 +33,7 @@ static void advise_huge_pages(void *memory, size_t bytes)
 #endif
 }
 
-/* Memory that costs nothing until it is touched, all zero; NULL if there is none. */
+/* Maps zeroed memory that is committed only when touched. Returns NULL on failure. */
 static void *pages_map(size_t bytes)
 {
     int flags = MAP_PRIVATE | MAP_ANONYMOUS;
@@ -55,7 +54,7 @@ static bool words_are_packed(const uint64_t *words)
     return !state_pack(&s, again) && words_equal(words, again);
 }
 
-static bool words_represent(const uint64_t *words)
+static bool words_are_canonical(const uint64_t *words)
 {
 #if SYMMETRY
     uint64_t representative[STATE_WORDS];
@@ -72,8 +71,8 @@ static inline uint64_t *arena_at(const Search *s, uint64_t index)
     return s->arena.words + index * STATE_WORDS;
 }
 
-/* A file in a folder that vanishes with the process. */
-static int file_without_name(const char *folder)
+/* Creates an unlinked temporary file in a folder. */
+static int temp_file_open(const char *folder)
 {
     char name[4096];
     if (!folder || strlen(folder) > 4000) return -1;
@@ -90,8 +89,8 @@ static bool arena_open(Arena *arena, uint64_t capacity, bool in_file)
     arena->capacity = capacity;
     arena->file = -1;
     if (!in_file) return (arena->words = pages_map(bytes)) != NULL;
-    arena->file = file_without_name(getenv("TMPDIR"));
-    if (arena->file < 0) arena->file = file_without_name("/tmp");
+    arena->file = temp_file_open(getenv("TMPDIR"));
+    if (arena->file < 0) arena->file = temp_file_open("/tmp");
     if (arena->file < 0) return false;
     void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, arena->file, 0);
     arena->words = memory == MAP_FAILED ? NULL : memory;
@@ -117,7 +116,7 @@ static bool file_extend(int file, off_t from, off_t length)
 #endif
 }
 
-/* Gives the file disk space up to `end`, so that no write can fault. */
+/* Allocates disk space for the file up to state `end`, so that no write can fault. */
 static bool arena_extend(Arena *arena, uint64_t end)
 {
     const uint64_t step = ((uint64_t)16 << 20) / (STATE_WORDS * 8) + CHUNK;
@@ -134,9 +133,8 @@ static bool arena_extend(Arena *arena, uint64_t end)
     return done;
 }
 
-/* Lets the kernel write out and drop the states before `end`: they are read again for traces
- * only. */
-static void arena_let_go(Search *s, uint64_t end)
+/* Lets the kernel page out the states before `end`, which are only needed again for traces. */
+static void arena_release(Search *s, uint64_t end)
 {
     Arena *arena = &s->arena;
     uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
@@ -147,7 +145,7 @@ static void arena_let_go(Search *s, uint64_t end)
     arena->advised = end;
 }
 
-/* A new last segment for the worker, or a longer one where the chunk follows the last. */
+/* Starts a new segment for the worker, unless its chunk continues the last one. */
 static bool segment_open(Worker *w)
 {
     size_t count = w->segment_count;
@@ -169,8 +167,7 @@ static bool chunk_claim(Worker *w)
     return true;
 }
 
-/* Takes a share of the states that may still be stored: small when few are left, so that the limit
- * is met exactly. */
+/* Claims a quota of states to store. Quotas shrink near the limit, so that it is met exactly. */
 static bool room_take(Worker *w)
 {
     Search *s = w->search;
@@ -201,10 +198,11 @@ static inline bool storage_ready(Worker *w)
     return storage_prepare(w);
 }
 
-/* Where the next state will lie; it counts as stored once storage_commit is called. */
+/* Writes a state to the next arena slot and returns its index. It counts as stored only after
+ * storage_commit. */
 static inline uint64_t storage_write(Worker *w, const uint64_t *words)
 {
-    RULE(w->room > 0 && w->next_index < w->chunk_end && words_are_packed(words));
+    ASSERT(w->room > 0 && w->next_index < w->chunk_end && words_are_packed(words));
     words_copy(arena_at(w->search, w->next_index), words);
     return w->next_index;
 }
@@ -244,7 +242,7 @@ static bool level_close(Search *s)
 /* The segment that holds a breadth-first number; the number must be below s->positions. */
 static size_t segment_of(const Search *s, uint64_t position)
 {
-    RULE(position < s->positions);
+    ASSERT(position < s->positions);
     size_t low = 0, high = s->segment_count;
     while (high - low > 1) {
         size_t middle = (low + high) / 2;
@@ -254,10 +252,10 @@ static size_t segment_of(const Search *s, uint64_t position)
     return low;
 }
 
-/* The state with a breadth-first number; `segment` remembers where the last one was. */
+/* The state with a BFS number. `segment` caches the position for ascending lookups. */
 static inline uint64_t *state_numbered(const Search *s, uint64_t position, size_t *segment)
 {
-    RULE(position < s->positions && s->segments[*segment].before <= position);
+    ASSERT(position < s->positions && s->segments[*segment].before <= position);
     const Segment *part = &s->segments[*segment];
     while (position - part->before >= part->to - part->from) part = &s->segments[++*segment];
     return arena_at(s, part->from + (position - part->before));
@@ -271,8 +269,8 @@ static uint64_t stored_states(const Search *s)
     return stored;
 }
 
-/* What the search holds besides its table and its states. */
-static uint64_t bytes_beside(const Search *s)
+/* Memory used apart from the table and the states. */
+static uint64_t bytes_overhead(const Search *s)
 {
     return s->fixed_bytes + s->segment_capacity * sizeof(Segment)
            + s->level_capacity * sizeof(uint64_t) + s->offered_capacity * sizeof(Offered);
@@ -280,12 +278,12 @@ static uint64_t bytes_beside(const Search *s)
 
 static uint64_t bytes_used(const Search *s)
 {
-    return bytes_beside(s) + s->table.line_count * CACHE_LINE + stored_states(s) * s->state_bytes;
+    return bytes_overhead(s) + s->table.line_count * CACHE_LINE + stored_states(s) * s->state_bytes;
 }
 
-/* What is left of the budget for table and states, if the lists double once more. */
+/* The budget left for the table and the states, allowing for the lists to double once more. */
 static uint64_t bytes_left(const Search *s)
 {
-    uint64_t others = 2 * bytes_beside(s) - s->fixed_bytes, budget = s->options.memory_bytes;
+    uint64_t others = 2 * bytes_overhead(s) - s->fixed_bytes, budget = s->options.memory_bytes;
     return budget > others ? budget - others : 0;
 }

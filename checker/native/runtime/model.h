@@ -1,7 +1,6 @@
-/* The interface between a model's generated code and the search: the top of every translation
- * unit.
+/* The interface between a model's generated code and the search. Every model includes it first.
  *
- * One model is one translation unit, so that everything inlines. It reads, in this order:
+ * Each model is a single translation unit, so that everything can be inlined. Its layout is:
  *
  *     #define STATE_WORDS 2     64-bit words of a packed state
  *     #define STATE_BITS 87     how many bits of them are used
@@ -18,21 +17,21 @@
  *     typedef struct State { ... } State;     and the model_ and state_ functions declared below
  *     #include "search.c"
  *
- * What generated code calls: begin_action(w, number) before the witnesses of each action,
- * found(w, &t) for each successor, found_initial(w, &s) for each initial state, and escape(w),
- * which does not return, wherever it meets something that it cannot represent; a predicate, which
- * is not handed a worker, says escape(asking). Then what the running action of this state has
- * counted is taken back, the pair goes onto a list for the host, and the expansion goes on with
- * the next action. Successors that were already handed over stay: they are real.
+ * Generated code calls begin_action(w, number) before enumerating an action's arguments, found(w,
+ * &t) for each successor, and found_initial(w, &s) for each initial state. When it meets a value
+ * that it cannot represent, it calls escape(w), which does not return; predicates have no worker
+ * argument and call escape(asking). An escape rolls back the running action's counts, queues the
+ * (state, action) pair for the host, which is the Python side, and continues with the next action.
+ * Successors that were already reported are valid and stay.
  *
- * A boundary that escapes counts as an escape of the action that led there, and an initial state
- * that leaves a bound as an escape of the start. The host's side of
- * escapes is in host.c, the rest of what it may call in search.c, trace.c, api.c and single.c.
+ * An escape in the boundary predicate counts as an escape of the action that led there. An
+ * out-of-bounds initial state counts as an escape of the initial states. The host's API for escapes
+ * is in host.c, and the rest of its API in search.c, trace.c, api.c and single.c.
  *
- * The rules kept here: packing is injective, so equal words are equal states; every call of found
- * counts once as generated; nothing is stored that leaves a bound or lies beyond the boundary, and
- * each such successor is counted at its bound (the boundary is number BOUNDS + 1). Invariants
- * and step properties are still evaluated on it: a State has room for values beyond the bounds.
+ * Invariants: packing is injective, so equal words mean equal states. Every call of found counts as
+ * one generated state. A successor that exceeds a bound or lies outside the boundary (bound number
+ * BOUNDS + 1) is counted against that bound and never stored. Invariants and step properties are
+ * still evaluated on it, because a State has room for out-of-bounds values.
  */
 #ifndef MODEL_H
 #define MODEL_H
@@ -45,7 +44,7 @@
 #include <stdint.h>
 #include <string.h>
 #include "landing.h"
-#include "rules.h"
+#include "asserts.h"
 #include "words.h"
 
 #ifndef LETTERS
@@ -67,18 +66,17 @@ typedef struct Search Search;
 #define MAYBE_UNUSED __attribute__((unused))
 #define UNLIKELY(condition) __builtin_expect(!!(condition), 0)
 
-/* How many: permutations, or the states of an orbit. */
+/* A number of permutations, or the size of an orbit. */
 typedef unsigned __int128 Count;
-#define COUNTLESS (~(Count)0)                         /* more than a Count can say */
+#define COUNTLESS (~(Count)0)                         /* too large for a Count */
 
 #if SYMMETRY && defined(IDENTITIES)
 #include "symmetry.h"
 #endif
 
-/* What the model gives. state_pack returns 0, or the number of the first bound that the state
- * leaves. model_successors starts with action `first` and falls through to all later ones.
- * model_canonical writes the representative of the orbit and returns the orbit's size, or
- * COUNTLESS. */
+/* Functions that the model defines. state_pack returns 0, or the number of the first bound that the
+ * state exceeds. model_successors starts at action `first` and falls through to all later ones.
+ * model_canonical writes the canonical form and returns the orbit's size, or COUNTLESS. */
 static void state_unpack(const uint64_t *words, State *s);
 static int state_pack(const State *s, uint64_t *words);
 static void model_initial(Worker *w);
@@ -98,19 +96,19 @@ static Count model_canonical(const uint64_t *words, uint64_t *canonical);
 
 enum {
     BOUNDARY = BOUNDS + 1,                        /* the boundary's number among the bounds */
-    INITIAL = ACTIONS,                            /* stands for an action where there is none */
-    /* one of each property, a deadlock, and a state from which every step leads back to it */
+    INITIAL = ACTIONS,                            /* pseudo-action for the initial states */
+    /* one per property, one for deadlock and one for stuttering */
     WITNESSES = ALWAYS + STEPS + SOMETIMES + 2
 };
 
-/* What a state may be from which no step leads to another one: the two "properties" of
- * KIND_DEADLOCK. Neither is looked for in states that the model calls final. */
+/* The two "properties" of KIND_DEADLOCK: a state has no successor, or it has only self-loops.
+ * Neither is checked in final states. */
 enum { STUCK, STUTTERING, RESTS };
 
-/* What can be asked of a state, or of a step. */
+/* Kinds of predicate on a state or a step. */
 typedef enum { KIND_ALWAYS, KIND_STEP, KIND_SOMETIMES, KIND_DEADLOCK, KIND_INSIDE, KINDS } Kind;
 
-/* A successor on its way to the table. With symmetry, `words` is the orbit's representative. */
+/* A successor waiting to be inserted into the table. With symmetry, `words` is its canonical form. */
 typedef struct Entry {
     uint64_t words[STATE_WORDS];
 #if SYMMETRY
@@ -121,14 +119,14 @@ typedef struct Entry {
     int64_t action;
 } Entry;
 
-/* A bound that was reached: how often, and where first. Depth 0: never. */
+/* How often a bound was exceeded, and the first occurrence. Depth 0 means never. */
 typedef struct Bound {
     uint64_t times, depth;
     int64_t action;
     uint64_t parent[STATE_WORDS];
 } Bound;
 
-/* The state, or the step, that shows a violation, a deadlock, or that a `sometimes` is reached. */
+/* The state or step that witnesses a violation, a deadlock or a `sometimes` property. */
 typedef struct Witness {
     uint64_t depth;                               /* states in its trace; 0: there is none */
     uint64_t walk;                                /* which random walk met it, from 1 */
@@ -138,9 +136,9 @@ typedef struct Witness {
     uint64_t *path;                               /* a walk's states up to here */
 } Witness;
 
-/* An action of a state that generated code could not run. `any` and `leaves` say of the other
- * actions what they say of a worker; `offered` counts the ways out that the host gave back, and
- * `offered_leaves` says whether one of them leads to another state. */
+/* An action that generated code could not run in a state. `any` and `leaves` are as in Worker, for
+ * the state's other actions. `offered` counts the successors that the host returned, and
+ * `offered_leaves` is true if one of them differs from the state. */
 typedef struct Escape {
     uint64_t words[STATE_WORDS];
     uint64_t depth, offered;
@@ -150,84 +148,83 @@ typedef struct Escape {
 } Escape;
 
 /* A predicate that generated code could not evaluate. */
-typedef struct Ask {
+typedef struct Query {
     Kind kind;
     int property;
     bool answered;
     uint64_t depth;
     uint64_t words[STATE_WORDS], after[STATE_WORDS];
-} Ask;
+} Query;
 
 typedef struct Segment { uint64_t from, to, before; } Segment;
 typedef void Visit(Worker *w, const State *t, Entry *e, int bound);
 
-/* One thread's share of a search. Nobody else writes to it while threads run. */
+/* Per-thread search state. No other thread writes to it while workers run. */
 struct Worker {
     /* what found() touches */
     Entry *batch;
     uint32_t batched, batch_limit;
     const char *lines;                            /* the table's cache lines, and how many */
     uint64_t line_count;
-    Visit *visit;                                 /* takes successors; NULL breadth first */
+    Visit *visit;                                 /* successor callback; NULL for BFS */
     int action;                                   /* the running action */
-    uint64_t kept_from, kept_size;                /* the shares of states that stay here: parts.c */
+    uint64_t owned_from, owned_size;                /* the hash buckets held here; see partitions.c */
     bool symmetry, compact;
-    const State *state;                           /* what is expanded; NULL at the start */
+    const State *state;                           /* the state being expanded; NULL for initial states */
     const uint64_t *words;                        /* the same, packed; never NULL */
     uint64_t depth;                               /* its level; 0 at the start */
-    uint64_t index;                               /* its place in the arena; depth first only */
-    uint64_t asked[KINDS];                        /* which properties are still asked, as masks */
+    uint64_t index;                               /* its arena index; depth-first only */
+    uint64_t asked[KINDS];                        /* masks of the properties still being checked */
     uint64_t taken_before;                        /* taken[action] when the action began */
-    uint64_t hits;                                /* bounds left by the running action, in all */
-    bool any;                                     /* the state has a way out */
-    bool leaves;                                  /* one that leads to another state; also true
-                                                   * unless stuttering is looked for */
+    uint64_t hits;                                /* total of `pending` */
+    bool any;                                     /* the state has a successor */
+    bool leaves;                                  /* some successor differs from the state; always true if
+                                                   * stuttering is not checked */
 
     /* escapes */
-    int first;                                    /* the action with which to start or go on */
+    int first;                                    /* the action to start or resume at */
     Landing *landing;                             /* where escape() goes */
     uint64_t escaped;                             /* actions of this state that escaped */
 
-    /* its part of the level, as breadth-first numbers, and where that lies */
+    /* its block of the frontier, as BFS numbers, and the arena segment that holds it */
     uint64_t position, block_end;
     size_t segment;
 
-    /* its part of the arena */
+    /* its chunk of the arena */
     uint64_t next_index, chunk_end;
     int64_t room;                                 /* states that it may still store */
     Segment *segments;
     size_t segment_count, segment_capacity;
 
-    /* what it has counted and met */
+    /* counters and witnesses */
     uint64_t stored, expanded, compared;
     Count represented;
-    bool saturated;                               /* there were too many to count */
+    bool saturated;                               /* `represented` overflowed */
     uint64_t abandoned, deepest;                  /* walks that an escape ended; the longest */
-    uint64_t pending[BOUNDS + 2];                 /* bounds left by the running action */
+    uint64_t pending[BOUNDS + 2];                 /* bounds exceeded by the running action */
     uint64_t taken[ACTIONS + 1], added[ACTIONS + 1];  /* the last: initial states */
     Bound bounds[BOUNDS + 2];
     Witness witnesses[WITNESSES];
-    uint64_t stuttering;                          /* states that every step leads back to */
-    bool loops[ACTIONS + 1];                      /* by which actions */
+    uint64_t stuttering;                          /* states with only self-loops */
+    bool loops[ACTIONS + 1];                      /* the actions that loop in those states */
     Escape *escapes;
     size_t escape_count, escape_capacity;
-    Ask *asks;
-    size_t ask_count, ask_capacity;
+    Query *queries;
+    size_t query_count, query_capacity;
 
     uint64_t shown_generated, shown_stored, shown_expanded;   /* published for progress, relaxed */
-    void *context;                                /* what a Visit needs besides */
-    struct Outbox *outboxes;                      /* states on their way to other parts: parts.c */
-    Entry *departures;                            /* those that are not in an outbox yet */
+    void *context;                                /* extra data for `visit` */
+    struct Outbox *outboxes;                      /* successors bound for other partitions */
+    Entry *departures;                            /* successors not yet moved to an outbox */
     uint32_t departing;
-    struct Sent *sent;                            /* those that were sent lately */
+    struct Sent *sent;                            /* cache of recently sent states */
 #if LETTERS
     uint64_t *letter_marks;                       /* where the marks of a step go; NULL: nowhere */
 #endif
     Search *search;
 } __attribute__((aligned(128)));
 
-/* The worker of this thread: predicates are not handed one, so one that escapes says
- * escape(asking). */
+/* This thread's worker. Predicates have no worker argument, so they escape with escape(asking). */
 static _Thread_local Worker *asking MAYBE_UNUSED;
 
 static void batch_flush(Worker *w);
@@ -237,20 +234,20 @@ static uint64_t bounds_settle(Worker *w);
 static void left_type(Worker *w, const State *t, int bound);
 static inline bool successor_admitted(Worker *w, const State *t, const uint64_t *words);
 
-/* For rules: whether words are those of a state within its bounds, as state_pack writes them; and
- * whether they are the representative of their orbit. */
+/* For assertions: whether words are the packed form of an in-bounds state, and whether they are a
+ * canonical form. */
 static bool words_are_packed(const uint64_t *words) MAYBE_UNUSED;
-static bool words_represent(const uint64_t *words) MAYBE_UNUSED;
+static bool words_are_canonical(const uint64_t *words) MAYBE_UNUSED;
 
-/* Goes back to where the running expansion or predicate began; see the head of this file. */
+/* Jumps back to the start of the running expansion or predicate; see the top of this file. */
 static __attribute__((noinline, noreturn, cold)) MAYBE_UNUSED void escape(Worker *w)
 {
-    RULE(w && w->landing);
+    ASSERT(w && w->landing);
     LANDING_JUMP(*w->landing);
 }
 
-/* Ends the running action: what it has counted stands. A fault that the bounds rule out is no way
- * out of a state. */
+/* Commits the running action's counts. A fault action that the bounds prune does not count as a
+ * successor. */
 static inline void action_settle(Worker *w)
 {
     uint64_t ways = w->taken[w->action] - w->taken_before;
@@ -260,53 +257,54 @@ static inline void action_settle(Worker *w)
 
 static inline void begin_action(Worker *w, int action)
 {
-    RULE(w->action == INITIAL || action > w->action);      /* actions run in their order */
+    ASSERT(w->action == INITIAL || action > w->action);      /* actions run in their order */
     action_settle(w);
     w->action = action;
     w->taken_before = w->taken[action];
 }
 
-/* Completes an entry whose words are packed. */
+/* Fills in the canonical form, hash and action of an entry whose state is packed. */
 static inline void entry_complete(Worker *w, Entry *e)
 {
     if (UNLIKELY(!w->leaves)) w->leaves = !words_equal(e->words, w->words);
 #if SYMMETRY
     words_copy(e->actual, e->words);
     e->orbit = w->symmetry ? model_canonical(e->actual, e->words) : 1;
-    RULE(!w->symmetry || words_represent(e->words));
+    ASSERT(!w->symmetry || words_are_canonical(e->words));
 #endif
     e->hash = words_hash(e->words);
     e->action = w->action;
 }
 
-/* The cache line of the table where the search for an entry begins. */
+/* The cache line where the table lookup for an entry starts. */
 static inline const void *entry_line(const Worker *w, const Entry *e)
 {
     return w->lines + 64 * scale(e->hash, w->line_count);
 }
 
-/* Adds the entry behind the batch to it. Its line has come by the time the batch is full. */
+/* Appends the next entry to the batch and prefetches its cache line, which arrives before the batch
+ * is full. */
 static inline void entry_enqueue(Worker *w, const Entry *e)
 {
     __builtin_prefetch(entry_line(w, e), 1, 0);
     if (++w->batched == w->batch_limit) batch_flush(w);
 }
 
-/* States are divided by some bits of their hash, into SHARES. These bits neither choose the line of a
- * table of up to 2^30 lines nor stand in its slots, so that a table with a few shares is as good as
- * one with all of them. */
-enum { SHARES = 1024, SHARE_SHIFT = 24 };
+/* States are assigned to buckets by some bits of their hash. These bits neither select the line in
+ * a table of up to 2^30 lines nor appear in its slots, so a table that holds a few buckets performs
+ * as well as one that holds all. */
+enum { BUCKETS = 1024, BUCKET_SHIFT = 24 };
 
-static inline uint64_t share_of(uint64_t hash)
+static inline uint64_t bucket_of(uint64_t hash)
 {
-    return hash >> SHARE_SHIFT & (SHARES - 1);
+    return hash >> BUCKET_SHIFT & (BUCKETS - 1);
 }
 
-/* Hands on an entry whose words are packed: to the table, or to the part that keeps such states. */
-static inline void entry_hand_on(Worker *w, Entry *e)
+/* Sends a packed entry to the local table, or to the partition that owns it. */
+static inline void entry_dispatch(Worker *w, Entry *e)
 {
     entry_complete(w, e);
-    if (UNLIKELY(w->kept_size != SHARES)) successor_route(w, e);
+    if (UNLIKELY(w->owned_size != BUCKETS)) successor_route(w, e);
     else entry_enqueue(w, e);
 }
 
@@ -315,7 +313,7 @@ static inline void found(Worker *w, const State *t)
     Entry *e = &w->batch[w->batched];
     w->taken[w->action]++;
     int bound = state_pack(t, e->words);
-    RULE(bound >= 0 && bound <= BOUNDS && (bound || words_are_packed(e->words)));
+    ASSERT(bound >= 0 && bound <= BOUNDS && (bound || words_are_packed(e->words)));
     if (UNLIKELY(w->visit != NULL)) {
         w->visit(w, t, e, bound);
         return;
@@ -324,11 +322,11 @@ static inline void found(Worker *w, const State *t)
         left_type(w, t, bound);
         return;
     }
-    if (successor_admitted(w, t, e->words)) entry_hand_on(w, e);
+    if (successor_admitted(w, t, e->words)) entry_dispatch(w, e);
 }
 
-/* An initial state that leaves a bound is a mistake in the spec, not a bound that was reached: it
- * counts as an escape of the start, so that the host tells. */
+/* An out-of-bounds initial state is an error in the spec, not a reached bound. It counts as an
+ * escape, so that the host reports it. */
 static inline MAYBE_UNUSED void found_initial(Worker *w, const State *s)
 {
     uint64_t words[STATE_WORDS];

@@ -1,9 +1,8 @@
-/* The orders of groups of permutations, and the size of an orbit, which is a quotient of two.
+/* Orders of permutation groups, and orbit sizes by the orbit-stabiliser theorem.
  *
- * Where 128 bits can count all permutations, an order is a number. Where they cannot, it is the
- * list of factors that it was multiplied by, none of which is above IDENTITIES: the size of an
- * orbit may be small all the same, and what divides is cancelled before anything is multiplied.
- * Sizes are exact both ways. Nothing here knows what the permutations do.
+ * If the group order fits in 128 bits, an order is a plain number. Otherwise it is a multiset of
+ * factors, none above IDENTITIES. The orbit may still be small, so common factors are cancelled
+ * before multiplying. Both representations are exact.
  */
 
 #if GROUP_ORDER_HIGH || GROUP_ORDER_LOW
@@ -24,14 +23,14 @@ static inline void order_join(Order *order, const Order *other)
     *order *= *other;
 }
 
-/* The size of the orbit of a state that so many permutations leave as it is. */
+/* The size of an orbit, given the order of its stabiliser. */
 static inline Count orbit_size(const Order *stabiliser)
 {
     if (GROUP_ORDER_HIGH == 0) return GROUP_ORDER_LOW / (uint64_t)*stabiliser;
     return ((Count)GROUP_ORDER_HIGH << 64 | GROUP_ORDER_LOW) / *stabiliser;
 }
 #else
-typedef struct Order { uint16_t times[IDENTITIES + 1]; } Order;   /* how often each factor */
+typedef struct Order { uint16_t times[IDENTITIES + 1]; } Order;   /* exponent of each factor */
 
 static inline void order_begin(Order *order)
 {
@@ -68,8 +67,8 @@ static void factor_cancel(int *product, int factor)
     }
 }
 
-/* The size of the orbit of a state that so many permutations leave as it is, or COUNTLESS. All
- * permutations are the product of 1 to n over the sorts, n being a sort's identities. */
+/* The size of an orbit, given the order of its stabiliser, or COUNTLESS. The group order is the
+ * product of n! over the sorts, where n is the sort's size. */
 static Count orbit_size(const Order *stabiliser)
 {
     int product[IDENTITIES];

@@ -1,27 +1,27 @@
-/* The search: its threads, how they meet, and how the host starts, waits for and stops them.
+/* The search threads, their barrier, and the host's API to start, await and stop them.
  *
- * Generated code includes this file last; it brings in the rest of the runtime. Threads work on
- * their own until they find no more or a halt is called, then meet; the last to arrive decides
- * alone what all do next. A thread ends when the search has finished or needs the host, so
- * between calls of quorate_wait that return something else than "running" there is nothing but
- * the host.
+ * Generated code includes this file last, and it includes the rest of the runtime. Threads work
+ * independently until they run out of work or a halt is requested, then wait at the barrier. The
+ * last to arrive decides what they all do next. Threads exit when the search finishes or needs the
+ * host, so only the host runs once quorate_wait returns a status other than "running".
  */
 #include "search.h"
 #include "memory.c"
 #include "table.c"
 #include "growth.c"
-#include "ask.c"
+#include "properties.c"
 #include "batch.c"
 #include "expand.c"
-#include "breadth.c"
+#include "breadth_first.c"
 #include "depth_first.c"
 #include "walks.c"
 #include "trace.c"
 #include "stuttering.c"
 #include "host.c"
 
-/* What the last to arrive decides. Small levels it explores itself: to wake all costs more. */
-static Step meeting_decide(Search *s, Worker *w)
+/* Run by the last worker at the barrier. It expands small levels itself, because waking the others
+ * would cost more. */
+static Step barrier_decide(Search *s, Worker *w)
 {
     Step step = s->strategy->decide(s, w);
     while (step == STEP_SHARE && s->level_small && s->thread_count > 1) {
@@ -31,24 +31,25 @@ static Step meeting_decide(Search *s, Worker *w)
     return step;
 }
 
-/* Waits for all workers; returns what they do next. */
-static Step meet(Search *s, Worker *w)
+/* The barrier: waits for all workers, and returns what they do next. */
+static Step barrier_wait(Search *s, Worker *w)
 {
-    pthread_mutex_lock(&s->meeting);
+    pthread_mutex_lock(&s->barrier);
     uint64_t round = s->round;
     if (++s->arrived == s->thread_count) {
-        s->step = meeting_decide(s, w);
+        s->step = barrier_decide(s, w);
         s->arrived = 0;
         s->round++;
         pthread_cond_broadcast(&s->met);
     }
-    while (s->round == round) pthread_cond_wait(&s->met, &s->meeting);
+    while (s->round == round) pthread_cond_wait(&s->met, &s->barrier);
     Step step = s->step;
-    pthread_mutex_unlock(&s->meeting);
+    pthread_mutex_unlock(&s->barrier);
     return step;
 }
 
-/* A thread's life. It begins when all threads are there; if one could not be made, none begins. */
+/* The thread entry point. Work starts once all threads exist, and not at all if one could not be
+ * created. */
 static void *work(void *argument)
 {
     Worker *w = argument;
@@ -60,7 +61,7 @@ static void *work(void *argument)
     while (step != STEP_DONE) {
         if (step == STEP_REBUILD) table_rebuild(s);
         else s->strategy->share(w);
-        step = meet(s, w);
+        step = barrier_wait(s, w);
     }
     return NULL;
 }
@@ -95,8 +96,8 @@ EXPORT int quorate_start(Search *s)
     return threads_start(s);
 }
 
-/* Goes on after all that the host was asked is answered; ERROR_STATE if something is not. A search
- * that was to end does, unless the answers have raised new questions. */
+/* Resumes the search. Returns ERROR_STATE if an escape or query is unanswered. A search that was
+ * about to end does so, unless the answers raised new queries. */
 EXPORT int quorate_resume(Search *s)
 {
     if (!s->joined || s->status != STATUS_NEEDS_HOST || !answers_complete(s)) return ERROR_STATE;
@@ -106,20 +107,20 @@ EXPORT int quorate_resume(Search *s)
     return ERROR_NONE;
 }
 
-/* Ends a search that waits for the host, without the answers: there was no time for them. */
+/* Ends a search that is waiting for the host, discarding its unanswered escapes and queries. Used
+ * when time runs out. */
 EXPORT int quorate_leave(Search *s)
 {
     if (!s->joined || s->status != STATUS_NEEDS_HOST) return ERROR_STATE;
     s->answering = NULL;
     STORE(s->lists, 0);
     for (uint64_t i = 0; i < s->options.workers; i++)
-        s->workers[i].ask_count = s->workers[i].escape_count = 0;
+        s->workers[i].query_count = s->workers[i].escape_count = 0;
     search_finish(s, s->ending ? s->ending : REASON_STOPPED);
     return ERROR_NONE;
 }
 
-/* Calls a halt as soon as every worker has finished the state in its hands. Any thread may call
- * it. */
+/* Stops the search once each worker has finished its current state. Thread-safe. */
 EXPORT void quorate_stop(Search *s)
 {
     halt_for(s, &s->stop);
@@ -138,23 +139,22 @@ static struct timespec time_after(uint64_t milliseconds)
     return when;
 }
 
-/* Waits until the search has finished or needs the host, but no longer than asked; returns its
- * status. */
+/* Waits until the search finishes, needs the host or the timeout expires. Returns its status. */
 EXPORT int quorate_wait(Search *s, uint64_t milliseconds)
 {
     struct timespec until = time_after(milliseconds);
-    pthread_mutex_lock(&s->telling);
+    pthread_mutex_lock(&s->status_lock);
     int waited = 0;
     while (s->status == STATUS_RUNNING && !s->joined && waited != ETIMEDOUT)
-        waited = pthread_cond_timedwait(&s->told, &s->telling, &until);
+        waited = pthread_cond_timedwait(&s->status_changed, &s->status_lock, &until);
     int status = s->status;
-    pthread_mutex_unlock(&s->telling);
+    pthread_mutex_unlock(&s->status_lock);
     if (status != STATUS_RUNNING && !s->joined) threads_join(s, s->thread_count);
     return status;
 }
 
-#include "parts.c"
+#include "partitions.c"
 #include "filter.c"
-#include "turns.c"
+#include "passes.c"
 #include "tally.c"
 #include "api.c"

@@ -1,8 +1,8 @@
-/* A search: its options, its outcome, and what its workers share.
+/* The options, results and shared state of a search.
  *
- * All fields of the structures that the host reads or writes are 64 bits wide. What is marked
- * "shared" is touched by several workers at a time and only through __atomic builtins; everything
- * else is written while no worker runs, or by the one worker that arrived last at a meeting.
+ * Every field that the host reads or writes is 64 bits wide. Fields marked "shared" are accessed
+ * concurrently, and only through __atomic builtins. All others are written while no worker runs, or
+ * by the last worker to reach the barrier.
  */
 #ifndef SEARCH_H
 #define SEARCH_H
@@ -21,23 +21,23 @@
 
 enum { ORDER_BREADTH, ORDER_DEPTH, ORDER_WALKS };
 
-/* What the host sees of a search that it waits for. */
+/* The status returned by quorate_wait. */
 enum { STATUS_RUNNING, STATUS_FINISHED, STATUS_NEEDS_HOST };
 
-/* Why a search has finished. With REASON_FAILED memory ran out in mid-expansion: successors were
- * lost, and the counts are lower bounds. In all other cases everything counted is exact. */
+/* Why a search finished. With REASON_FAILED, memory ran out during an expansion, so successors were
+ * lost and the counts are lower bounds. In all other cases the counts are exact. */
 typedef enum {
     REASON_NONE,
-    REASON_EXHAUSTED,                             /* every state was expanded, every walk walked */
+    REASON_EXHAUSTED,                             /* all states were expanded, or all walks finished */
     REASON_VIOLATED,
     REASON_STOPPED,                               /* quorate_stop */
     REASON_STATES,                                /* max_states are stored, and there are more */
-    REASON_DEPTH,                                 /* max_depth: states of that level wait */
-    REASON_MEMORY,                                /* the budget, or the machine, has no more */
+    REASON_DEPTH,                                 /* max_depth: that level is not expanded */
+    REASON_MEMORY,                                /* the budget or the machine's memory ran out */
     REASON_INITIAL_ESCAPED,                       /* the initial states cannot be computed here */
     REASON_FAILED,
-    REASON_LEVEL,                                 /* of a divided search: the host decides how to go on */
-    REASON_SAVE                                   /* the same: the host wants to save it */
+    REASON_LEVEL,                                 /* partitioned search: the host decides what follows */
+    REASON_SAVE                                   /* partitioned search: the host wants a checkpoint */
 } Reason;
 
 /* Error codes of exported functions. */
@@ -47,7 +47,7 @@ enum {
     ERROR_THREADS = -2,
     ERROR_OPTIONS = -3,
     ERROR_STATE = -4,
-    ERROR_TIME = -5                               /* the time that was given did not suffice */
+    ERROR_TIME = -5                               /* timed out */
 };
 
 /* Zero means: no limit, or the default. */
@@ -59,11 +59,11 @@ typedef struct Options {
     uint64_t compact_bits;                        /* 0 exact, or 32..64; see table.c */
     uint64_t seed;                                /* of walks, traces, depth-first order, fingerprints */
     uint64_t behaviours, walk_depth;
-    uint64_t always, step, sometimes;             /* masks: which properties to ask */
+    uint64_t always, step, sometimes;             /* masks of the properties to check */
     uint64_t deadlock, keep_going, symmetry;      /* 0 or 1 */
-    uint64_t table_slots;                         /* slots to begin with, for tests */
-    uint64_t level_states;                        /* with so many stored, no further level is begun */
-    uint64_t walks_before;                        /* walked by others: the first number is one more */
+    uint64_t table_slots;                         /* initial table size, for tests */
+    uint64_t level_states;                        /* state limit, checked only between levels */
+    uint64_t walks_before;                        /* walks done elsewhere; numbering continues from it */
 } Options;
 
 typedef struct Table {
@@ -79,35 +79,35 @@ typedef struct Arena {
     uint64_t capacity;                            /* states */
     uint64_t claimed;                             /* shared: states handed out in chunks */
     uint64_t file_states;                         /* states for which the file has room */
-    uint64_t advised;                             /* states that the kernel may have back */
+    uint64_t advised;                             /* states already released with madvise */
     int file;                                     /* -1: plain memory */
     pthread_mutex_t extending;
 } Arena;
 
-/* What the workers do next, all of them, until they meet again. */
+/* What all workers do until the next barrier. */
 typedef enum { STEP_SHARE, STEP_REBUILD, STEP_DONE } Step;
 
 typedef struct Strategy {
-    void (*share)(Worker *w);                     /* one worker's part, until it finds no more */
-    Step (*decide)(Search *s, Worker *w);         /* when all have met: asked of the last one */
+    void (*share)(Worker *w);                     /* does one worker's share of the work */
+    Step (*decide)(Search *s, Worker *w);         /* called by the last worker at the barrier */
 } Strategy;
 
-/* A successor that the host gave: traces need it, because no expansion will find it again. */
+/* An edge that the host computed. Traces need it, because generated code cannot find it again. */
 typedef struct Offered { uint64_t depth, parent[STATE_WORDS], words[STATE_WORDS]; } Offered;
 
-/* What a search that is divided into parts has besides: parts.c. */
-typedef struct Division {
+/* The extra state of a partitioned search; see partitions.c. */
+typedef struct Partitioning {
     uint64_t parts;
-    int files[SHARES];                            /* where parcels go; -1: they wait in memory */
-    uint64_t counts[SHARES], sums[SHARES];        /* shared: states sent, and the sums of their hashes */
-    const uint64_t *records;                      /* the parcel that is being taken in */
+    int files[BUCKETS];                            /* spill files; -1: buffer in memory */
+    uint64_t counts[BUCKETS], sums[BUCKETS];        /* shared: states sent, and the sums of their hashes */
+    const uint64_t *records;                      /* the batch being merged */
     uint64_t record_count;
-    uint64_t cursor, taken_sum;                   /* shared: what is left of it, the sum of its hashes */
-    int error;                                    /* shared: why a parcel could not be written */
+    uint64_t cursor, merged_sum;                   /* shared: merge position, and the sum of hashes */
+    int error;                                    /* shared: errno of a failed spill file write */
     int save, save_soon;                          /* shared: the host wants to save the search */
     bool stepwise;                                /* the host decides after each level */
-    Reason aside;                                 /* why the search was set aside */
-} Division;
+    Reason suspend_reason;                                 /* why the search was suspended */
+} Partitioning;
 
 struct Search {
     Options options;
@@ -124,9 +124,9 @@ struct Search {
     size_t level_count, level_capacity;
     uint64_t positions;                           /* states in closed levels */
     uint64_t level_end;                           /* of the level that is expanded */
-    uint64_t block;                               /* states that a worker takes at a time */
-    uint64_t depth;                               /* levels met */
-    uint64_t complete_depth;                      /* those that were met in full, at the end */
+    uint64_t block;                               /* states that a worker claims at a time */
+    uint64_t depth;                               /* levels reached */
+    uint64_t complete_depth;                      /* levels that are complete, set at the end */
 
     uint64_t *stack;                              /* depth first only: depth_first.c */
     size_t stack_count, stack_capacity;
@@ -136,7 +136,7 @@ struct Search {
     Offered *offered;
     size_t offered_count, offered_capacity;
     Escape *answering;                            /* the escape that the host is answering */
-    bool faults[ACTIONS + 1];                     /* the actions that befall the protocol */
+    bool faults[ACTIONS + 1];                     /* which actions are faults */
 
     uint64_t asked[KINDS];
     Witness witnesses[WITNESSES];
@@ -144,24 +144,24 @@ struct Search {
     uint64_t thread_count;                        /* threads that run */
     bool solo;                                    /* no other worker runs: grow at once */
     pthread_t *threads;
-    pthread_mutex_t gate, meeting, telling;
-    pthread_cond_t met, told;
+    pthread_mutex_t gate, barrier, status_lock;
+    pthread_cond_t met, status_changed;
     uint64_t arrived, round;
-    int status;                                   /* guarded by telling */
+    int status;                                   /* guarded by status_lock */
     bool joined, started, level_small;
     bool cut;                                     /* max_depth kept states from expansion */
     Reason reason;
-    Reason ending;                                /* why it ends once the host has answered */
-    Division *division;                           /* NULL: it keeps all states, and ends where it is cut off */
+    Reason ending;                                /* reason to finish with once the host has answered */
+    Partitioning *partitioning;                           /* NULL: not partitioned, and cannot be resumed */
 
     uint64_t cursor __attribute__((aligned(128)));    /* shared: the next number to expand */
-    uint64_t part;                                /* shared: the next part to rebuild */
+    uint64_t part;                                /* shared: the next piece of the table to rebuild */
     int64_t room __attribute__((aligned(128)));   /* shared: states that may still be stored */
-    int halt __attribute__((aligned(128)));       /* shared: a reason to meet soon */
-    int stop, full, exhausted, failed;            /* shared: what the reason was */
-    int initial_escaped;                          /* shared: the start cannot be computed */
+    int halt __attribute__((aligned(128)));       /* shared: workers should go to the barrier */
+    int stop, full, exhausted, failed;            /* shared: reasons for the halt */
+    int initial_escaped;                          /* shared: the initial states escaped */
     int violated;                                 /* shared: outside breadth-first order */
-    uint64_t lists;                               /* shared: escapes and questions that wait */
+    uint64_t lists;                               /* shared: pending escapes and queries */
     uint64_t shown_depth, shown_bytes, shown_round;   /* shared: for progress */
     uint64_t shown_from, shown_end;               /* shared: the numbers of the level that is expanded */
 };
@@ -173,27 +173,27 @@ struct Search {
 enum {
     BATCH = 256,                                  /* entries between prefetch and probe */
     CHUNK = 4096,                                 /* states that a worker claims of the arena */
-    FEWEST_LINES = 1024,                          /* of a table that memory does not limit */
-    LIST_LIMIT = 4096                             /* escapes that wait before the host is asked */
+    MIN_LINES = 1024,                          /* minimum table size, memory permitting */
+    LIST_LIMIT = 4096                             /* pending escapes that trigger a call to the host */
 };
 
-/* Asks all workers to meet, after the states in their hands. The host may do so at any time, also
- * while a meeting clears the halt of another reason: either that meeting sees the reason
- * (halt_clear, then told_to_stop), or the halt comes after it and stands. This rests on one order
- * of all four accesses. */
+/* Asks all workers to go to the barrier after their current state. The host may call this at any
+ * time, even while the barrier is clearing an earlier halt. Either that barrier sees the new reason
+ * (halt_clear, then stop_requested), or the new halt comes later and stays set. This depends on all
+ * four accesses being sequentially consistent. */
 static void halt_for(Search *s, int *why)
 {
     __atomic_store_n(why, 1, __ATOMIC_SEQ_CST);
     __atomic_store_n(&s->halt, 1, __ATOMIC_SEQ_CST);
 }
 
-/* At a meeting, before the reasons for it are looked at. */
+/* Call this at the barrier, before inspecting the reasons for the halt. */
 static void halt_clear(Search *s)
 {
     __atomic_store_n(&s->halt, 0, __ATOMIC_SEQ_CST);
 }
 
-static bool told_to_stop(const Search *s)
+static bool stop_requested(const Search *s)
 {
     return __atomic_load_n(&s->stop, __ATOMIC_SEQ_CST) != 0;
 }

@@ -1,7 +1,7 @@
-/* Single states, without a search: their successors, the initial ones, and what holds in them. */
+/* Queries on single states that need no search: successors, initial states and predicates. */
 
-/* A transition as the host reads it. `bound`: 0, the number of the bound that the successor
- * leaves, BOUNDS + 1 beyond the boundary, or -1: the action escaped, the words mean nothing. */
+/* A transition as the host reads it. `bound` is 0, the number of the exceeded bound, BOUNDS + 1
+ * outside the boundary, or -1 if the action escaped, in which case `words` is meaningless. */
 typedef struct Transition {
     int64_t action, bound;
     uint64_t words[STATE_WORDS];
@@ -35,7 +35,7 @@ static void listing_found(Worker *w, const State *t, Entry *e, int bound)
     listing_add(w->context, w->action, kept, bound ? NULL : e->words);
 }
 
-/* An action that escaped is listed as that alone. */
+/* Replaces all transitions of each escaped action with a single marker. */
 static void listing_mark_escapes(Listing *list, const Worker *w)
 {
     for (size_t i = 0; i < w->escape_count; i++) {
@@ -47,8 +47,8 @@ static void listing_mark_escapes(Listing *list, const Worker *w)
     }
 }
 
-/* Lists every transition of a state, in the order of the actions but for those that escaped, which
- * come last. Returns how many there are: call again with more capacity if it does not suffice. */
+/* Lists a state's transitions in action order, with escaped actions last. Returns their number. If
+ * that exceeds `capacity`, call again with a larger buffer. */
 EXPORT int64_t quorate_successors(const uint64_t *words, Transition *out, uint64_t capacity)
 {
     Listing list = { out, capacity, 0 };
@@ -62,7 +62,7 @@ EXPORT int64_t quorate_successors(const uint64_t *words, Transition *out, uint64
     return (int64_t)list.count;
 }
 
-/* Lists the initial states; one more, marked as escaped, if they cannot be computed here. */
+/* Lists the initial states, followed by an escape marker if they could not all be computed. */
 EXPORT int64_t quorate_initials(Transition *out, uint64_t capacity)
 {
     Listing list = { out, capacity, 0 };
@@ -73,8 +73,9 @@ EXPORT int64_t quorate_initials(Transition *out, uint64_t capacity)
     return (int64_t)list.count;
 }
 
-/* Asks one predicate of a state, or of a step to `after`: 0 no, 1 yes, 2 it escaped. Kind 3 asks
- * whether the state is final, kind 4 whether it lies inside the boundary. */
+/* Evaluates a predicate on a state, or on the step to `after`. Returns 0 for false, 1 for true and
+ * 2 for an escape. Kind 3 tests whether the state is final, and kind 4 whether it is inside the
+ * boundary. */
 EXPORT int quorate_ask(uint64_t kind, uint64_t property, const uint64_t *words,
                        const uint64_t *after)
 {
@@ -91,8 +92,7 @@ EXPORT int quorate_ask(uint64_t kind, uint64_t property, const uint64_t *words,
     return answer;
 }
 
-/* Writes what a state is stored as with symmetry; returns the size of its orbit, UINT64_MAX for
- * more. */
+/* Writes a state's canonical form. Returns the size of its orbit, saturating at UINT64_MAX. */
 EXPORT uint64_t quorate_canonical(const uint64_t *words, uint64_t *canonical)
 {
 #if SYMMETRY

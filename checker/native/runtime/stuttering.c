@@ -1,8 +1,8 @@
-/* States that every step leads back to, and which the model does not call final.
+/* Non-final states that have only self-loops.
  *
- * They are no deadlocks, for there is a step; but a behaviour that has come there never goes
- * anywhere else. Such a state is expanded once more, to learn by which actions. With symmetry each
- * of an orbit counts, so that the number is the same as without.
+ * They are not deadlocks, since a step is enabled, but a behaviour that reaches one never leaves
+ * it. Each such state is expanded again to find the looping actions. With symmetry every member of
+ * the orbit is counted, so the total is the same as without symmetry.
  */
 
 static void loops_found(Worker *w, const State *t, Entry *e, int bound)
@@ -12,8 +12,8 @@ static void loops_found(Worker *w, const State *t, Entry *e, int bound)
     if (!bound && words_equal(e->words, w->words)) loops[w->action] = true;
 }
 
-/* How many states a stored one stands for; UINT64_MAX for more. */
-static uint64_t states_meant(const Worker *w, const uint64_t *words)
+/* The number of states that a stored state represents, saturating at UINT64_MAX. */
+static uint64_t states_represented(const Worker *w, const uint64_t *words)
 {
 #if SYMMETRY
     uint64_t stored[STATE_WORDS];
@@ -49,10 +49,11 @@ static void stuttering_note(Worker *w, uint64_t depth, const uint64_t *words)
     for (int action = 0; action < ACTIONS; action++) w->loops[action] |= loops[action];
     words_copy(witness.words, words);
     witness_offer(&w->witnesses[witness_number(KIND_DEADLOCK, STUTTERING)], &witness);
-    stuttering_add(&w->stuttering, states_meant(w, words));
+    stuttering_add(&w->stuttering, states_represented(w, words));
 }
 
-/* How many such states there are, UINT64_MAX for more; `actions` says which of them lead back. */
+/* Returns the number of such states, saturating at UINT64_MAX. `actions` receives a flag for each
+ * looping action. */
 EXPORT uint64_t quorate_stuttering(Search *s, uint64_t *actions)
 {
     uint64_t states = 0;

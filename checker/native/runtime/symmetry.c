@@ -1,22 +1,20 @@
-/* Representatives of orbits, exactly: a search where colour refinement leaves a choice.
+/* Exact canonical forms by individualisation and refinement.
  *
- * An orbit is all that a state becomes when identities are exchanged. Generated code says how
- * each identity is seen in a state when the others are known by their colours only (state_look),
- * and what a permutation makes of a state (state_move). The method and the proof that it is
- * exact are those of checker/explore/symmetry/canonical.py, in short:
+ * A state's orbit is the set of its images under permutations of the identities. Generated code
+ * computes each identity's signature given the others' colours (state_look), and applies a
+ * permutation (state_move). checker/explore/symmetry/canonical.py has the algorithm and its proof.
+ * In short:
  *
- * A colouring gives each identity the number of identities in the cells before its own, so one
- * without two of a colour is a permutation. Cells are split by what is seen of their members
- * until nothing more splits. Where a cell is left whose members differ, each of them is set
- * apart in turn: a tree, whose leaves are permutations. All of this moves along when identities
- * are exchanged, so all states of an orbit have the same images at their leaves, and the least
- * one stands for them. As many leaves have it as there are permutations that leave the state as
- * it is; that number divides the order of the group, and the quotient is the size of the orbit.
+ * Cells are refined by their members' signatures until a fixed point. If a cell of distinguishable
+ * members remains, each is individualised in turn. This gives a search tree whose leaves are
+ * discrete colourings, that is, permutations. The construction commutes with permutations, so all
+ * states of an orbit have the same images at their leaves, and the least image is the canonical
+ * form. The number of leaves with that image is the order of the stabiliser, and the group order
+ * divided by it is the size of the orbit.
  *
- * Not walked twice are subtrees of twins, which are identities whose exchange leaves the state
- * as it is, and subtrees that an automorphism found on the way carries into each other. Only so
- * many leaves and automorphisms are kept as have room: forgetting one costs time, and no
- * exactness.
+ * Two kinds of subtree are pruned: those of twins, which are identities whose transposition fixes
+ * the state, and those that a discovered automorphism maps to an explored subtree. Only a bounded
+ * number of leaves and automorphisms is kept. Dropping one costs time but not exactness.
  */
 
 #include "colouring.c"
@@ -39,7 +37,7 @@ typedef struct Orbit {
     Place automorphism[KEPT][IDENTITIES];
 } Orbit;
 
-/* What is known of a subtree: its least image, and how many leaves have it. */
+/* The result for a subtree: its least image, and the number of leaves with that image. */
 typedef struct Subtree {
     uint64_t least[STATE_WORDS];
     Order leaves;
@@ -81,7 +79,7 @@ static void twins_find(Orbit *o, const Colouring *c)
     }
 }
 
-/* Keeps what follows from two leaves with the same image: their quotient is an automorphism. */
+/* Records the automorphism given by two leaves with the same image. */
 static void automorphism_keep(Orbit *o, const Place *first, const Place *second)
 {
     Place back[IDENTITIES];
@@ -91,7 +89,7 @@ static void automorphism_keep(Orbit *o, const Place *first, const Place *second)
     for (int i = 0; i < IDENTITIES; i++) kept[i] = back[second[i]];
 }
 
-/* A colouring without two of a colour is a leaf: makes its image, and learns from it. */
+/* Computes the image at a leaf, and records an automorphism if an earlier leaf has the same image. */
 static void leaf_reach(Orbit *o, const Colouring *c, uint64_t *image)
 {
     image_make(o->state, c->of, image);
@@ -109,8 +107,8 @@ static void leaf_reach(Orbit *o, const Colouring *c, uint64_t *image)
 /* --- which members of a cell have subtrees with the same images ------------------------ */
 
 typedef struct Alike {
-    Place first[IDENTITIES];                          /* one that is alike; the last is its own */
-    int followed;                                     /* automorphisms that were looked at */
+    Place first[IDENTITIES];                          /* union-find parent; a root is its own */
+    int followed;                                     /* automorphisms already applied */
 } Alike;
 
 static Place alike_first(const Alike *a, Place one)
@@ -143,7 +141,7 @@ static bool keeps_colours(const Colouring *c, const Place *automorphism)
     return true;
 }
 
-/* Joins what automorphisms that keep the colouring carry into each other. */
+/* Merges the members that colour-preserving automorphisms map to each other. */
 static void alike_follow(Alike *a, const Orbit *o, const Colouring *c, const Place *member,
                          int count)
 {
@@ -163,8 +161,8 @@ static bool cell_has_twins_only(const Orbit *o, const Colouring *c, Cell cell)
     return true;
 }
 
-/* Puts twins that are a cell of their own into some order, and finds the smallest other cell, of
- * size 0 if there is none. Multiplies by how many orders there were. */
+/* Makes each cell of twins discrete in an arbitrary order, multiplying `leaves` by the number of
+ * orders. Finds the smallest remaining cell, which has size 0 if there is none. */
 static void twins_settle(const Orbit *o, Colouring *c, Cell *smallest, Order *leaves)
 {
     *smallest = (Cell){ 0, 0 };
@@ -193,14 +191,14 @@ static void first_leaf(Orbit *o, Colouring c)
         Cell cell;
         twins_settle(o, &c, &cell, &unused);
         if (!cell.size) break;
-        set_apart(o->state, &c, cell, c.order[cell.from]);
+        individualise(o->state, &c, cell, c.order[cell.from]);
     }
     leaf_reach(o, &c, image);
 }
 
 static void walk(Orbit *o, Colouring c, Subtree *tree);
 
-/* The branches below a cell: which members were walked, and with what outcome. */
+/* The branches below a cell: which members were explored, and with what result. */
 typedef struct Branches {
     Place member[IDENTITIES];
     int count;
@@ -217,7 +215,7 @@ static bool is_known(const Branches *b, int number)
     return false;
 }
 
-/* Walks one branch, and keeps the least image of all. */
+/* Explores one branch, and keeps the least image so far. */
 static void branch_walk(Orbit *o, Branches *b, int number, const Colouring *child, Subtree *tree)
 {
     Subtree below;
@@ -232,9 +230,8 @@ static void branch_walk(Orbit *o, Branches *b, int number, const Colouring *chil
     b->least[number] = order <= 0;
 }
 
-/* Counts the members that lead to the least image: those that are like one that was walked and
- * does. Automorphisms carry all of them into each other, so there are as many leaves with that
- * image below each. */
+/* Counts the members that lead to the least image, including those equivalent to an explored one.
+ * Automorphisms map them to each other, so each has the same number of leaves with that image. */
 static int branches_count(const Branches *b)
 {
     int members = 0;
@@ -257,7 +254,7 @@ static void branch(Orbit *o, const Colouring *c, Cell cell, Subtree *tree)
     for (int i = 0; i < b.count; i++) {
         if (is_known(&b, i)) continue;
         Colouring child = *c;
-        set_apart(o->state, &child, cell, b.member[i]);
+        individualise(o->state, &child, cell, b.member[i]);
         if (i > 0) {
             first_leaf(o, child);
             alike_follow(&b.alike, o, c, b.member, b.count);

@@ -1,7 +1,7 @@
-/* Symmetry: what generated code and the two ways to find a representative have in common.
+/* Symmetry reduction: definitions shared by generated code and both canonicalisation algorithms.
  *
- * All identities that may be exchanged are numbered through, sort by sort; such a number is a
- * place, and a permutation says to which place each goes. Generated code defines
+ * The interchangeable identities are numbered consecutively, sort by sort. Such a number is a
+ * Place, and a permutation maps places to places. Generated code defines
  *
  *     IDENTITIES           how many there are; identity_start: the first place of each one's sort
  *     GROUP_ORDER_HIGH     how many permutations there are, 128 bits; both 0 for more
@@ -22,7 +22,7 @@ static inline uint64_t blend(uint64_t a, uint64_t b)
     return (uint64_t)product ^ (uint64_t)(product >> 64);
 }
 
-/* Adds what was seen of identities inside one member of a collection to what is seen at all. */
+/* Adds the identities' signatures within one element of a collection to their overall signatures. */
 static inline MAYBE_UNUSED void marks_gather(uint64_t *mark, const uint64_t *inner,
                                              uint64_t context)
 {

@@ -1,10 +1,10 @@
-/* The table of states: which states were met before. Lock-free, exact unless asked otherwise.
+/* The visited set: a lock-free hash table, exact unless hash compaction is on.
  *
- * Open addressing over cache lines of 64 bytes. A hash gives a line, by multiplication, so that
- * any number of lines will do. A line fills from its first slot on, and only when it is full the
- * next one is used; so a line is compared as a whole, without a branch for each slot, and a state
- * is new if it is not in the first line that has a free slot. A slot is written once, from 0, by
- * compare-and-swap, and never changes until the table is rebuilt. What a slot holds:
+ * It uses open addressing over 64-byte cache lines. A multiplication maps a hash to a line, so any
+ * number of lines works. A line fills from its first slot, and overflows into the next line only
+ * when full. A line is therefore compared as a whole, without a branch per slot, and a state is new
+ * if it is absent up to the first line with a free slot. A slot is written once, by
+ * compare-and-swap from 0, and stays unchanged until the table is rebuilt. A slot holds:
  *
  *   states below 64 bits      the state + 1. The slot is the whole truth.
  *   larger states             24 bits of the hash, and the state's index in the arena + 1, 40.
@@ -39,15 +39,15 @@ static inline uint64_t line_after(uint64_t line, uint64_t line_count)
     return line + 1 == line_count ? 0 : line + 1;
 }
 
-/* Whether a line has no free slot. To be asked before the line is compared: a line that was full
- * then is compared in its final form, and only then may the search go on to the next one. The
- * last slot is written, with release, by a worker that has seen all others written. */
+/* True if a line has no free slot. Call this before comparing the line: only a line that was
+ * already full is compared in its final form, and only then may the probe move on. The last slot is
+ * written with release order by a worker that has seen all the others written. */
 static inline bool line_full(const uint64_t *line)
 {
     return __atomic_load_n(&line[7], __ATOMIC_ACQUIRE) != 0;
 }
 
-/* Writes a free slot, or says what another worker has written there. */
+/* Writes a free slot. If another worker got there first, returns false with its value in `seen`. */
 static inline bool slot_take(uint64_t *slot, uint64_t *seen, uint64_t value)
 {
     return __atomic_compare_exchange_n(slot, seen, value, false, __ATOMIC_ACQ_REL,
@@ -86,8 +86,8 @@ static LineResult line_enter(Worker *w, uint64_t *line, const Entry *e)
     return LINE_IS_FULL;
 }
 
-/* Whether the first line holds the state. If that line is full, the next one is asked for. */
-static inline bool first_look(const Worker *w, const Entry *e)
+/* True if the first line holds the state. Prefetches the next line if this one is full. */
+static inline bool first_probe(const Worker *w, const Entry *e)
 {
     const uint64_t *line = (const uint64_t *)w->lines + 8 * scale(e->hash, w->line_count);
     __builtin_prefetch(line + (LOAD(line[7]) ? 8 : 0), 1, 0);
@@ -113,7 +113,7 @@ static inline uint64_t slot_exact(const Search *s, uint64_t index, uint64_t hash
     return arena_at(s, index)[0] + 1;
 }
 #else
-/* The hash's low bits, which have no part in the choice of the line, and the index. */
+/* A slot value: the hash's low bits, which do not select the line, and the arena index. */
 static inline uint64_t index_slot(uint64_t hash, uint64_t index)
 {
     return hash << INDEX_BITS | (index + 1);
@@ -127,7 +127,7 @@ static inline bool slot_holds(const Search *s, uint64_t slot, const Entry *e)
     return words_equal(arena_at(s, index), e->words);
 }
 
-/* Which slots of a line agree with the tag of a hash. */
+/* A mask of the slots in a line whose tag matches a hash. */
 static inline unsigned line_likely(const uint64_t *line, uint64_t hash)
 {
     unsigned likely = 0;
@@ -136,8 +136,8 @@ static inline unsigned line_likely(const uint64_t *line, uint64_t hash)
     return likely;
 }
 
-/* Asks for the state that is likely to be the same; whether it is, is seen later. */
-static inline bool first_look(const Worker *w, const Entry *e)
+/* Prefetches the candidate state. Always returns false, since the comparison comes later. */
+static inline bool first_probe(const Worker *w, const Entry *e)
 {
     const uint64_t *line = (const uint64_t *)w->lines + 8 * scale(e->hash, w->line_count);
     unsigned likely = line_likely(line, e->hash);
@@ -164,8 +164,8 @@ static LineResult line_enter(Worker *w, uint64_t *line, const Entry *e)
         uint64_t seen = __atomic_load_n(&line[i], __ATOMIC_ACQUIRE);
         if (!seen) {
             if (!storage_ready(w)) return LINE_NO_ROOM;
-            uint64_t mine = index_slot(e->hash, storage_write(w, e->words));
-            if (slot_take(&line[i], &seen, mine)) {
+            uint64_t own_value = index_slot(e->hash, storage_write(w, e->words));
+            if (slot_take(&line[i], &seen, own_value)) {
                 storage_commit(w);
                 return LINE_NEW;
             }
@@ -244,7 +244,7 @@ static __attribute__((noinline)) Insertion insert_fingerprint(Worker *w, const E
     }
 }
 
-/* Makes a state known, and stores it if it is new. FULL: it is new, and there is no room. */
+/* Inserts and stores a state if it is new. Returns FULL if it is new and there is no room. */
 static inline Insertion table_insert(Worker *w, const Entry *e)
 {
     if (UNLIKELY(w->line_count == 0)) return FULL;

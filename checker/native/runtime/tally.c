@@ -1,5 +1,5 @@
-/* What a search has counted and met, as one piece of memory that can be saved, added up and given to another search of
- * the same model. */
+/* A search's counters and witnesses as one flat struct, which can be saved, summed, or handed to
+ * another search of the same model. */
 
 typedef struct Tally {
     uint64_t taken[ACTIONS + 1], added[ACTIONS + 1], loops[ACTIONS + 1];
@@ -46,7 +46,7 @@ EXPORT void quorate_tally_add(Tally *to, const Tally *more)
         if (more->witnesses[i].depth) witness_offer(&to->witnesses[i], &more->witnesses[i]);
 }
 
-/* Moves what a worker has counted. */
+/* Moves a worker's counters and witnesses into a tally. */
 static void worker_tally(Worker *w, Tally *tally)
 {
     for (int i = 0; i <= ACTIONS; i++) {
@@ -69,10 +69,10 @@ static void worker_tally(Worker *w, Tally *tally)
     memset(w->witnesses, 0, sizeof w->witnesses);
     w->expanded = w->compared = w->stuttering = w->represented = 0;
     w->saturated = false;
-    worker_show(w);
+    worker_publish(w);
 }
 
-/* Moves all that a breadth-first search at rest has counted and met into a tally, which begins with zeros. */
+/* Overwrites a tally with the counters and witnesses of an idle BFS, and resets them in the search. */
 EXPORT void quorate_tally_take(Search *s, Tally *tally)
 {
     memset(tally, 0, sizeof *tally);
@@ -83,7 +83,7 @@ EXPORT void quorate_tally_take(Search *s, Tally *tally)
     }
 }
 
-/* Gives a tally to a search that has none: the search goes on counting from there. */
+/* Loads a tally into a search whose counters are zero, so that it continues counting from there. */
 EXPORT void quorate_tally_give(Search *s, const Tally *tally)
 {
     Worker *w = s->workers;
@@ -101,7 +101,7 @@ EXPORT void quorate_tally_give(Search *s, const Tally *tally)
     memcpy(s->witnesses, tally->witnesses, sizeof s->witnesses);
 }
 
-/* Asks only those properties from now on that have no witness yet. To be called between levels. */
+/* Stops checking the properties that have a witness in the tally. Call only between levels. */
 EXPORT void quorate_tally_close(Search *s, const Tally *tally)
 {
     Witness before[WITNESSES];
@@ -128,7 +128,7 @@ EXPORT uint64_t quorate_tally_met(const Tally *tally, uint64_t kind, uint64_t pr
     return tally->witnesses[witness_number((Kind)kind, (int)property)].depth;
 }
 
-/* Whether something in a tally is a violation. */
+/* True if the tally has a witness of a violation. */
 EXPORT int quorate_tally_violated(const Tally *tally)
 {
     for (int i = 0; i < WITNESSES; i++)

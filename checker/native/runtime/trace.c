@@ -1,23 +1,23 @@
-/* Traces without parent pointers: from a state back to an initial one, level by level.
+/* Rebuilds traces without parent pointers, going back level by level to an initial state.
  *
- * A state of level k + 1 has a predecessor in level k. It is found by expanding that level again;
- * of several the first in the order of the seed is taken, so the trace does not depend on who found
- * what. With symmetry levels hold representatives, and a successor's representative is what is
- * compared. Depth-first searches have parents, random walks keep their paths. This runs between
- * searches: no worker of the search is disturbed.
+ * A state in level k + 1 has a predecessor in level k, which is found by expanding that level
+ * again. The first predecessor in the seeded order is taken, so the trace does not depend on thread
+ * scheduling. With symmetry, levels hold canonical forms, and successors are canonicalised before
+ * comparing. Depth-first searches have parent pointers, and random walks keep their paths. This
+ * code runs only while no worker does.
  */
 
-/* The search for a predecessor: what all threads share. */
-typedef struct Hunt {
+/* The state shared by the threads that search for a predecessor. */
+typedef struct PredecessorSearch {
     Search *search;
     uint64_t target[STATE_WORDS];
     uint64_t depth;                               /* of the predecessor, depth first only */
-    uint64_t cursor, end;                         /* shared: numbers that are left to look at */
+    uint64_t cursor, end;                         /* shared: the BFS numbers left to expand */
     const uint64_t *best;
     uint64_t deadline;                            /* in milliseconds of the clock, 0: none */
     bool late;                                    /* shared: the deadline is over */
     pthread_mutex_t lock;
-} Hunt;
+} PredecessorSearch;
 
 static uint64_t clock_milliseconds(void)
 {
@@ -26,15 +26,16 @@ static uint64_t clock_milliseconds(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-/* Whether there is no time left; all threads know it as soon as one does. */
-static bool hunt_late(Hunt *hunt)
+/* True if the deadline has passed. Once one thread notices, all do. */
+static bool trace_timed_out(PredecessorSearch *lookup)
 {
-    if (!hunt->deadline) return false;
-    if (!LOAD(hunt->late) && clock_milliseconds() >= hunt->deadline) STORE(hunt->late, true);
-    return LOAD(hunt->late);
+    if (!lookup->deadline) return false;
+    if (!LOAD(lookup->late) && clock_milliseconds() >= lookup->deadline) STORE(lookup->late, true);
+    return LOAD(lookup->late);
 }
 
-/* A worker that belongs to no search: its counts are thrown away. NULL without memory. */
+/* Creates a worker that belongs to no search and whose counts are discarded. Returns NULL if out of
+ * memory. */
 static Worker *scratch_new(bool symmetry, Visit *visit, void *context)
 {
     void *memory = NULL;
@@ -57,7 +58,7 @@ static void worker_empty(Worker *w)
     free(w->batch);
     free(w->segments);
     free(w->escapes);
-    free(w->asks);
+    free(w->queries);
 }
 
 static void scratch_free(Worker *w)
@@ -67,7 +68,7 @@ static void scratch_free(Worker *w)
     free(w);
 }
 
-/* What a state is stored as. */
+/* Writes a state's stored form: its canonical form if symmetry is on. */
 static void words_stored(bool symmetry, const uint64_t *words, uint64_t *stored)
 {
     words_copy(stored, words);
@@ -80,7 +81,7 @@ static void words_stored(bool symmetry, const uint64_t *words, uint64_t *stored)
 
 typedef struct Hit { const uint64_t *target; bool met; } Hit;
 
-static void hunt_found(Worker *w, const State *t, Entry *e, int bound)
+static void target_found(Worker *w, const State *t, Entry *e, int bound)
 {
     Hit *hit = w->context;
     uint64_t stored[STATE_WORDS];
@@ -91,7 +92,7 @@ static void hunt_found(Worker *w, const State *t, Entry *e, int bound)
     hit->met = words_equal(stored, hit->target);
 }
 
-/* How many states a depth-first path has, up to this one. */
+/* The number of states on the depth-first path to a state. */
 static uint64_t path_length(const Search *s, uint64_t index)
 {
     uint64_t length = 1;
@@ -99,36 +100,36 @@ static uint64_t path_length(const Search *s, uint64_t index)
     return length;
 }
 
-static void hunt_offer(Hunt *hunt, const uint64_t *words)
+static void predecessor_offer(PredecessorSearch *lookup, const uint64_t *words)
 {
-    Search *s = hunt->search;
+    Search *s = lookup->search;
     uint64_t index = (uint64_t)(words - s->arena.words) / STATE_WORDS;
-    if (hunt->depth && path_length(s, index) != hunt->depth) return;
-    pthread_mutex_lock(&hunt->lock);
-    if (!hunt->best || words_compare_seeded(words, hunt->best, s->options.seed) < 0)
-        hunt->best = words;
-    pthread_mutex_unlock(&hunt->lock);
+    if (lookup->depth && path_length(s, index) != lookup->depth) return;
+    pthread_mutex_lock(&lookup->lock);
+    if (!lookup->best || words_compare_seeded(words, lookup->best, s->options.seed) < 0)
+        lookup->best = words;
+    pthread_mutex_unlock(&lookup->lock);
 }
 
-/* One thread's share: blocks of numbers, each state expanded. */
-static void *hunt_share(void *argument)
+/* The thread entry point: claims blocks of states and expands each state. */
+static void *predecessor_share(void *argument)
 {
-    enum { HUNT_BLOCK = 128 };
-    Hunt *hunt = argument;
-    Search *s = hunt->search;
-    Hit hit = { .target = hunt->target };
-    Worker *w = scratch_new(s->options.symmetry, hunt_found, &hit);
+    enum { TRACE_BLOCK = 128 };
+    PredecessorSearch *lookup = argument;
+    Search *s = lookup->search;
+    Hit hit = { .target = lookup->target };
+    Worker *w = scratch_new(s->options.symmetry, target_found, &hit);
     uint64_t from;
-    while (w && !hunt_late(hunt) && (from = ADD(hunt->cursor, HUNT_BLOCK)) < hunt->end) {
+    while (w && !trace_timed_out(lookup) && (from = ADD(lookup->cursor, TRACE_BLOCK)) < lookup->end) {
         size_t segment = segment_of(s, from);
-        for (uint64_t i = from; i < from + HUNT_BLOCK && i < hunt->end; i++) {
+        for (uint64_t i = from; i < from + TRACE_BLOCK && i < lookup->end; i++) {
             const uint64_t *words = state_numbered(s, i, &segment);
             State state;
             state_unpack(words, &state);
             hit.met = false;
             successors_find(w, &state, words);
             w->escape_count = 0;
-            if (hit.met) hunt_offer(hunt, words);
+            if (hit.met) predecessor_offer(lookup, words);
         }
     }
     scratch_free(w);
@@ -136,28 +137,28 @@ static void *hunt_share(void *argument)
 }
 
 /* Looks for a predecessor among the states numbered from..to-1; NULL if there is none. */
-static const uint64_t *hunt_run(Hunt *hunt, uint64_t from, uint64_t to)
+static const uint64_t *predecessor_find(PredecessorSearch *lookup, uint64_t from, uint64_t to)
 {
-    enum { MOST_THREADS = 64, WORTH_THREADS = 4096 };
-    pthread_t threads[MOST_THREADS];
-    uint64_t wanted = to - from < WORTH_THREADS ? 1 : hunt->search->options.workers, running = 0;
-    hunt->cursor = from;
-    hunt->end = to;
-    hunt->best = NULL;
-    while (running + 1 < wanted && running < MOST_THREADS
-           && pthread_create(&threads[running], NULL, hunt_share, hunt) == 0) running++;
-    hunt_share(hunt);
+    enum { MAX_THREADS = 64, WORTH_THREADS = 4096 };
+    pthread_t threads[MAX_THREADS];
+    uint64_t wanted = to - from < WORTH_THREADS ? 1 : lookup->search->options.workers, running = 0;
+    lookup->cursor = from;
+    lookup->end = to;
+    lookup->best = NULL;
+    while (running + 1 < wanted && running < MAX_THREADS
+           && pthread_create(&threads[running], NULL, predecessor_share, lookup) == 0) running++;
+    predecessor_share(lookup);
     while (running) pthread_join(threads[--running], NULL);
-    return hunt->best;
+    return lookup->best;
 }
 
-/* The predecessor that the host has given, if it is better than the one found. */
-static const uint64_t *offered_better(const Search *s, const Hunt *hunt, uint64_t depth)
+/* Returns the best predecessor, taking the host's edges into account as well. */
+static const uint64_t *offered_better(const Search *s, const PredecessorSearch *lookup, uint64_t depth)
 {
-    const uint64_t *best = hunt->best;
+    const uint64_t *best = lookup->best;
     for (size_t i = 0; i < s->offered_count; i++) {
         const Offered *edge = &s->offered[i];
-        if (edge->depth != depth || !words_equal(edge->words, hunt->target)) continue;
+        if (edge->depth != depth || !words_equal(edge->words, lookup->target)) continue;
         if (!best || words_compare_seeded(edge->parent, best, s->options.seed) < 0)
             best = edge->parent;
     }
@@ -165,32 +166,32 @@ static const uint64_t *offered_better(const Search *s, const Hunt *hunt, uint64_
 }
 
 /* Whether the target is an initial state. */
-static bool hunt_initial(const Hunt *hunt)
+static bool target_is_initial(const PredecessorSearch *lookup)
 {
-    Hit hit = { .target = hunt->target };
-    Worker *w = scratch_new(hunt->search->options.symmetry, hunt_found, &hit);
+    Hit hit = { .target = lookup->target };
+    Worker *w = scratch_new(lookup->search->options.symmetry, target_found, &hit);
     if (w) initial_find(w);
     scratch_free(w);
     return hit.met;
 }
 
-static int64_t trace_breadth(Search *s, Hunt *hunt, uint64_t depth, uint64_t *out)
+static int64_t trace_breadth(Search *s, PredecessorSearch *lookup, uint64_t depth, uint64_t *out)
 {
     if (depth > s->level_count + 1) return ERROR_STATE;
-    words_copy(out + (depth - 1) * STATE_WORDS, hunt->target);
+    words_copy(out + (depth - 1) * STATE_WORDS, lookup->target);
     for (uint64_t level = depth - 1; level; level--) {
         uint64_t end = level < s->level_count ? s->levels[level] : s->positions;
-        hunt_run(hunt, s->levels[level - 1], end);
-        if (hunt->late) return ERROR_TIME;
-        const uint64_t *best = offered_better(s, hunt, level);
+        predecessor_find(lookup, s->levels[level - 1], end);
+        if (lookup->late) return ERROR_TIME;
+        const uint64_t *best = offered_better(s, lookup, level);
         if (!best) return ERROR_STATE;
-        words_copy(hunt->target, best);
+        words_copy(lookup->target, best);
         words_copy(out + (level - 1) * STATE_WORDS, best);
     }
-    return hunt_initial(hunt) ? (int64_t)depth : ERROR_STATE;
+    return target_is_initial(lookup) ? (int64_t)depth : ERROR_STATE;
 }
 
-/* The place of a state in the arena, by looking at all of them; false if it is not stored. */
+/* Finds a state's arena index by linear search. Returns false if it is not stored. */
 static bool state_place(const Search *s, const uint64_t *words, uint64_t *index)
 {
     size_t segment = 0;
@@ -203,17 +204,18 @@ static bool state_place(const Search *s, const uint64_t *words, uint64_t *index)
     return false;
 }
 
-/* A state that is not stored lies beyond the boundary: its predecessor is looked for. */
-static int64_t trace_deep(Search *s, Hunt *hunt, uint64_t depth, uint64_t *out)
+/* Follows the parent pointers. A target outside the boundary is not stored, so its predecessor is
+ * searched for first. */
+static int64_t trace_depth_first(Search *s, PredecessorSearch *lookup, uint64_t depth, uint64_t *out)
 {
     uint64_t index, left = depth;
-    words_copy(out + (depth - 1) * STATE_WORDS, hunt->target);
-    if (!state_place(s, hunt->target, &index)) {
-        if (depth == 1) return hunt_initial(hunt) ? 1 : ERROR_STATE;
-        hunt->depth = --left;
-        hunt_run(hunt, 0, s->positions);
-        if (hunt->late) return ERROR_TIME;
-        const uint64_t *best = offered_better(s, hunt, left);
+    words_copy(out + (depth - 1) * STATE_WORDS, lookup->target);
+    if (!state_place(s, lookup->target, &index)) {
+        if (depth == 1) return target_is_initial(lookup) ? 1 : ERROR_STATE;
+        lookup->depth = --left;
+        predecessor_find(lookup, 0, s->positions);
+        if (lookup->late) return ERROR_TIME;
+        const uint64_t *best = offered_better(s, lookup, left);
         if (!best || !state_place(s, best, &index)) return ERROR_STATE;
     }
     if (path_length(s, index) != left) return ERROR_STATE;
@@ -224,7 +226,7 @@ static int64_t trace_deep(Search *s, Hunt *hunt, uint64_t depth, uint64_t *out)
     return (int64_t)depth;
 }
 
-/* A walk's states are kept with what they led to. */
+/* Copies the path that a random walk saved with its witness. */
 static int64_t trace_walk(Search *s, const uint64_t *words, uint64_t depth, uint64_t *out)
 {
     for (int n = 0; n < WITNESSES; n++) {
@@ -237,59 +239,58 @@ static int64_t trace_walk(Search *s, const uint64_t *words, uint64_t depth, uint
     return ERROR_STATE;
 }
 
-/* Writes the `depth` states of a behaviour that ends in `words`, with symmetry their
- * representatives. Returns depth, or an error code: ERROR_STATE if the search knows no such
- * behaviour, ERROR_TIME if none was found in so many milliseconds, which are 0 for no limit. */
+/* Writes a trace of `depth` stored states that ends in `words`. Returns `depth`, ERROR_STATE if
+ * there is no such trace, or ERROR_TIME after `milliseconds` (0 for no limit). */
 EXPORT int64_t quorate_trace(Search *s, const uint64_t *words, uint64_t depth,
                              uint64_t milliseconds, uint64_t *out)
 {
     if (depth == 0 || !s->joined) return ERROR_STATE;
     if (s->options.order == ORDER_WALKS) return trace_walk(s, words, depth, out);
-    Hunt hunt = { .search = s };
-    if (milliseconds) hunt.deadline = clock_milliseconds() + milliseconds;
-    words_stored(s->options.symmetry, words, hunt.target);
-    pthread_mutex_init(&hunt.lock, NULL);
-    int64_t length = s->options.order == ORDER_DEPTH ? trace_deep(s, &hunt, depth, out)
-                                                     : trace_breadth(s, &hunt, depth, out);
-    pthread_mutex_destroy(&hunt.lock);
+    PredecessorSearch lookup = { .search = s };
+    if (milliseconds) lookup.deadline = clock_milliseconds() + milliseconds;
+    words_stored(s->options.symmetry, words, lookup.target);
+    pthread_mutex_init(&lookup.lock, NULL);
+    int64_t length = s->options.order == ORDER_DEPTH ? trace_depth_first(s, &lookup, depth, out)
+                                                     : trace_breadth(s, &lookup, depth, out);
+    pthread_mutex_destroy(&lookup.lock);
     return length;
 }
 
-/* The next state of a behaviour that really happens, and how it came about. */
-typedef struct Pace {
-    const uint64_t *target;                       /* what it is stored as */
+/* The search for the next concrete state of a trace, and the action that leads to it. */
+typedef struct TraceStep {
+    const uint64_t *target;                       /* its stored form */
     uint64_t *words;
     int64_t *action;
     bool met;
-} Pace;
+} TraceStep;
 
-static void pace_found(Worker *w, const State *t, Entry *e, int bound)
+static void trace_step_found(Worker *w, const State *t, Entry *e, int bound)
 {
-    Pace *pace = w->context;
+    TraceStep *next_step = w->context;
     uint64_t stored[STATE_WORDS];
     (void)t;
     w->hits = 0;
-    if (bound || pace->met) return;
+    if (bound || next_step->met) return;
     words_stored(w->symmetry, e->words, stored);
-    if (!words_equal(stored, pace->target)) return;
-    words_copy(pace->words, e->words);
-    *pace->action = w->action;
-    pace->met = true;
+    if (!words_equal(stored, next_step->target)) return;
+    words_copy(next_step->words, e->words);
+    *next_step->action = w->action;
+    next_step->met = true;
 }
 
-/* Follows the stored states of a trace by states that really follow upon each other: with
- * symmetry a step from a representative may lead to another member of the next orbit. The first
- * `known` are written already. Returns how many are now, with the action that led to each: fewer
- * than `count` where generated code finds no next one, as behind an action that escapes. */
+/* Turns a trace of stored states into concrete states and actions. With symmetry, a step from a
+ * canonical form may lead to a non-canonical member of the next orbit. The first `known` states are
+ * already written. Returns the new number, which is less than `count` if generated code cannot find
+ * the next step, for example because its action escapes. */
 EXPORT uint64_t quorate_follow(uint64_t symmetry, const uint64_t *stored, uint64_t count,
                                uint64_t known, uint64_t *out, int64_t *actions)
 {
-    Pace pace;
+    TraceStep next_step;
     State state;
-    Worker *w = scratch_new(symmetry, pace_found, &pace);
+    Worker *w = scratch_new(symmetry, trace_step_found, &next_step);
     for (; w && known < count; known++) {
         uint64_t *next = out + known * STATE_WORDS;
-        pace = (Pace){ stored + known * STATE_WORDS, next, &actions[known], false };
+        next_step = (TraceStep){ stored + known * STATE_WORDS, next, &actions[known], false };
         if (known) {
             state_unpack(next - STATE_WORDS, &state);
             successors_find(w, &state, next - STATE_WORDS);
@@ -297,7 +298,7 @@ EXPORT uint64_t quorate_follow(uint64_t symmetry, const uint64_t *stored, uint64
         } else {
             initial_find(w);
         }
-        if (!pace.met) break;
+        if (!next_step.met) break;
     }
     scratch_free(w);
     return known;

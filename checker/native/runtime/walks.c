@@ -1,11 +1,10 @@
-/* Random walks: each step one of the transitions within bounds, all equally likely.
+/* Random walks, in which each step is chosen uniformly among the in-bounds transitions.
  *
- * Walk number n draws from a generator of its own, seeded by the seed and n, so it is the same
- * walk whoever walks it. Of several violations the one of the lowest walk is kept, and walks
- * below it are still walked to their end. Nothing is stored: what is counted is steps taken, not
- * distinct states. A walk that meets something that generated code cannot do ends there and is
- * counted as abandoned; initial states that it cannot compute end the search, because every walk
- * begins with them.
+ * Walk n has its own generator, seeded from the seed and n, so it is the same on any worker. The
+ * violation in the lowest-numbered walk is kept, and lower-numbered walks still run to their end.
+ * No states are stored, so the counts are steps, not distinct states. A walk that hits an escape
+ * ends and counts as abandoned. An escape in the initial states ends the search, because every walk
+ * needs them.
  */
 
 typedef struct Walk {
@@ -13,9 +12,9 @@ typedef struct Walk {
     uint64_t random[4];
     uint64_t *path;                               /* the packed states so far */
     uint64_t length;
-    uint64_t choices;                             /* transitions met so far in this step */
+    uint64_t choices;                             /* transitions seen so far in this step */
     uint64_t chosen[STATE_WORDS];
-    int action;                                   /* that of the chosen one */
+    int action;                                   /* action of the chosen transition */
 } Walk;
 
 static inline uint64_t rotate(uint64_t x, int bits)
@@ -43,7 +42,7 @@ static void walk_seed(Walk *walk, uint64_t seed)
     for (int i = 0; i < 4; i++) walk->random[i] = mix(state += 0x9e3779b97f4a7c15ULL);
 }
 
-/* Keeps each transition with equal chance: the n-th replaces the choice with chance 1/n. */
+/* Reservoir sampling: the n-th transition replaces the choice with probability 1/n. */
 static void walk_found(Worker *w, const State *t, Entry *e, int bound)
 {
     Walk *walk = w->context;
@@ -58,7 +57,7 @@ static void walk_found(Worker *w, const State *t, Entry *e, int bound)
     walk->action = w->action;
 }
 
-/* Gives a witness its walk, if walks are what is going on. */
+/* Copies the current walk's path into a witness. Does nothing in other search orders. */
 static void walk_keep_path(Worker *w, Witness *witness)
 {
     Walk *walk = w->search->options.order == ORDER_WALKS ? w->context : NULL;
@@ -70,7 +69,7 @@ static void walk_keep_path(Worker *w, Witness *witness)
     else halt_for(w->search, &w->search->failed);
 }
 
-/* Takes the chosen step. False: the walk ends there, beyond the boundary. */
+/* Takes the chosen step. Returns false if it leaves the boundary, which ends the walk. */
 static bool walk_step(Worker *w, Walk *walk, State *s)
 {
     State t;
@@ -78,8 +77,8 @@ static bool walk_step(Worker *w, Walk *walk, State *s)
     state_unpack(walk->chosen, &t);
     words_copy(walk->path + walk->length++ * STATE_WORDS, walk->chosen);
     w->action = walk->action;
-    ask_step(w, &t, walk->chosen);
-    ask_state(w, &t, walk->chosen, walk->length);
+    check_step(w, &t, walk->chosen);
+    check_state(w, &t, walk->chosen, walk->length);
     int inside = ask(w, KIND_INSIDE, 0, &t, NULL);
     if (inside == NO) {
         w->pending[BOUNDARY]++;
@@ -90,7 +89,7 @@ static bool walk_step(Worker *w, Walk *walk, State *s)
     return inside == YES;
 }
 
-/* The walk that stands as a violation so far, of this worker; UINT64_MAX if there is none. */
+/* The lowest number of a walk in which this worker found a violation, or UINT64_MAX. */
 static uint64_t walk_violating(const Worker *w)
 {
     uint64_t lowest = UINT64_MAX;
@@ -100,7 +99,7 @@ static uint64_t walk_violating(const Worker *w)
     return lowest;
 }
 
-/* One walk, until it is long enough, meets something, or has nowhere to go. */
+/* Runs one walk until it reaches the depth limit, a violation, an escape or a dead end. */
 static void walk_go(Worker *w, Walk *walk)
 {
     Search *s = w->search;
@@ -112,16 +111,16 @@ static void walk_go(Worker *w, Walk *walk)
     }
     while (walk->choices && walk_step(w, walk, &state) && walk->length < s->options.walk_depth) {
         const uint64_t *words = walk->path + (walk->length - 1) * STATE_WORDS;
-        if (LOAD(s->stop) || LOAD(s->failed) || w->ask_count) break;
+        if (LOAD(s->stop) || LOAD(s->failed) || w->query_count) break;
         if (!s->options.keep_going && walk_violating(w) == walk->number) break;
         w->depth = walk->length;
         walk->choices = 0;
         successors_find(w, &state, words);
         if (w->escaped || (!s->options.keep_going && walk_violating(w) == walk->number)) break;
-        if (!w->any) ask_rest(w, STUCK, &state, words, w->depth);
+        if (!w->any) check_dead_end(w, STUCK, &state, words, w->depth);
     }
-    if (w->escaped || w->ask_count) w->abandoned++;
-    w->escape_count = w->ask_count = 0;
+    if (w->escaped || w->query_count) w->abandoned++;
+    w->escape_count = w->query_count = 0;
     w->deepest = walk->length > w->deepest ? walk->length : w->deepest;
     w->expanded++;
 }
@@ -135,15 +134,15 @@ static void walks_share(Worker *w)
     w->context = &walk;
     while (walk.path && !LOAD(s->stop) && !LOAD(s->failed) && !LOAD(s->violated)
            && !LOAD(s->initial_escaped)) {
-        uint64_t mine = ADD(s->cursor, 1);
-        if (mine >= s->options.behaviours) break;
-        walk.number = s->options.walks_before + mine + 1;
+        uint64_t own_value = ADD(s->cursor, 1);
+        if (own_value >= s->options.behaviours) break;
+        walk.number = s->options.walks_before + own_value + 1;
         walk_seed(&walk, s->options.seed);
         walk_go(w, &walk);
         if (!s->options.keep_going && walk_violating(w) != UINT64_MAX) break;
-        worker_show(w);
+        worker_publish(w);
     }
-    worker_show(w);
+    worker_publish(w);
     w->context = NULL;
     free(walk.path);
 }
@@ -156,7 +155,7 @@ static Step walks_decide(Search *s, Worker *w)
     if (s->failed) return search_finish(s, REASON_FAILED);
     if (s->initial_escaped) return search_finish(s, REASON_INITIAL_ESCAPED);
     if (s->violated) return search_finish(s, REASON_VIOLATED);
-    if (told_to_stop(s)) return search_finish(s, REASON_STOPPED);
+    if (stop_requested(s)) return search_finish(s, REASON_STOPPED);
     return search_finish(s, REASON_EXHAUSTED);
 }
 

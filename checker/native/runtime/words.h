@@ -1,11 +1,11 @@
-/* Packed states as arrays of 64-bit words: copying, comparing, hashing.
+/* Copying, comparing and hashing packed states, which are arrays of 64-bit words.
  *
- * A hash places a state; equality always looks at the words. Nothing here knows models or tables.
+ * A hash only locates a state. Equality always compares the words.
  */
 #ifndef WORDS_H
 #define WORDS_H
 
-#include "rules.h"
+#include "asserts.h"
 
 static inline void words_copy(uint64_t *to, const uint64_t *from)
 {
@@ -19,7 +19,7 @@ static inline bool words_equal(const uint64_t *a, const uint64_t *b)
     return difference == 0;
 }
 
-/* The order in which witnesses are preferred: by the first word that differs. */
+/* Lexicographic order, used to choose among witnesses. */
 static inline int words_compare(const uint64_t *a, const uint64_t *b)
 {
     for (int i = 0; i < STATE_WORDS; i++)
@@ -27,7 +27,7 @@ static inline int words_compare(const uint64_t *a, const uint64_t *b)
     return 0;
 }
 
-/* The order in which a trace prefers predecessors. Seed 0 gives that of words_compare.
+/* The order in which a trace chooses among predecessors. Seed 0 gives words_compare.
  * `stored_trace.py` mirrors it. */
 static inline int words_compare_seeded(const uint64_t *a, const uint64_t *b, uint64_t seed)
 {
@@ -37,7 +37,7 @@ static inline int words_compare_seeded(const uint64_t *a, const uint64_t *b, uin
     return 0;
 }
 
-/* Spreads 64 bits over 64 bits, one to one. */
+/* A bijective 64-bit mixing function. */
 static inline uint64_t mix(uint64_t x)
 {
     x = (x ^ x >> 32) * 0xd6e8feb86659fd93ULL;
@@ -52,8 +52,8 @@ static inline uint64_t words_hash(const uint64_t *words)
     return hash;
 }
 
-/* A second hash, for fingerprints, that owes nothing to the first one: a place in the table says
- * nothing about it. */
+/* A second hash for fingerprints. It is independent of words_hash, so a state's table position says
+ * nothing about its fingerprint. */
 static inline uint64_t words_fingerprint(const uint64_t *words, uint64_t seed)
 {
     uint64_t hash = mix(seed ^ 0x2545f4914f6cdd1dULL);
@@ -65,10 +65,10 @@ static inline uint64_t words_fingerprint(const uint64_t *words, uint64_t seed)
     return hash;
 }
 
-/* Brings a hash into 0..count-1, in order, without division and for any count. */
+/* Maps a hash monotonically to 0..count-1, for any count and without a division. */
 static inline uint64_t scale(uint64_t hash, uint64_t count)
 {
-    RULE(count);
+    ASSERT(count);
     return (uint64_t)((unsigned __int128)hash * count >> 64);
 }
 

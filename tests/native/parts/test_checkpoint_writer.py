@@ -15,7 +15,7 @@ from checker.native.parts.part_files import PartFiles
 
 
 class SlowDisk:
-    """A folder with a checkpoint of depth 1 and its parcel; the next checkpoint waits until the disk is `ready`."""
+    """A folder with a checkpoint of depth 1 and its spill file; the next checkpoint waits until the disk is `ready`."""
 
     def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.ready, self.synced, self.full = Event(), [], False
@@ -23,8 +23,8 @@ class SlowDisk:
         checkpoint.write(folder, self.saved)
         self.files = PartFiles(folder, 8, 8, 1)
         self.files.open(self.saved.parts)
-        self.parcel = self.files.parcel_path(1, 0)
-        self.parcel.touch()
+        self.spill = self.files.spill_path(1, 0)
+        self.spill.touch()
         monkeypatch.setattr(PartFiles, "sync", lambda _, paths: self.sync(paths))
         self.files.append(0, memoryview(bytes(8)))
         self.saved.depth = 2
@@ -39,8 +39,8 @@ class SlowDisk:
 
     @property
     def seen(self) -> tuple[int, bool]:
-        """The depth from which a search would go on, and whether the parcel of depth 1 is there."""
-        return checkpoint.read(self.files.folder).depth, self.parcel.exists()
+        """The depth from which a search would go on, and whether the spill file of depth 1 is there."""
+        return checkpoint.read(self.files.folder).depth, self.spill.exists()
 
 
 @pytest.fixture

@@ -16,10 +16,10 @@ from checker.explore.budget import Meter
 from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError, InternalError
 from checker.lang.model import Model
-from checker.native.parts import checkpoint, disk_search, parcel_filter, part_files, turns
+from checker.native.parts import checkpoint, disk_search, part_files, spill_filter, turns
 from checker.native.parts.loaded_parts import LoadedParts
-from checker.native.parts.parcel_filter import ParcelFilter
 from checker.native.parts.part_files import PartFiles
+from checker.native.parts.spill_filter import SpillFilter
 from checker.native.parts.turns import Turns
 from checker.report.unfinished import outlook
 from checker.result.result import Evidence, Result
@@ -95,8 +95,8 @@ def test_what_native_code_does_not_do_every_day(
 
 
 @pytest.mark.slow
-def test_questions_within_a_parcel_lose_no_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The runtime pauses after some thousand questions, and goes on with the same parcel."""
+def test_questions_within_a_batch_lose_no_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The runtime pauses after some thousand questions, and goes on with the same batch."""
     folder = tmp_path / "states"
     native(Board(), deadlock=False, max_depth=1, disk=DiskOptions(folder, parts=2))
     monkeypatch.setattr(Turns, "_fits", in_turns(1))
@@ -238,7 +238,7 @@ def test_a_search_that_is_killed_anywhere_goes_on(
 
     killing(PartFiles, "append")
     killing(PartFiles, "sync")
-    killing(PartFiles, "remove_parcels")
+    killing(PartFiles, "remove_spills")
     killing(checkpoint, "write")
     killed = 0
     assert native(model, symmetry=False, max_depth=3, disk=DiskOptions(folder, parts=7)).stopped
@@ -281,7 +281,7 @@ def test_no_checkpoint_follows_one_that_the_disk_has_refused(
 
 
 def saved(folder: Path) -> Path:
-    """A search that was set aside in the midst of its levels, with parcels that wait."""
+    """A search that was set aside in the midst of its levels, with spill files that wait."""
     found = native(TwoPhaseCommit(rms=5), symmetry=False, max_depth=6, disk=DiskOptions(folder, parts=3))
     assert found.stopped
     return folder
@@ -349,7 +349,7 @@ def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("records_per_word", [parcel_filter.RECORDS_PER_WORD, 10**9])
+@pytest.mark.parametrize("records_per_word", [spill_filter.RECORDS_PER_WORD, 10**9])
 @pytest.mark.parametrize(
     "model", [TwoPhaseCommit(rms=5), Paxos(max_ballot=1), Detour()], ids=["one word", "paxos", "escapes"]
 )
@@ -367,26 +367,26 @@ def test_a_filter_leaves_states_on_the_disk_and_changes_no_result(
     native(model, symmetry=False, max_depth=2, disk=DiskOptions(folder, parts=5))
     monkeypatch.setattr(Turns, "_fits", in_turns(2))
     monkeypatch.setattr(LoadedParts, "load", counting)
-    monkeypatch.setattr(ParcelFilter, "is_worth_it", lambda self, group: not self.saved.taken[group.start])
-    monkeypatch.setattr(parcel_filter, "AT_ONCE_BYTES", 4000)
-    monkeypatch.setattr(parcel_filter, "RECORDS_PER_WORD", records_per_word)
+    monkeypatch.setattr(SpillFilter, "is_worth_it", lambda self, group: not self.saved.taken[group.start])
+    monkeypatch.setattr(spill_filter, "AT_ONCE_BYTES", 4000)
+    monkeypatch.setattr(spill_filter, "RECORDS_PER_WORD", records_per_word)
     found = native(model, symmetry=False, disk=DiskOptions(folder, resume=True))
     assert told(found) == told(native(model, symmetry=False))
     assert sum(left_out) > 0
 
 
-def test_a_parcel_goes_when_its_part_has_taken_it_in(tmp_path: Path) -> None:
-    """The parcels of a wide level are larger than all states."""
+def test_a_spill_goes_when_its_part_has_taken_it_in(tmp_path: Path) -> None:
+    """The spill files of a wide level are larger than all states."""
     names = ["parcel-6-001", "parcel-7-000", "parcel-7-001", "parcel-8-000", "parcel-post", "states-000"]
     for name in names:
         (tmp_path / name).touch()
-    PartFiles(tmp_path, 8, 8, 1).remove_parcels(7, [True, False])
+    PartFiles(tmp_path, 8, 8, 1).remove_spills(7, [True, False])
     assert sorted(path.name for path in tmp_path.iterdir()) == names[2:]
 
 
 @pytest.mark.slow
-def test_old_parcels_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The states take 0.4 MB, and the parcels of all levels more than the budget.  By the clock no checkpoint is ever due."""
+def test_old_spills_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The states take 0.4 MB, and the spill files of all levels more than the budget.  By the clock no checkpoint is ever due."""
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
     native(model, symmetry=False, max_depth=2, disk=DiskOptions(folder, parts=16))
     monkeypatch.setattr(Turns, "_fits", in_turns(1))

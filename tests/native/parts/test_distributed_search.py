@@ -38,8 +38,8 @@ def test_what_native_code_does_not_do_every_day(name: str) -> None:
     assert told(native(UNUSUAL[name], ray=RayOptions("local", 3))) == told(native(UNUSUAL[name]))
 
 
-def test_a_worker_that_asks_within_a_parcel_loses_no_state() -> None:
-    """The runtime pauses after some thousand questions, and goes on with the same parcel."""
+def test_a_worker_that_asks_within_a_batch_loses_no_state() -> None:
+    """The runtime pauses after some thousand questions, and goes on with the same batch."""
     found = native(Board(), deadlock=False, ray=RayOptions("local", 2))
     assert found.states is not None
     assert found.states.distinct == 110 * 110

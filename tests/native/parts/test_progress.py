@@ -28,7 +28,7 @@ def _always_due(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.slow
 def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It is asked before and after each load, parcel and expansion."""
+    """It is asked before and after each load, spill file and expansion."""
     folder, seen, until_aside = tmp_path / "states", list[Progress](), DiskSearch._until_aside
 
     def looking(self: DiskSearch) -> object:
@@ -57,9 +57,9 @@ def test_workers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.
 
     def start(job, look):
         class Watched(LocalPool):
-            def parcels(self):
+            def batches(self):
                 look(self)
-                return super().parcels()
+                return super().batches()
 
         return Watched(job)
 

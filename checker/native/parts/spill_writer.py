@@ -10,35 +10,35 @@ import os
 
 from attrs import define, field
 
-from checker.native.parts.checkpoint import Checkpoint, Parcel
+from checker.native.parts.checkpoint import Checkpoint, SpillFile
 from checker.native.parts.divided import Divided
 from checker.native.parts.part_files import PartFiles
 
 
 @define
-class Parcels:
+class SpillWriter:
     """Writes the spill files for the next level."""
 
     running: Divided
     files: PartFiles
     saved: Checkpoint
     _open: bool = False
-    _before: list[Parcel] = field(factory=list)
+    _before: list[SpillFile] = field(factory=list)
 
     def to_files(self) -> None:
         """Make the runtime append outgoing successors to the spill files of the next level."""
         saved = self.saved
-        self.files.open_parcels(saved.next_parcels, saved.depth + 1)
-        self._before = [Parcel(entry.records, entry.total) for entry in saved.next_parcels]
+        self.files.open_spills(saved.next_spills, saved.depth + 1)
+        self._before = [SpillFile(entry.records, entry.total) for entry in saved.next_spills]
         for number in range(len(saved.parts)):
-            self.running.must("parcel_file", number, self.files.parcel_handle(number))
+            self.running.must("spill_file", number, self.files.spill_handle(number))
         self._open = True
 
     def wait(self) -> None:
         """Close the spill files, and make the runtime buffer outgoing successors in memory."""
         for number in range(len(self.saved.parts)):
-            self.running.must("parcel_file", number, -1)
-        self.files.close_parcels()
+            self.running.must("spill_file", number, -1)
+        self.files.close_spills()
         self._open = False
 
     def need_files(self) -> None:
@@ -58,4 +58,6 @@ class Parcels:
             return
         for number, before in enumerate(self._before):
             records, total = self.running.sent(number)
-            self.saved.next_parcels[number] = Parcel(before.records + records, (before.total + total) % 2**64)
+            self.saved.next_spills[number] = SpillFile(
+                before.records + records, (before.total + total) % 2**64
+            )

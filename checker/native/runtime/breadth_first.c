@@ -1,15 +1,15 @@
-/* Breadth-first search, level by level: who expands what, and what happens between levels.
+/* Level-synchronous breadth-first search.
  *
- * Workers take blocks of the level by an atomic cursor and keep what they hold across meetings,
- * so a level can be interrupted after any state: for a larger table, for the host, or for good. A
- * level has ended when nothing of it is left, no batch waits and the host owes no answer.
- * Verdicts are drawn only then, which makes them the same for any number of workers.
+ * Workers claim blocks of the frontier through an atomic cursor and keep them across barriers, so a
+ * level can be interrupted after any state: to grow the table, to call the host, or to stop. A
+ * level ends when the frontier is exhausted, all batches are flushed and the host has answered
+ * everything. Verdicts are decided only then, so they do not depend on the number of workers.
  */
 
 enum { SMALL_LEVEL = 32, LARGEST_BLOCK = 256 };
 
 /* Publishes the counts of a worker for quorate_progress. */
-static void worker_show(Worker *w)
+static void worker_publish(Worker *w)
 {
     uint64_t generated = 0;
     for (int i = 0; i <= ACTIONS; i++) generated += w->taken[i];
@@ -27,7 +27,7 @@ static bool block_claim(Worker *w)
     w->position = from;
     w->block_end = from + s->block < s->level_end ? from + s->block : s->level_end;
     w->segment = segment_of(s, from);
-    worker_show(w);
+    worker_publish(w);
     return true;
 }
 
@@ -40,14 +40,14 @@ static void breadth_share(Worker *w)
     } else {
         w->depth = s->depth;
         batch_flush(w);
-        while (w->position < w->block_end ? !halted(s) || s->division : !halted(s) && block_claim(w))
+        while (w->position < w->block_end ? !halted(s) || s->partitioning : !halted(s) && block_claim(w))
             state_expand(w, state_numbered(s, w->position++, &w->segment));
     }
     batch_flush(w);
-    worker_show(w);
+    worker_publish(w);
 }
 
-/* Collects the witnesses of all workers, and closes the properties that have one. */
+/* Collects the witnesses of all workers, and stops checking the properties that have one. */
 static void witnesses_collect(Search *s)
 {
     static const struct { Kind kind; int count; } kinds[] = {
@@ -56,9 +56,9 @@ static void witnesses_collect(Search *s)
     };
     for (uint64_t i = 0; i < s->options.workers; i++)
         for (int n = 0; n < WITNESSES; n++) {
-            Witness *theirs = &s->workers[i].witnesses[n];
-            if (theirs->depth && !witness_offer(&s->witnesses[n], theirs)) free(theirs->path);
-            *theirs = (Witness){ .depth = 0 };
+            Witness *candidate = &s->workers[i].witnesses[n];
+            if (candidate->depth && !witness_offer(&s->witnesses[n], candidate)) free(candidate->path);
+            *candidate = (Witness){ .depth = 0 };
         }
     for (int k = 0; k < 4; k++)
         for (int p = 0; p < kinds[k].count; p++)
@@ -75,16 +75,16 @@ static bool something_violated(const Search *s)
     return false;
 }
 
-static void status_tell(Search *s, int status)
+static void status_publish(Search *s, int status)
 {
-    pthread_mutex_lock(&s->telling);
+    pthread_mutex_lock(&s->status_lock);
     s->status = status;
-    pthread_cond_broadcast(&s->told);
-    pthread_mutex_unlock(&s->telling);
+    pthread_cond_broadcast(&s->status_changed);
+    pthread_mutex_unlock(&s->status_lock);
 }
 
-/* Ends the search: everything found so far is put where the host can read it. The level that was
- * expanded had been found in full. */
+/* Ends the search and publishes its results for the host. The level that was being expanded counts
+ * as complete. */
 static Step search_finish(Search *s, Reason reason)
 {
     uint64_t before = s->positions;
@@ -97,23 +97,24 @@ static Step search_finish(Search *s, Reason reason)
     STORE(s->shown_depth, s->depth);
     STORE(s->shown_bytes, bytes);
     s->reason = reason;
-    status_tell(s, STATUS_FINISHED);
+    status_publish(s, STATUS_FINISHED);
     return STEP_DONE;
 }
 
 static Step search_pause(Search *s)
 {
     STORE(s->shown_bytes, bytes_used(s));
-    status_tell(s, STATUS_NEEDS_HOST);
+    status_publish(s, STATUS_NEEDS_HOST);
     return STEP_DONE;
 }
 
-/* Ends a search that a budget or its user cuts off. What the host was asked is answered first: it
- * has been met, and counts. A divided search is set aside instead: it may go on another time. */
+/* Ends a search because of a budget or a stop request. Pending escapes and queries are answered
+ * first, because their states have been reached. A partitioned search is suspended instead, so that
+ * it can be resumed. */
 static Step search_cut(Search *s, Reason reason)
 {
-    if (s->division) {
-        s->division->aside = reason;
+    if (s->partitioning) {
+        s->partitioning->suspend_reason = reason;
         return search_pause(s);
     }
     if (!s->lists) return search_finish(s, reason);
@@ -121,7 +122,7 @@ static Step search_cut(Search *s, Reason reason)
     return search_pause(s);
 }
 
-/* Whether a worker still holds a part of the level. */
+/* True if part of the frontier is unexpanded or a batch is not flushed. */
 static bool level_unfinished(const Search *s)
 {
     bool left = s->cursor < s->level_end;
@@ -132,14 +133,14 @@ static bool level_unfinished(const Search *s)
     return left;
 }
 
-/* Publishes which level is expanded, for quorate_progress. */
-static void level_show(Search *s, uint64_t from)
+/* Publishes the range of the frontier for quorate_progress. */
+static void level_publish(Search *s, uint64_t from)
 {
     STORE(s->shown_from, from);
     STORE(s->shown_end, s->level_end);
 }
 
-/* The states stored during this level become the next one. */
+/* Makes the states found during this level the new frontier. */
 static Step level_next(Search *s)
 {
     uint64_t from = s->positions;
@@ -152,16 +153,16 @@ static Step level_next(Search *s)
         return search_cut(s, REASON_STATES);
     if (s->depth == s->options.max_depth) return search_cut(s, REASON_DEPTH);
     if (bytes_used(s) > s->options.memory_bytes) return search_cut(s, REASON_MEMORY);
-    arena_let_go(s, from);
+    arena_release(s, from);
     uint64_t share = (s->positions - from) / (8 * s->options.workers);
     s->block = share < 1 ? 1 : share > LARGEST_BLOCK ? LARGEST_BLOCK : share;
     s->level_end = s->positions;
     s->level_small = s->positions - from < SMALL_LEVEL;
-    level_show(s, from);
+    level_publish(s, from);
     STORE(s->cursor, from);
     STORE(s->shown_depth, s->depth);
     STORE(s->shown_bytes, bytes_used(s));
-    if (s->division && LOAD(s->division->save)) return search_cut(s, REASON_SAVE);
+    if (s->partitioning && LOAD(s->partitioning->save)) return search_cut(s, REASON_SAVE);
     return STEP_SHARE;
 }
 
@@ -180,12 +181,12 @@ static Step breadth_decide(Search *s, Worker *w)
         if (room == ROOM_NONE) return search_cut(s, enough ? REASON_STATES : REASON_MEMORY);
         if (room == ROOM_GROWN) return STEP_REBUILD;
     }
-    if (told_to_stop(s)) return search_cut(s, REASON_STOPPED);
-    if (s->division && LOAD(s->division->save_soon)) return search_cut(s, REASON_SAVE);
+    if (stop_requested(s)) return search_cut(s, REASON_STOPPED);
+    if (s->partitioning && LOAD(s->partitioning->save_soon)) return search_cut(s, REASON_SAVE);
     if (s->lists >= LIST_LIMIT) return search_pause(s);
     if (level_unfinished(s)) return STEP_SHARE;
     if (s->lists) return search_pause(s);
-    if (s->division && s->division->stepwise) return search_cut(s, REASON_LEVEL);
+    if (s->partitioning && s->partitioning->stepwise) return search_cut(s, REASON_LEVEL);
     return level_next(s);
 }
 

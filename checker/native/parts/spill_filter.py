@@ -27,7 +27,7 @@ RECORDS_PER_WORD = 6
 
 
 @frozen
-class ParcelFilter:
+class SpillFilter:
     """Reads partitions through Bloom filters of their spill files, using `workers` threads."""
 
     library: Library
@@ -43,7 +43,7 @@ class ParcelFilter:
         saved = self.saved
         if any(saved.taken[number] for number in group):
             return False
-        records = sum(saved.parcels[number].records for number in group)
+        records = sum(saved.spills[number].records for number in group)
         return records <= sum(saved.parts[number].expanded for number in group)
 
     def read(self, group: range, address: int) -> tuple[int, Sequence[int]]:
@@ -64,10 +64,10 @@ class ParcelFilter:
 
     def _read_part(self, number: int, address: int) -> tuple[int, int]:
         saved, files, call = self.saved, self.files, self.library.call
-        records, states = saved.parcels[number].records, saved.parts[number].expanded
+        records, states = saved.spills[number].records, saved.parts[number].expanded
         chunk_size = max(1, AT_ONCE_BYTES // files.record_bytes)
         words = (ctypes.c_uint64 * (1 + records // RECORDS_PER_WORD))()
-        for buffer, count in files.parcel(saved.depth, number, records, chunk_size):
+        for buffer, count in files.read_spill(saved.depth, number, records, chunk_size):
             call("filter_add", words, len(words), buffer, count)
         passed, total, hashes = 0, 0, ctypes.c_uint64()
         for first in range(0, states, chunk_size):

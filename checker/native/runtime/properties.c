@@ -1,14 +1,13 @@
-/* Properties and bounds: what is asked of states and steps, and which witness of each is kept.
+/* Checks properties and bounds on states and steps, and keeps one witness for each.
  *
- * Of all states that violate a property the witness is the one with the least depth, within bounds
- * if possible, and among those the one with the smallest words; so it does not depend on the number of workers. A
- * predicate that escapes goes onto a list for the host. This file knows no table and no order of
- * search.
+ * Among the states that violate a property, the witness is the shallowest, then an in-bounds one if
+ * possible, then the smallest by its words. It therefore does not depend on the number of workers.
+ * A predicate that escapes is queued for the host.
  */
 
 enum { NO, YES, ESCAPED };
 
-/* In place of a packed state where there is none. */
+/* A placeholder for a missing packed state. */
 static const uint64_t nowhere[STATE_WORDS];
 
 static int predicate(Kind kind, int property, const State *s, const State *after)
@@ -28,7 +27,7 @@ static int predicate(Kind kind, int property, const State *s, const State *after
 }
 
 #if CAN_ESCAPE
-/* Asks one predicate; the code that asks goes on also if it escapes. */
+/* Evaluates a predicate. If it escapes, returns ESCAPED instead of unwinding the caller. */
 static __attribute__((noinline)) int ask(Worker *w, Kind kind, int property, const State *s,
                                          const State *after)
 {
@@ -52,14 +51,14 @@ static inline int ask(Worker *w, Kind kind, int property, const State *s, const 
 }
 #endif
 
-/* The place of a property among the witnesses. */
+/* The index of a property in the array of witnesses. */
 static int witness_number(Kind kind, int property)
 {
     static const int first[] = { 0, ALWAYS, ALWAYS + STEPS, ALWAYS + STEPS + SOMETIMES };
     return first[kind] + property;
 }
 
-/* Whether a place among the witnesses is that of a violation. */
+/* True if the witness at this index is a violation. */
 static bool witness_violates(int number)
 {
     return number < ALWAYS + STEPS || number == witness_number(KIND_DEADLOCK, STUCK);
@@ -74,7 +73,7 @@ static int witness_compare(const Witness *a, const Witness *b)
     return order ? order : words_compare(a->after, b->after);
 }
 
-/* Keeps the better of two witnesses; a path belongs to the witness that has it. */
+/* Keeps the better of two witnesses. A witness owns its path. */
 static bool witness_offer(Witness *kept, const Witness *witness)
 {
     if (kept->depth && witness_compare(kept, witness) <= 0) return false;
@@ -86,7 +85,7 @@ static bool witness_offer(Witness *kept, const Witness *witness)
 static void walk_keep_path(Worker *w, Witness *kept);
 static void stuttering_note(Worker *w, uint64_t depth, const uint64_t *words);
 
-/* Outside breadth-first order the first witness stands, and a violation ends the search. */
+/* Except in BFS, the first witness is final, and a violation ends the search. */
 static void witness_close(Worker *w, Kind kind, int property)
 {
     Search *s = w->search;
@@ -103,7 +102,7 @@ static void witness_keep(Worker *w, Kind kind, int property, Witness *witness)
     witness_close(w, kind, property);
 }
 
-/* Notes that a property is violated (or, `sometimes`, reached) by a state or a step. */
+/* Records that a state or step violates a property, or satisfies a `sometimes` property. */
 static __attribute__((noinline))
 void witness_note(Worker *w, Kind kind, int property, uint64_t depth,
                   const uint64_t *words, const uint64_t *after)
@@ -114,7 +113,7 @@ void witness_note(Worker *w, Kind kind, int property, uint64_t depth,
     witness_keep(w, kind, property, &witness);
 }
 
-/* Notes that a property is violated by an out-of-bounds successor of a stored state. */
+/* Records that an out-of-bounds successor of a stored state violates a property. */
 static __attribute__((noinline, cold))
 void overflow_note(Worker *w, Kind kind, int property, uint64_t parent_depth, const uint64_t *parent)
 {
@@ -124,64 +123,65 @@ void overflow_note(Worker *w, Kind kind, int property, uint64_t parent_depth, co
 }
 
 static __attribute__((noinline, cold))
-void ask_host(Worker *w, Kind kind, int property, uint64_t depth,
+void query_host(Worker *w, Kind kind, int property, uint64_t depth,
               const uint64_t *words, const uint64_t *after)
 {
     Search *s = w->search;
-    if (!list_reserve(&w->asks, &w->ask_capacity, w->ask_count + 1, sizeof(Ask))) {
+    if (!list_reserve(&w->queries, &w->query_capacity, w->query_count + 1, sizeof(Query))) {
         halt_for(s, &s->failed);
         return;
     }
-    Ask *question = &w->asks[w->ask_count++];
-    *question = (Ask){ .kind = kind, .property = property, .depth = depth };
-    words_copy(question->words, words);
-    if (after) words_copy(question->after, after);
+    Query *query = &w->queries[w->query_count++];
+    *query = (Query){ .kind = kind, .property = property, .depth = depth };
+    words_copy(query->words, words);
+    if (after) words_copy(query->after, after);
     if (ADD(s->lists, 1) >= LIST_LIMIT || s->options.order != ORDER_BREADTH) STORE(s->halt, 1);
 }
 
-/* Asks the properties of one kind that are still open; `bad` is the answer worth noting. */
-static inline void ask_open(Worker *w, Kind kind, int bad, uint64_t depth, const State *s,
+/* Checks the properties of one kind that have no witness yet. The result `bad` yields a witness. */
+static inline void check_open(Worker *w, Kind kind, int bad, uint64_t depth, const State *s,
                             const uint64_t *words, const State *t, const uint64_t *after)
 {
     for (uint64_t open = w->asked[kind]; open; open &= open - 1) {
         int property = __builtin_ctzll(open);
         int answer = ask(w, kind, property, s, t);
         if (UNLIKELY(answer == bad)) witness_note(w, kind, property, depth, words, after);
-        else if (UNLIKELY(answer == ESCAPED)) ask_host(w, kind, property, depth, words, after);
+        else if (UNLIKELY(answer == ESCAPED)) query_host(w, kind, property, depth, words, after);
     }
 }
 
-/* Asks all that is asked of a state; `words` is how the state is stored. */
-static inline void ask_state(Worker *w, const State *s, const uint64_t *words, uint64_t depth)
+/* Checks all state properties. `words` is the state's stored form. */
+static inline void check_state(Worker *w, const State *s, const uint64_t *words, uint64_t depth)
 {
-    if (ALWAYS) ask_open(w, KIND_ALWAYS, NO, depth, s, words, NULL, NULL);
-    if (SOMETIMES) ask_open(w, KIND_SOMETIMES, YES, depth, s, words, NULL, NULL);
+    if (ALWAYS) check_open(w, KIND_ALWAYS, NO, depth, s, words, NULL, NULL);
+    if (SOMETIMES) check_open(w, KIND_SOMETIMES, YES, depth, s, words, NULL, NULL);
 }
 
-static inline void ask_step(Worker *w, const State *t, const uint64_t *words)
+static inline void check_step(Worker *w, const State *t, const uint64_t *words)
 {
     if (!STEPS || !w->asked[KIND_STEP] || !w->state || words_equal(words, w->words)) return;
-    ask_open(w, KIND_STEP, NO, w->depth + 1, w->state, w->words, t, words);
+    check_open(w, KIND_STEP, NO, w->depth + 1, w->state, w->words, t, words);
 }
 
-/* Notes a state from which no step leads to another one, and which is not final. */
-static void rest_note(Worker *w, int rest, uint64_t depth, const uint64_t *words)
+/* Records a non-final state that has no successor other than itself. */
+static void dead_end_note(Worker *w, int rest, uint64_t depth, const uint64_t *words)
 {
     if (rest == STUCK) witness_note(w, KIND_DEADLOCK, STUCK, depth, words, NULL);
     else stuttering_note(w, depth, words);
 }
 
-/* Asks whether a state that no step leaves is final, if that matters; returns the answer. */
-static int ask_rest(Worker *w, int rest, const State *s, const uint64_t *words, uint64_t depth)
+/* Checks whether a state with no successor other than itself is final, and returns the result.
+ * Returns YES if that check is off. */
+static int check_dead_end(Worker *w, int rest, const State *s, const uint64_t *words, uint64_t depth)
 {
     if (!(w->asked[KIND_DEADLOCK] >> rest & 1)) return YES;
     int final = ask(w, KIND_DEADLOCK, 0, s, NULL);
-    if (final == ESCAPED) ask_host(w, KIND_DEADLOCK, rest, depth, words, NULL);
-    else if (final == NO) rest_note(w, rest, depth, words);
+    if (final == ESCAPED) query_host(w, KIND_DEADLOCK, rest, depth, words, NULL);
+    else if (final == NO) dead_end_note(w, rest, depth, words);
     return final;
 }
 
-/* A state beyond the boundary is asked, and counted as a bound, and that is all. */
+/* A state outside the boundary is checked and counted, but not stored. */
 static MAYBE_UNUSED void left_boundary(Worker *w, const State *t, const uint64_t *words)
 {
     uint64_t stored[STATE_WORDS];
@@ -189,14 +189,14 @@ static MAYBE_UNUSED void left_boundary(Worker *w, const State *t, const uint64_t
 #if SYMMETRY
     if (w->symmetry) model_canonical(words, stored);
 #endif
-    ask_state(w, t, stored, w->depth + 1);
+    check_state(w, t, stored, w->depth + 1);
     w->pending[BOUNDARY]++;
     w->hits++;
 }
 
 /* An out-of-bounds state cannot be packed for the host, so if a property escapes on it, the whole
  * action does. */
-static inline void ask_overflow(Worker *w, Kind kind, uint64_t open, const State *s, const State *t)
+static inline void check_overflow(Worker *w, Kind kind, uint64_t open, const State *s, const State *t)
 {
     for (; open; open &= open - 1) {
         int property = __builtin_ctzll(open);
@@ -205,19 +205,19 @@ static inline void ask_overflow(Worker *w, Kind kind, uint64_t open, const State
     }
 }
 
-/* A successor that leaves the bounds of its types is checked and counted, but not stored. */
+/* A successor that exceeds the bounds of its types is checked and counted, but not stored. */
 static __attribute__((noinline)) void left_type(Worker *w, const State *t, int bound)
 {
-    if (ALWAYS) ask_overflow(w, KIND_ALWAYS, w->asked[KIND_ALWAYS], t, NULL);
-    if (STEPS) ask_overflow(w, KIND_STEP, w->asked[KIND_STEP] & ~(uint64_t)REFINEMENTS, w->state, t);
+    if (ALWAYS) check_overflow(w, KIND_ALWAYS, w->asked[KIND_ALWAYS], t, NULL);
+    if (STEPS) check_overflow(w, KIND_STEP, w->asked[KIND_STEP] & ~(uint64_t)REFINEMENTS, w->state, t);
     w->pending[bound]++;
     w->hits++;
 }
 
-/* Asks what is asked of every successor. False: it lies beyond the boundary. */
+/* Checks the step properties on a successor. Returns false if it lies outside the boundary. */
 static inline bool successor_admitted(Worker *w, const State *t, const uint64_t *words)
 {
-    ask_step(w, t, words);
+    check_step(w, t, words);
 #if HAS_BOUNDARY
     if (!model_inside(t)) {
         left_boundary(w, t, words);
@@ -229,7 +229,7 @@ static inline bool successor_admitted(Worker *w, const State *t, const uint64_t 
     return true;
 }
 
-/* Keeps as first where a bound was met: the least depth, then the smallest state. */
+/* Keeps the first occurrence of a bound: the least depth, then the smallest state. */
 static void bound_offer(Bound *kept, uint64_t depth, const uint64_t *parent, int64_t action)
 {
     if (kept->depth && kept->depth < depth) return;
@@ -242,8 +242,9 @@ static void bound_offer(Bound *kept, uint64_t depth, const uint64_t *parent, int
     words_copy(kept->parent, parent);
 }
 
-/* The bounds that the running action has left are counted when it ends: it might escape. Returns
- * how many of its steps are no way out of the state for that: all of a fault, none of another. */
+/* Counts the bounds that the running action exceeded. This waits until the action ends, because it
+ * might escape. Returns how many of those steps do not count as successors: all of them for a
+ * fault, otherwise none. */
 static uint64_t __attribute__((noinline)) bounds_settle(Worker *w)
 {
     uint64_t hits = w->hits;
@@ -254,7 +255,7 @@ static uint64_t __attribute__((noinline)) bounds_settle(Worker *w)
         w->pending[i] = 0;
         bound_offer(&w->bounds[i], w->depth + 1, w->words, w->action);
     }
-    RULE(!w->hits);
+    ASSERT(!w->hits);
     if (w->search->faults[w->action]) return hits;
     w->leaves = true;
     return 0;

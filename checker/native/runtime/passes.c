@@ -1,40 +1,43 @@
-/* Turns: how a divided search is emptied, filled again, and taken on by a level.
+/* Passes: unloading, reloading and advancing a partitioned search by one BFS level.
  *
- * The host keeps the states of all parts, on disk. In a turn it chooses some parts, and calls
+ * The host keeps all partitions on disk. For each pass it chooses some of them, and calls
  *
- *     quorate_keep, quorate_clear        the states of other parts are forgotten
- *     quorate_recall                     the states of these parts are there again, and the table is filled
- *     quorate_take                       for each parcel: states that others have found enter the table
- *     quorate_close                      what was new becomes a part of the level
- *     quorate_expand                     the level is expanded; successors stay, or leave for other parts
- *     quorate_drain, quorate_close       what found no room leaves as well
- *     quorate_deal                       the new states, part by part, to be saved
+ *     quorate_keep, quorate_clear        select the partitions and drop all other states
+ *     quorate_restore                    index the loaded states in the hash table
+ *     quorate_take                       merge each batch of states from other partitions
+ *     quorate_close                      add the new states to the frontier
+ *     quorate_expand                     expand the frontier; successors are stored or spilled
+ *     quorate_drain, quorate_close       spill the successors that did not fit
+ *     quorate_split                      copy out the new states by partition, to be saved
  *
- * Between these calls it waits, answers and settles as for every search. A turn may end anywhere: workers finish the
- * blocks that they hold, so that all states below one number are expanded, and none after it.
+ * Between these calls the host waits and resolves escapes as in any search. A pass may end
+ * anywhere: workers finish their current blocks, so exactly the states below some number are
+ * expanded.
  */
 
-enum { TAKEN_BLOCK = 4096 };
+enum { MERGE_BLOCK = 4096 };
 
-/* Why a search that waits for the host was set aside, REASON_NONE if it only asks something. The reason is forgotten. */
-EXPORT int quorate_aside(Search *s)
+/* Returns and clears the reason for a suspension, or REASON_NONE if the search only has escapes or
+ * queries. */
+EXPORT int quorate_suspend_reason(Search *s)
 {
-    Reason reason = s->division ? s->division->aside : REASON_NONE;
+    Reason reason = s->partitioning ? s->partitioning->suspend_reason : REASON_NONE;
     if (!reason) return REASON_NONE;
-    s->division->aside = REASON_NONE;
-    STORE(s->division->save, 0);
-    STORE(s->division->save_soon, 0);
+    s->partitioning->suspend_reason = REASON_NONE;
+    STORE(s->partitioning->save, 0);
+    STORE(s->partitioning->save_soon, 0);
     return reason;
 }
 
-/* Asks for a pause: when the next level ends, or with `soon` after the blocks in hand. Any thread may call it. */
-EXPORT void quorate_ask_save(Search *s, uint64_t soon)
+/* Requests a suspension at the end of the level, or with `soon` after the current blocks.
+ * Thread-safe. */
+EXPORT void quorate_request_save(Search *s, uint64_t soon)
 {
-    STORE(s->division->save, 1);
-    if (soon) halt_for(s, &s->division->save_soon);
+    STORE(s->partitioning->save, 1);
+    if (soon) halt_for(s, &s->partitioning->save_soon);
 }
 
-/* Settles what the host has answered, without going on. Returns how much there is to answer after that. */
+/* Applies the host's answers without resuming. Returns the number of new queries. */
 EXPORT int64_t quorate_settle(Search *s)
 {
     if (!s->joined || !answers_complete(s)) return ERROR_STATE;
@@ -42,31 +45,31 @@ EXPORT int64_t quorate_settle(Search *s)
     return (int64_t)s->lists;
 }
 
-/* What waits in batches because there is no room leaves for the part that it belongs to. */
+/* Moves the successors that did not fit in the table from the batches to the outboxes. */
 EXPORT int quorate_drain(Search *s)
 {
     for (uint64_t i = 0; i < s->options.workers; i++) {
         Worker *w = &s->workers[i];
         if (w->position < w->block_end) return ERROR_STATE;
-        for (uint32_t j = 0; j < w->batched; j++) state_leaves(w, &w->batch[j]);
+        for (uint32_t j = 0; j < w->batched; j++) outbox_add(w, &w->batch[j]);
         w->batched = 0;
     }
     return ERROR_NONE;
 }
 
-/* Closes a level: what was stored since the last one gets its numbers. */
+/* Closes a level, numbering the states stored since the previous one. */
 EXPORT int quorate_close(Search *s)
 {
     return level_close(s) ? ERROR_NONE : ERROR_MEMORY;
 }
 
-/* Where a search stands: its depth, states with numbers, and how many of these are expanded. */
-typedef struct Standing { uint64_t depth, numbered, expanded, stored; } Standing;
+/* The position of a search: its depth, and how many states are numbered, expanded and stored. */
+typedef struct SearchPosition { uint64_t depth, numbered, expanded, stored; } SearchPosition;
 
-EXPORT void quorate_place(Search *s, Standing *standing)
+EXPORT void quorate_place(Search *s, SearchPosition *standing)
 {
     uint64_t cursor = LOAD(s->cursor);
-    *standing = (Standing){ s->depth, s->positions, cursor < s->level_end ? cursor : s->level_end, stored_states(s) };
+    *standing = (SearchPosition){ s->depth, s->positions, cursor < s->level_end ? cursor : s->level_end, stored_states(s) };
 }
 
 /* The numbers of the first states of all levels; returns how many levels there are. */
@@ -76,25 +79,25 @@ EXPORT uint64_t quorate_level_starts(Search *s, uint64_t *starts)
     return s->level_count;
 }
 
-/* Copies states from a number on, those of each part together and in their order; `counts` says how many each part has,
- * and `sums` adds up their hashes. */
-EXPORT int quorate_deal(Search *s, uint64_t from, uint64_t count, uint64_t *out, uint64_t *counts, uint64_t *sums)
+/* Copies `count` states starting at number `from`, grouped stably by partition. Writes each
+ * partition's count to `counts` and adds its hashes to `sums`. */
+EXPORT int quorate_split(Search *s, uint64_t from, uint64_t count, uint64_t *out, uint64_t *counts, uint64_t *sums)
 {
-    uint64_t starts[SHARES];
+    uint64_t starts[BUCKETS];
     uint16_t *parts = malloc(count * sizeof *parts + 1);
     if (!parts || from + count > s->positions) {
         free(parts);
         return parts ? ERROR_STATE : ERROR_MEMORY;
     }
-    memset(counts, 0, s->division->parts * sizeof *counts);
+    memset(counts, 0, s->partitioning->parts * sizeof *counts);
     size_t first = count ? segment_of(s, from) : 0, segment = first;
     for (uint64_t i = 0; i < count; i++) {
         uint64_t hash = words_hash(state_numbered(s, from + i, &segment));
-        parts[i] = (uint16_t)part_of(s->division, hash);
+        parts[i] = (uint16_t)partition_of(s->partitioning, hash);
         counts[parts[i]]++;
         sums[parts[i]] += hash;
     }
-    for (uint64_t part = 0, before = 0; part < s->division->parts; before += counts[part++]) starts[part] = before;
+    for (uint64_t part = 0, before = 0; part < s->partitioning->parts; before += counts[part++]) starts[part] = before;
     segment = first;
     for (uint64_t i = 0; i < count; i++)
         words_copy(out + starts[parts[i]]++ * STATE_WORDS, state_numbered(s, from + i, &segment));
@@ -102,7 +105,7 @@ EXPORT int quorate_deal(Search *s, uint64_t from, uint64_t count, uint64_t *out,
     return ERROR_NONE;
 }
 
-/* The sum of the hashes of some states, to compare with that of quorate_deal. */
+/* The sum of the hashes of some states, to verify the checksum from quorate_split. */
 EXPORT uint64_t quorate_sum(const uint64_t *words, uint64_t count)
 {
     uint64_t sum = 0;
@@ -115,15 +118,15 @@ static void worker_clear(Worker *w)
     w->next_index = w->chunk_end = w->position = w->block_end = w->stored = 0;
     w->segment_count = w->batched = 0;
     w->room = 0;
-    worker_show(w);
+    worker_publish(w);
 }
 
-/* Forgets all states. Returns where the host may write so many, which quorate_recall then makes known; NULL if they are
- * too many for the memory that the search may use. */
+/* Drops all states. Returns a buffer where the host may write `states` states for quorate_restore,
+ * or NULL if they exceed the memory budget. */
 EXPORT uint64_t *quorate_clear(Search *s, uint64_t states)
 {
     Arena *arena = &s->arena;
-    if (!s->division || (s->thread_count && !s->joined) || states + (s->options.workers + 2) * CHUNK > arena->capacity)
+    if (!s->partitioning || (s->thread_count && !s->joined) || states + (s->options.workers + 2) * CHUNK > arena->capacity)
         return NULL;
     if (arena->file >= 0 && !arena_extend(arena, states)) return NULL;
     table_unmap(&s->table);
@@ -136,7 +139,7 @@ EXPORT uint64_t *quorate_clear(Search *s, uint64_t states)
     arena->advised = 0;
     s->segment_count = s->level_count = 0;
     s->positions = s->level_end = 0;
-    level_show(s, 0);
+    level_publish(s, 0);
     s->table_is_last = false;
     STORE(s->full, 0);
     STORE(s->exhausted, 0);
@@ -144,40 +147,41 @@ EXPORT uint64_t *quorate_clear(Search *s, uint64_t states)
 }
 
 /* Fills the table from the arena. */
-static void recall_share(Worker *w)
+static void restore_share(Worker *w)
 {
     table_rebuild(w->search);
 }
 
-static Step recall_decide(Search *s, Worker *w)
+static Step restore_decide(Search *s, Worker *w)
 {
     (void)w;
     halt_clear(s);
     return search_cut(s, REASON_LEVEL);
 }
 
-static const Strategy recalling = { recall_share, recall_decide };
+static const Strategy restoring = { restore_share, restore_decide };
 
-/* A table for the states that are there and those that are expected, as far as memory allows. */
+/* Allocates a table for the stored and the expected states, as far as memory allows. */
 static bool table_make(Search *s, uint64_t expected)
 {
     uint64_t stored = stored_states(s), slots = s->table.slots_per_line;
-    uint64_t wanted = (stored > expected ? stored : expected) * 100 / 70 / slots + FEWEST_LINES;
+    uint64_t wanted = (stored > expected ? stored : expected) * 100 / 70 / slots + MIN_LINES;
     uint64_t affordable = bytes_left(s) / (CACHE_LINE + slots * 8 / 10 * s->state_bytes);
     uint64_t lines = wanted < affordable ? wanted : affordable;
     if (lines * slots * 75 / 100 <= stored) return false;
     return table_map(&s->table, lines);
 }
 
-typedef struct Recalled { uint64_t depth, states, numbered, expanded, expected, levels; } Recalled;
+typedef struct LoadedLayout { uint64_t depth, states, numbered, expanded, expected, levels; } LoadedLayout;
 
-/* Makes known the states that the host has written after quorate_clear. The first `numbered` of them are those of closed
- * levels, which begin at `starts`, and `expanded` of these are; the others were found since. ERROR_MEMORY: they are too
- * many. The host waits until the search is set aside. */
-EXPORT int quorate_recall(Search *s, const Recalled *r, const uint64_t *starts)
+/* Starts indexing the states that the host wrote after quorate_clear. The first `numbered` belong
+ * to closed levels, which begin at `starts`, and the first `expanded` of those are expanded. The
+ * rest belong to the next level. Returns ERROR_MEMORY if they do not fit. The host must then wait
+ * for the search to be suspended. */
+EXPORT int quorate_restore(Search *s, const LoadedLayout *r, const uint64_t *starts)
 {
     Worker *w = s->workers;
-    if (!s->division || r->numbered > r->states || r->expanded > r->numbered) return ERROR_STATE;
+    if (!s->partitioning || r->numbered > r->states || r->expanded > r->numbered) return ERROR_STATE;
     if (!list_reserve(&s->levels, &s->level_capacity, r->levels + 1, sizeof(uint64_t))
         || !list_reserve(&s->segments, &s->segment_capacity, 1, sizeof(Segment))
         || !list_reserve(&w->segments, &w->segment_capacity, 1, sizeof(Segment)))
@@ -190,7 +194,7 @@ EXPORT int quorate_recall(Search *s, const Recalled *r, const uint64_t *starts)
     w->segment_count = r->states > r->numbered;
     w->next_index = w->chunk_end = r->states;
     w->stored = r->states;
-    worker_show(w);
+    worker_publish(w);
     s->positions = s->level_end = r->numbered;
     STORE(s->cursor, r->expanded);
     s->depth = r->depth;
@@ -199,12 +203,12 @@ EXPORT int quorate_recall(Search *s, const Recalled *r, const uint64_t *starts)
     room_renew(s);
     STORE(s->part, 0);
     s->solo = s->options.workers == 1;
-    s->strategy = &recalling;
+    s->strategy = &restoring;
     return threads_start(s);
 }
 
-/* Enters a block of the parcel. */
-static void parcel_block(Worker *w, const Division *d)
+/* Inserts one block of the incoming batch. */
+static void merge_block(Worker *w, const Partitioning *d)
 {
     uint64_t sum = 0;
     while (w->position < w->block_end && !halted(w->search)) {
@@ -214,13 +218,13 @@ static void parcel_block(Worker *w, const Division *d)
         sum += e->hash;
         entry_enqueue(w, e);
     }
-    ADD(w->search->division->taken_sum, sum);
+    ADD(w->search->partitioning->merged_sum, sum);
 }
 
-static void taking_share(Worker *w)
+static void merge_share(Worker *w)
 {
     Search *s = w->search;
-    Division *d = s->division;
+    Partitioning *d = s->partitioning;
     table_adopt(w);
     w->depth = s->depth;
     w->state = NULL;
@@ -229,19 +233,19 @@ static void taking_share(Worker *w)
     batch_flush(w);
     while (!halted(s)) {
         if (w->position >= w->block_end) {
-            uint64_t from = ADD(d->cursor, TAKEN_BLOCK), end = from + TAKEN_BLOCK;
+            uint64_t from = ADD(d->cursor, MERGE_BLOCK), end = from + MERGE_BLOCK;
             if (from >= d->record_count) break;
             w->position = from;
             w->block_end = end < d->record_count ? end : d->record_count;
         }
-        parcel_block(w, d);
+        merge_block(w, d);
     }
     batch_flush(w);
     w->action = INITIAL;
-    worker_show(w);
+    worker_publish(w);
 }
 
-static Step taking_decide(Search *s, Worker *w)
+static Step merge_decide(Search *s, Worker *w)
 {
     (void)w;
     halt_clear(s);
@@ -252,64 +256,66 @@ static Step taking_decide(Search *s, Worker *w)
         if (room == ROOM_NONE) return search_cut(s, REASON_MEMORY);
         if (room == ROOM_GROWN) return STEP_REBUILD;
     }
-    if (told_to_stop(s)) return search_cut(s, REASON_STOPPED);
+    if (stop_requested(s)) return search_cut(s, REASON_STOPPED);
     if (s->lists >= LIST_LIMIT) return search_pause(s);
-    bool left = LOAD(s->division->cursor) < s->division->record_count;
+    bool left = LOAD(s->partitioning->cursor) < s->partitioning->record_count;
     for (uint64_t i = 0; i < s->options.workers; i++)
         left |= s->workers[i].position < s->workers[i].block_end || s->workers[i].batched;
     if (left) return STEP_SHARE;
     return search_cut(s, REASON_LEVEL);
 }
 
-static const Strategy taking = { taking_share, taking_decide };
+static const Strategy merging = { merge_share, merge_decide };
 
-/* Takes in a parcel of states of a depth, which the host keeps until the search is set aside. If the reason is another
- * one than REASON_LEVEL, the parcel is to be taken again: what is known by then changes nothing. quorate_taken ends it. */
+/* Starts merging a batch of states at `depth`. The host must keep the buffer until the search is
+ * suspended. For any reason other than REASON_LEVEL the batch must be merged again, which is safe
+ * because merging is idempotent. quorate_taken completes the merge. */
 EXPORT int quorate_take(Search *s, uint64_t depth, const uint64_t *records, uint64_t count)
 {
-    Division *d = s->division;
+    Partitioning *d = s->partitioning;
     if (!d || !depth || (s->thread_count && !s->joined)) return ERROR_STATE;
     d->records = records;
     d->record_count = count;
-    d->cursor = d->taken_sum = 0;
+    d->cursor = d->merged_sum = 0;
     s->depth = depth - 1;
     for (uint64_t i = 0; i < s->options.workers; i++) s->workers[i].position = s->workers[i].block_end = 0;
-    s->strategy = &taking;
+    s->strategy = &merging;
     return threads_start(s);
 }
 
-/* Ends the taking in of a parcel; returns the sum of its hashes. */
+/* Completes a merge, and returns the sum of the batch's hashes. */
 EXPORT uint64_t quorate_taken(Search *s)
 {
     for (uint64_t i = 0; i < s->options.workers; i++) {
         s->workers[i].position = s->workers[i].block_end = 0;
         s->workers[i].batched = 0;
     }
-    return s->division->taken_sum;
+    return s->partitioning->merged_sum;
 }
 
-/* Expands all states with numbers that are not expanded, as those of a depth. With `levels` the search goes on to all
- * further ones: then all parts are here. */
+/* Starts expanding the frontier as level `depth`. With `levels` the search continues with later
+ * levels, which requires all partitions to be in memory. */
 EXPORT int quorate_expand(Search *s, uint64_t depth, uint64_t levels)
 {
-    if (!s->division || (s->thread_count && !s->joined)) return ERROR_STATE;
-    if (LOAD(s->cursor) > s->level_end) STORE(s->cursor, s->level_end);   /* blocks that nobody found */
+    if (!s->partitioning || (s->thread_count && !s->joined)) return ERROR_STATE;
+    if (LOAD(s->cursor) > s->level_end) STORE(s->cursor, s->level_end);   /* failed claims overshoot the end */
     uint64_t share = (s->positions - LOAD(s->cursor)) / (8 * s->options.workers);
     s->block = share < 1 ? 1 : share > LARGEST_BLOCK ? LARGEST_BLOCK : share;
     s->level_end = s->positions;
-    level_show(s, LOAD(s->cursor));
+    level_publish(s, LOAD(s->cursor));
     s->depth = depth;
-    s->division->stepwise = !levels;
+    s->partitioning->stepwise = !levels;
     s->strategy = &breadth_first;
     return threads_start(s);
 }
 
-/* Finds among some states the first in the order of the seed from which a step leads to what is stored as `target`; 0 if there is none. */
+/* Finds the first of `states`, in the seeded order, with a successor whose stored form is `target`.
+ * Returns 0 if there is none. */
 EXPORT int quorate_before(uint64_t symmetry, const uint64_t *target, const uint64_t *states, uint64_t count,
                           uint64_t seed, uint64_t *best)
 {
     Hit hit = { .target = target };
-    Worker *w = scratch_new(symmetry, hunt_found, &hit);
+    Worker *w = scratch_new(symmetry, target_found, &hit);
     const uint64_t *found = NULL;
     if (!w) return ERROR_MEMORY;
     for (uint64_t i = 0; i < count; i++) {
@@ -327,8 +333,8 @@ EXPORT int quorate_before(uint64_t symmetry, const uint64_t *target, const uint6
     return found != NULL;
 }
 
-/* Copies a step that the host has offered: its depth, the state before and what the state after is stored as. Returns 0
- * behind the last one. */
+/* Copies an edge that the host computed: its depth, its source and its stored target. Returns 0
+ * past the last edge. */
 EXPORT int quorate_offered(Search *s, uint64_t number, uint64_t *out)
 {
     if (number >= s->offered_count) return 0;
@@ -339,7 +345,7 @@ EXPORT int quorate_offered(Search *s, uint64_t number, uint64_t *out)
     return 1;
 }
 
-/* Gives back a step that an earlier process had from its host. */
+/* Restores an edge that the host computed in an earlier process. */
 EXPORT int quorate_offered_before(Search *s, const uint64_t *step)
 {
     if (!list_reserve(&s->offered, &s->offered_capacity, s->offered_count + 1, sizeof(Offered))) return ERROR_MEMORY;
@@ -350,10 +356,10 @@ EXPORT int quorate_offered_before(Search *s, const uint64_t *step)
     return ERROR_NONE;
 }
 
-/* Finds the initial states and no others; those of parts that are not here leave. */
+/* Generates only the initial states. Those of other partitions go to the outboxes. */
 EXPORT int quorate_begin(Search *s)
 {
-    if (!s->division) return ERROR_STATE;
-    s->division->stepwise = true;
+    if (!s->partitioning) return ERROR_STATE;
+    s->partitioning->stepwise = true;
     return quorate_start(s);
 }

@@ -1,26 +1,26 @@
-/* A short round trip through a fair component: it does all that makes it accepted and fair.
+/* Builds a short fair, accepting loop within a fair SCC.
  *
- * It is greedy: one thing after another by the shortest way, and then home. A strong fairness asks
- * for a step only once the trip has come by a node that enables one. So a trip is fair by what it
- * does itself, whatever else its component offers.
+ * The construction is greedy: it meets each remaining obligation by a shortest path, then returns
+ * to the start. Strong fairness adds an obligation only once the loop visits a node that enables
+ * the step. The loop is therefore fair on its own, whatever else the SCC contains.
  */
 
-typedef struct Round {
+typedef struct Loop {
     Search *search;
     Product *product;
     const Components *components;
-    const uint64_t *words; /* which words of marks have any that is to be fair */
+    const uint64_t *words; /* indices of the words that contain a fair mark */
     size_t word_count;
     Paths paths;
-    List walk;       /* of Step: the trip so far, without its first node */
+    List walk;       /* of Step: the loop so far, without its first node */
     uint64_t start, here;
-    uint64_t sets;   /* the acceptance sets that it still has to meet */
+    uint64_t sets;   /* the acceptance sets still to visit */
     uint64_t *weak;  /* rows of mark_words words: the weakly fair marks still to be served, */
     uint64_t *strong, *taken; /* the strong ones, and what was taken so far */
-    uint64_t work, most_work; /* arcs looked at */
-} Round;
+    uint64_t work, most_work; /* arcs scanned, and the limit */
+} Loop;
 
-static bool round_open(Round *r, const Components *c)
+static bool loop_open(Loop *r, const Components *c)
 {
     Search *s = c->search;
     r->search = s;
@@ -37,16 +37,16 @@ static bool round_open(Round *r, const Components *c)
     return paths_open(&r->paths, c->product);
 }
 
-static void round_close(Round *r)
+static void loop_close(Loop *r)
 {
     if (r->search) list_free(r->search, &r->walk, sizeof(Step));
     paths_close(&r->paths);
     free(r->weak);
 }
 
-/* What being at a node does: weak fairness is served where a step is not enabled, strong fairness
- * begins to ask where one is. */
-static void round_arrive(Round *r, uint64_t node)
+/* Updates the obligations at a node. A disabled step discharges weak fairness, and an enabled step
+ * adds a strong fairness obligation. */
+static void loop_arrive(Loop *r, uint64_t node)
 {
     const uint64_t *enabled = enabled_at(r->product, node), *strong = r->search->fair->strong;
     for (size_t j = 0; j < r->word_count; j++) {
@@ -57,8 +57,8 @@ static void round_arrive(Round *r, uint64_t node)
     r->here = node;
 }
 
-/* What taking a step does. The automaton reads it by the edge that meets most of what is left. */
-static void round_take(Round *r, const Step *step)
+/* Updates the obligations for a step, using the automaton edge that covers the most remaining sets. */
+static void loop_take(Loop *r, const Step *step)
 {
     const uint64_t *marks = step_marks(r->product, step->label);
     uint64_t met = 0;
@@ -76,18 +76,18 @@ static void round_take(Round *r, const Step *step)
         r->weak[i] &= ~marks[i];
         r->strong[i] &= ~marks[i];
     }
-    round_arrive(r, step->node);
+    loop_arrive(r, step->node);
 }
 
-static bool marks_left(const Round *r)
+static bool marks_left(const Loop *r)
 {
     for (size_t j = 0; j < r->word_count; j++)
         if (r->weak[r->words[j]] | r->strong[r->words[j]]) return true;
     return false;
 }
 
-/* Whether an arc does something that is left to do. */
-static bool arc_is_wanted(const Round *r, const Arc *arc, bool marks)
+/* True if an arc meets a remaining obligation. */
+static bool arc_is_wanted(const Loop *r, const Arc *arc, bool marks)
 {
     if (arc->accepts & r->sets) return true;
     if (!marks) return false;
@@ -97,8 +97,8 @@ static bool arc_is_wanted(const Round *r, const Arc *arc, bool marks)
     return false;
 }
 
-/* Whether it serves weak fairness to be at a node, because a step is not enabled there. */
-static bool node_is_wanted(const Round *r, uint64_t node)
+/* True if a node discharges a weak fairness obligation, because the step is disabled there. */
+static bool node_is_wanted(const Loop *r, uint64_t node)
 {
     const uint64_t *enabled = enabled_at(r->product, node);
     for (size_t j = 0; j < r->word_count; j++)
@@ -106,8 +106,8 @@ static bool node_is_wanted(const Round *r, uint64_t node)
     return false;
 }
 
-/* Looks at the arcs of one step's node; whether one is found that ends the way. */
-static bool way_expand(Round *r, size_t place, bool home, bool marks)
+/* Expands one node of the path search. Returns true if it reaches a goal. */
+static bool path_expand(Loop *r, size_t place, bool home, bool marks)
 {
     Paths *w = &r->paths;
     const uint32_t *rank = ranks(r->components), own = rank[r->start];
@@ -126,9 +126,10 @@ static bool way_expand(Round *r, size_t place, bool home, bool marks)
     return false;
 }
 
-/* Finds the shortest way on, of `most` steps at the most: to something left to do, or home. The
- * last step is where it leads; false if there is none, or it costs too much to look for it. */
-static bool way_find(Round *r, bool home, uint64_t most)
+/* Finds a shortest path of at most `most` steps to a remaining obligation, or with `home` to the
+ * start. The goal is the last step recorded. Returns false if there is no path or the work limit is
+ * reached. */
+static bool path_find(Loop *r, bool home, uint64_t most)
 {
     Paths *w = &r->paths;
     bool marks = marks_left(r);
@@ -143,13 +144,13 @@ static bool way_find(Round *r, bool home, uint64_t most)
             level_end = w->steps.count;
         }
         if (length >= most || r->work > r->most_work) return false;
-        if (way_expand(r, place, home, marks)) return r->search->status == GOING;
+        if (path_expand(r, place, home, marks)) return r->search->status == GOING;
     }
     return false;
 }
 
-/* Takes the way that was found, step by step. */
-static bool way_take(Round *r)
+/* Appends the path that was found to the loop. */
+static bool path_append(Loop *r)
 {
     const Paths *w = &r->paths;
     size_t place = w->steps.count - 1, length = paths_length(w, place), first = r->walk.count;
@@ -159,12 +160,12 @@ static bool way_take(Round *r)
         steps_of(&r->walk)[first + i - 1] = steps_of(&w->steps)[place];
         place = steps_of(&w->steps)[place].before;
     }
-    for (size_t i = 0; i < length; i++) round_take(r, &steps_of(&r->walk)[first + i]);
+    for (size_t i = 0; i < length; i++) loop_take(r, &steps_of(&r->walk)[first + i]);
     return true;
 }
 
-/* Makes a trip of `most` steps at the most from a node of a fair component, and back to it. */
-static bool round_trip(Round *r, uint64_t start, uint64_t most)
+/* Builds a loop of at most `most` steps through a node of a fair SCC. */
+static bool loop_build(Loop *r, uint64_t start, uint64_t most)
 {
     uint64_t bytes = r->search->view->mark_words * sizeof *r->weak;
     memcpy(r->weak, r->search->fair->weak, bytes);
@@ -173,10 +174,10 @@ static bool round_trip(Round *r, uint64_t start, uint64_t most)
     r->sets = r->search->automaton->sets;
     r->walk.count = 0;
     r->start = start;
-    round_arrive(r, start);
+    loop_arrive(r, start);
     for (;;) {
         bool home = !r->sets && !marks_left(r);
         if (home && r->walk.count && r->here == start) return true;
-        if (!way_find(r, home, most - r->walk.count) || !way_take(r)) return false;
+        if (!path_find(r, home, most - r->walk.count) || !path_append(r)) return false;
     }
 }

@@ -1,10 +1,9 @@
-/* Parts: a search that keeps some of the states, and sends the others to the parts that keep them.
+/* Partitioning: a search holds some partitions and sends all other successors to their owners.
  *
- * A part is a range of shares (model.h). States for another part wait in an outbox, and leave in records: the packed
- * state, and the action that led to it in bits that no state uses. Records go to files that the host has opened for
- * appending, or wait until the host takes them. A state that was sent lately is not sent again.
- *
- * This file knows no order of search and no turns.
+ * A partition is a range of hash buckets (model.h). Successors for another partition wait in an
+ * outbox as records: the packed state, with the action in its unused bits. Records are appended to
+ * spill files that the host has opened, or wait until the host collects them. Recently sent states
+ * are not sent again.
  */
 
 enum {
@@ -18,19 +17,19 @@ enum {
 
 typedef struct Outbox { uint64_t *records; size_t count, capacity; uint64_t sum; } Outbox;
 
-/* What marks an empty place must be no state's mark: that of a state is the complement of its hash, and the state of
- * zeros has the hash 0. */
+/* An entry in the cache of recently sent states. `mark` is the complement of the hash: the all-zero
+ * state has hash 0, and must not match an empty entry. */
 typedef struct Sent { uint64_t mark, words[STATE_WORDS]; } Sent;
 
-static inline uint64_t part_of(const Division *d, uint64_t hash)
+static inline uint64_t partition_of(const Partitioning *d, uint64_t hash)
 {
-    return share_of(hash) * d->parts / SHARES;
+    return bucket_of(hash) * d->parts / BUCKETS;
 }
 
-/* The first share of a part. */
-static uint64_t first_share(const Division *d, uint64_t part)
+/* The first bucket of a partition. */
+static uint64_t first_bucket(const Partitioning *d, uint64_t part)
 {
-    return (part * SHARES + d->parts - 1) / d->parts;
+    return (part * BUCKETS + d->parts - 1) / d->parts;
 }
 
 static void record_write(uint64_t *record, const Entry *e)
@@ -50,10 +49,10 @@ static inline int record_read(const uint64_t *record, uint64_t *words)
     return (int)action;
 }
 
-/* Writes all that waits in an outbox to its file; without one it goes on waiting. */
+/* Writes an outbox to its spill file. Does nothing if there is no file. */
 static void outbox_write(Worker *w, uint64_t part)
 {
-    Division *d = w->search->division;
+    Partitioning *d = w->search->partitioning;
     Outbox *box = &w->outboxes[part];
     const char *from = (const char *)box->records;
     size_t left = box->count * RECORD_WORDS * 8;
@@ -79,10 +78,10 @@ static inline Sent *sent_place(const Worker *w, const Entry *e)
     return &w->sent[e->hash >> (64 - SENT_BITS)];
 }
 
-static inline void state_leaves(Worker *w, const Entry *e)
+static inline void outbox_add(Worker *w, const Entry *e)
 {
-    Division *d = w->search->division;
-    uint64_t part = part_of(d, e->hash);
+    Partitioning *d = w->search->partitioning;
+    uint64_t part = partition_of(d, e->hash);
     Outbox *box = &w->outboxes[part];
     Sent *sent = sent_place(w, e);
     if (sent->mark == ~e->hash && words_equal(sent->words, e->words)) return;
@@ -102,16 +101,17 @@ static inline void state_leaves(Worker *w, const Entry *e)
 
 static __attribute__((noinline)) void departures_flush(Worker *w)
 {
-    for (uint32_t i = 0; i < w->departing; i++) state_leaves(w, &w->departures[i]);
+    for (uint32_t i = 0; i < w->departing; i++) outbox_add(w, &w->departures[i]);
     w->departing = 0;
 }
 
-/* Adds the entry behind the batch to the batch, or to the departures. The hash decides, so a branch would be
- * mispredicted half of the time. A step that changes nothing leads to a stored state, and goes nowhere. */
+/* Adds the next entry to the local batch or to the outgoing list. The choice is branch-free,
+ * because it depends on the hash and would be mispredicted half of the time. A self-loop leads to a
+ * stored state, so it is dropped. */
 static __attribute__((noinline)) void successor_route(Worker *w, const Entry *e)
 {
     if (w->state && words_equal(e->words, w->words)) return;
-    bool stays = share_of(e->hash) - w->kept_from < w->kept_size;
+    bool stays = bucket_of(e->hash) - w->owned_from < w->owned_size;
     const void *needed[] = { sent_place(w, e), entry_line(w, e) };
     __builtin_prefetch(needed[stays], 1, 3);
     w->departures[w->departing] = *e;
@@ -123,7 +123,7 @@ static __attribute__((noinline)) void successor_route(Worker *w, const Entry *e)
 
 static void outboxes_free(Worker *w)
 {
-    for (uint64_t part = 0; w->outboxes && part < w->search->division->parts; part++)
+    for (uint64_t part = 0; w->outboxes && part < w->search->partitioning->parts; part++)
         free(w->outboxes[part].records);
     free(w->outboxes);
     free(w->departures);
@@ -141,52 +141,52 @@ static bool outboxes_make(Worker *w, uint64_t parts)
     return w->outboxes && w->sent && w->departures;
 }
 
-/* Divides the states of a search that has not started into so many parts. All of them stay here at first. */
-EXPORT int quorate_divide(Search *s, uint64_t parts)
+/* Splits a search that has not started into `parts` partitions. Initially it holds them all. */
+EXPORT int quorate_partition(Search *s, uint64_t parts)
 {
-    if (s->started || s->thread_count || s->division || !parts || parts > SHARES) return ERROR_STATE;
+    if (s->started || s->thread_count || s->partitioning || !parts || parts > BUCKETS) return ERROR_STATE;
     if (s->options.order != ORDER_BREADTH) return ERROR_OPTIONS;
-    s->division = calloc(1, sizeof(Division));
-    if (!s->division) return ERROR_MEMORY;
-    s->division->parts = parts;
-    for (int i = 0; i < SHARES; i++) s->division->files[i] = -1;
+    s->partitioning = calloc(1, sizeof(Partitioning));
+    if (!s->partitioning) return ERROR_MEMORY;
+    s->partitioning->parts = parts;
+    for (int i = 0; i < BUCKETS; i++) s->partitioning->files[i] = -1;
     bool made = true;
     for (uint64_t i = 0; i < s->options.workers; i++) made &= outboxes_make(&s->workers[i], parts);
-    s->fixed_bytes += sizeof(Division)
+    s->fixed_bytes += sizeof(Partitioning)
                       + s->options.workers * ((sizeof(Sent) << SENT_BITS) + DEPARTURES * sizeof(Entry)
                                               + parts * (sizeof(Outbox) + 2 * OUTBOX * RECORD_WORDS * 8));
     return made ? ERROR_NONE : ERROR_MEMORY;
 }
 
-/* Says which parts stay here from now on: those from one number up to another. */
+/* Makes the search hold the partitions from..to-1. */
 EXPORT int quorate_keep(Search *s, uint64_t from, uint64_t to)
 {
-    const Division *d = s->division;
+    const Partitioning *d = s->partitioning;
     if (!d || from > to || to > d->parts) return ERROR_STATE;
     for (uint64_t i = 0; i < s->options.workers; i++) {
-        s->workers[i].kept_from = first_share(d, from);
-        s->workers[i].kept_size = first_share(d, to) - first_share(d, from);
+        s->workers[i].owned_from = first_bucket(d, from);
+        s->workers[i].owned_size = first_bucket(d, to) - first_bucket(d, from);
     }
     return ERROR_NONE;
 }
 
-/* Says where the records for a part go from now on: a file that is open for appending, or -1 for nowhere. The counts
- * of this part begin again. */
-EXPORT int quorate_parcel_file(Search *s, uint64_t part, int file)
+/* Sets a partition's spill file, which must be open for appending, or -1 for none. Resets the
+ * partition's counts. */
+EXPORT int quorate_spill_file(Search *s, uint64_t part, int file)
 {
-    if (!s->division || part >= s->division->parts) return ERROR_STATE;
-    s->division->files[part] = file;
-    s->division->counts[part] = s->division->sums[part] = 0;
+    if (!s->partitioning || part >= s->partitioning->parts) return ERROR_STATE;
+    s->partitioning->files[part] = file;
+    s->partitioning->counts[part] = s->partitioning->sums[part] = 0;
     return ERROR_NONE;
 }
 
-/* Sends all that still waits. Returns 0, or the system's error if a parcel could not be written. */
+/* Flushes all outboxes. Returns 0, or the errno of a failed write. */
 EXPORT int quorate_send(Search *s)
 {
     for (uint64_t i = 0; i < s->options.workers; i++)
-        for (uint64_t part = 0; part < s->division->parts; part++)
+        for (uint64_t part = 0; part < s->partitioning->parts; part++)
             outbox_write(&s->workers[i], part);
-    return s->division->error;
+    return s->partitioning->error;
 }
 
 /* How many records wait in outboxes. */
@@ -194,18 +194,19 @@ EXPORT uint64_t quorate_waiting(Search *s)
 {
     uint64_t count = 0;
     for (uint64_t i = 0; i < s->options.workers; i++)
-        for (uint64_t part = 0; part < s->division->parts; part++) count += s->workers[i].outboxes[part].count;
+        for (uint64_t part = 0; part < s->partitioning->parts; part++) count += s->workers[i].outboxes[part].count;
     return count;
 }
 
-/* How many records were written for a part; `sum` gets the sum of their hashes. */
+/* Returns the number of records written for a partition. `sum` receives the sum of their hashes. */
 EXPORT uint64_t quorate_sent(Search *s, uint64_t part, uint64_t *sum)
 {
-    *sum = s->division->sums[part];
-    return s->division->counts[part];
+    *sum = s->partitioning->sums[part];
+    return s->partitioning->counts[part];
 }
 
-/* Copies the records that wait for a part, of all workers, and forgets them; with NULL it only counts them. */
+/* Moves a partition's records from all outboxes to `records`, and returns their number. With NULL
+ * it only counts them. */
 EXPORT uint64_t quorate_collect(Search *s, uint64_t part, uint64_t *records)
 {
     uint64_t count = 0;
