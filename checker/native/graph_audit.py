@@ -21,7 +21,7 @@ SAMPLES_S = 0.25
 class Seen:
     """A state as generated code sees it: its label, and the stored successor and marks of each step.
 
-    An out-of-bounds step is a self-loop. `whole` is False if the search was incomplete, so that steps may be
+    An out-of-bounds step is a self-loop. `complete` is False if the search was incomplete, so that steps may be
     missing.
     """
 

@@ -31,7 +31,7 @@ LOCK = "search.lock"
 
 @define
 class PartFiles:
-    """The files in one search folder. `at_once` is the number of states or records to buffer at a time."""
+    """The files in one search folder. `chunk_size` is the number of states or records to buffer at a time."""
 
     folder: Path
     state_bytes: int

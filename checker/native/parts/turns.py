@@ -54,7 +54,7 @@ def pause_after(save_s: float) -> float:
 class Turns:
     """Runs a disk search, pass by pass, until it finishes or hits a limit.
 
-    `run` waits until the search is suspended or finished, and returns the reason. `room_for` raises if the
+    `run` waits until the search is suspended or finished, and returns the reason. `require_space` raises if the
     disk cannot take the given number of bytes, and otherwise returns the space left. `describe` adds the
     caller's data to a checkpoint.
     """

@@ -40,7 +40,7 @@ class Whole:
 
 
 class WholeSearch(Divided):
-    """A partitioned search that reports results for all partitions once `whole` is set."""
+    """A partitioned search that reports results for all partitions once `aggregate` is set."""
 
     whole: Whole | None = None
 
