@@ -2,7 +2,7 @@
 
 All three prove the safety property of each protocol from lemmas that they are given: these rows compare like with like.
 Our command without options proves more (all invariants, the refinement, freedom from deadlock), and looks for the states
-of each `sometimes`.  The targets are about that command.  Each round has another seed.
+of each `sometimes`. Each round has another seed.
 """
 
 from __future__ import annotations
@@ -16,9 +16,9 @@ from tests.benchmarks.peers.any_size_provers import Case, Ivy, Mypyvy, Ours, Pee
 from tests.benchmarks.table import NOTHING, head, row
 
 CASES = (
-    Case("two-phase-commit", "no_disagreement", 3),
-    Case("voting", "agreement", 10),
-    Case("paxos", "agreement", 60),
+    Case("two-phase-commit", "no_disagreement"),
+    Case("voting", "agreement"),
+    Case("paxos", "agreement"),
 )
 
 Found = Sequence[tuple[Prover, Sequence[Proof]]]
@@ -49,7 +49,7 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
             for prover, past in found[case]:
                 past.append(prover.prove(case, seed))
     names = [peer.name for peer in peers]
-    columns = ["model", "program", "proves", "target, s", "command, s", "CPU, s", "slowest query, s"]
+    columns = ["model", "program", "proves", "command, s", "CPU, s", "slowest query, s"]
     lines = head([*columns, *(f"time relative to {name}" for name in names)])
     return [*lines, *(line for case in cases for line in rows(case, found[case], names)), *missing]
 
@@ -65,7 +65,6 @@ def rows(case: Case, found: Found, peers: Sequence[str]) -> list[str]:
             case.spec,
             prover.name,
             "everything" if everything else f"`{case.safety}`",
-            f"{case.target_s:g}" if everything else NOTHING,
             f"{median(one.wall_s for one in proofs):.1f}",
             f"{median(one.cpu_s for one in proofs):.1f}",
             f"{max(queries):.2f}" if queries else NOTHING,

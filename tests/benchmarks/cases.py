@@ -77,7 +77,7 @@ def comparison(*, quick: bool) -> list[Peer]:
     rms = QUICK_RMS if quick else RMS
     return [
         Ceiling(rms),
-        Ceiling(rms, "by hand, by bits", "two_phase_bits.c"),
+        Ceiling(rms, "hand-written C, bit-parallel", "two_phase_bits.c"),
         quorate_two_phase("native", rms),
         quorate_two_phase("native", rms, workers=2),
         Spin(rms),
@@ -118,9 +118,9 @@ def proofs(*, quick: bool) -> list[Proving]:
     rms, ballot = (3, 1) if quick else (7, 2)
     paxos = f"acceptors=3 values=2 max_ballot={ballot}"
     found = [
-        Proving(TWO_PHASE, f"rms={rms}", "induction", TWO_PHASE_SAFETY, target_s=5),
-        Proving("paxos", paxos, "induction", PAXOS_SAFETY, target_s=60),
-        Proving(TWO_PHASE, "rms=3", "find lemmas", TWO_PHASE_SAFETY, lemmas=False, target_s=10),
+        Proving(TWO_PHASE, f"rms={rms}", "induction", TWO_PHASE_SAFETY),
+        Proving("paxos", paxos, "induction", PAXOS_SAFETY),
+        Proving(TWO_PHASE, "rms=3", "find lemmas", TWO_PHASE_SAFETY, lemmas=False),
     ]
     if quick:
         return [*found, *broken()[:1]]
@@ -147,5 +147,5 @@ def broken() -> list[Proving]:
     found = []
     for spec, entry in reversed(firsts.items()):
         constants = " ".join(f"{name}={str(value).lower()}" for name, value in entry["constants"].items())
-        found.append(Proving(spec, constants, "bmc", (entry["property"],), steps=entry["steps"], target_s=60))
+        found.append(Proving(spec, constants, "bmc", (entry["property"],), steps=entry["steps"]))
     return found

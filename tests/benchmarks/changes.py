@@ -10,7 +10,7 @@ from statistics import median
 from attrs import frozen
 
 from tests.benchmarks.measure import Process, WrongResult, measured
-from tests.benchmarks.table import NOTHING, head, row
+from tests.benchmarks.table import head, row
 
 TESTS = Path(__file__).resolve().parents[1]
 VERSIONS = "raft_changes.py:FollowerTrustsCommit raft_changes.py:EmptyHeartbeats"
@@ -18,11 +18,10 @@ VERSIONS = "raft_changes.py:FollowerTrustsCommit raft_changes.py:EmptyHeartbeats
 
 @frozen
 class Command:
-    """The arguments of `quorate`, the exit code that they must give, and the seconds that they may take."""
+    """The arguments of `quorate` and the expected exit code."""
 
     arguments: str
     exit_code: int
-    target_s: int | None = None
 
     def run(self) -> Process:
         """Run it among the specs of the tests; WrongResult for another exit code."""
@@ -43,10 +42,10 @@ def commands(*, quick: bool) -> list[Command]:
     return [
         Command("check raft --no-larger-bounds", 0),
         Command("diff raft raft", 0),
-        Command("diff raft raft-keeps-conflicts", 1, 60),
-        Command(f"diff {VERSIONS} --rolling -c crashes=0", 1, 60),
-        Command("mutate two-phase-commit", 0, 20),
-        Command("mutate raft", 0, 600),
+        Command("diff raft raft-keeps-conflicts", 1),
+        Command(f"diff {VERSIONS} --rolling -c crashes=0", 1),
+        Command("mutate two-phase-commit", 0),
+        Command("mutate raft", 0),
     ]
 
 
@@ -60,10 +59,9 @@ def section(*, runs: int, quick: bool) -> list[str]:
         [
             f"`quorate {command.arguments}`",
             str(command.exit_code),
-            str(command.target_s or NOTHING),
             f"{median(done.wall_s for done in past):.1f}",
             f"{median(done.cpu_s for done in past):.1f}",
         ]
         for command, past in found.items()
     ]
-    return [*head(["command", "exit code", "target, s", "command, s", "CPU, s"]), *map(row, rows)]
+    return [*head(["command", "exit code", "command, s", "CPU, s"]), *map(row, rows)]

@@ -91,7 +91,7 @@ def judged(found: Sequence[tuple[Judging, Sequence[HistoryRun]]]) -> list[str]:
         "lost",
         "model",
         "verdict",
-        "judged, s",
+        "check, s",
         "command, s",
         "CPU, s",
     ]

@@ -22,7 +22,7 @@ from tests.benchmarks.peers.lassos import (
 from tests.benchmarks.table import NOTHING, head, row
 
 SPECS: dict[Fairness, str] = {
-    "as the spec has it": TWO_PHASE,
+    "as declared": TWO_PHASE,
     "the TM may wait": WAITS,
     "none": UNFAIR,
 }
@@ -59,7 +59,7 @@ def against_spin(*, quick: bool) -> list[LivenessPeer]:
         rms = 4 if quick else 8
         for workers in (1, 2):
             ours = everyone_decides(spec, rms, workers)
-            ours.violated, ours.asked = fairness != "as the spec has it", fairness
+            ours.violated, ours.asked = fairness != "as declared", fairness
             found.append(ours)
         found.append(NestedSpin(rms, fairness, two_phase(rms).distinct))
     return found

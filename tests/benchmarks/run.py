@@ -4,7 +4,7 @@
                                    [--output FILE] [--page docs/performance.md]
 
 The sections are `searches`, `large`, `proofs`, `any-size`, `liveness`, `changes`, `histories`, `stores`,
-`takeover` and `reference`.  By default all are measured.
+`catch-up` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -26,6 +26,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script,
 from tests.benchmarks import (
     any_size,
     cases,
+    catch_up,
     changes,
     histories,
     large,
@@ -34,7 +35,6 @@ from tests.benchmarks import (
     reference_engine,
     stores,
     table,
-    takeover,
 )
 from tests.benchmarks.measure import Peer, Run, Unavailable, WrongResult, checked_run, warm_memory
 from tests.benchmarks.peers.ceiling import Ceiling
@@ -51,7 +51,7 @@ SECTIONS = (
     "changes",
     "histories",
     "stores",
-    "takeover",
+    "catch-up",
     "reference",
 )
 
@@ -243,8 +243,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from recorded(runs, cache, quick=quick)
         case "stores":
             yield from stores.section(cache, runs=runs, quick=quick)
-        case "takeover":
-            yield from takeover.section(cache, runs=runs, quick=quick)
+        case "catch-up":
+            yield from catch_up.section(cache, runs=runs, quick=quick)
         case "reference":
             yield from reference_engine.section(runs, quick=quick)
 

@@ -109,15 +109,14 @@ def starts(found: Sequence[tuple[str, Sequence[tuple[float, float]]]]) -> list[s
 
 
 def proofs(found: Sequence[tuple[Proving, Sequence[ProofRun]]]) -> list[str]:
-    """Proofs, with what was aimed at, and the cost of the whole command."""
-    lines = head(["model", "method", "outcome", "queries", "target, s", "command, s", "CPU, s", "peak, MB"])
+    """Format the table of proofs, with the cost of each command."""
+    lines = head(["model", "method", "outcome", "queries", "command, s", "CPU, s", "peak, MB"])
     for case, runs in found:
         outcome = "; ".join(dict.fromkeys(run.outcome for run in runs))
         queries = f"{median(run.queries for run in runs):,.0f}"
-        aim = NOTHING if case.target_s is None else f"{case.target_s:g}"
         wall, cpu = median(run.wall_s for run in runs), median(run.cpu_s for run in runs)
         peak = max(run.peak_bytes for run in runs) / 1e6
-        cells = [case.model, case.method, outcome, queries, aim, f"{wall:.1f}", f"{cpu:.1f}", f"{peak:,.0f}"]
+        cells = [case.model, case.method, outcome, queries, f"{wall:.1f}", f"{cpu:.1f}", f"{peak:,.0f}"]
         lines.append(row(cells))
     return lines
 

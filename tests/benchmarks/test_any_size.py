@@ -66,8 +66,8 @@ def test_a_ratio_is_the_median_of_the_ratios_of_the_rounds(tmp_path: Path) -> No
     ours = [Proof(2.0, 1.0, 0.1), Proof(9.0, 3.0, 0.7), Proof(4.0, 2.0, 0.2)]
     theirs = [Proof(2.0, 1.0), Proof(3.0, 1.0), Proof(1.0, 1.0)]
     assert rows(VOTING, [(Ours(tmp_path, everything=True), ours), (Ivy(), theirs)], ["Ivy", "mypyvy"]) == [
-        "| voting | Quorate | everything | 10 | 4.0 | 2.0 | 0.70 | 3.00 | - |",
-        "| voting | Ivy | `agreement` | - | 2.0 | 1.0 | - | 1.00 | - |",
+        "| voting | Quorate | everything | 4.0 | 2.0 | 0.70 | 3.00 | - |",
+        "| voting | Ivy | `agreement` | 2.0 | 1.0 | - | 1.00 | - |",
     ]
 
 
@@ -100,9 +100,9 @@ def test_the_section_has_our_rows_and_lists_who_is_missing(tmp_path: Path) -> No
     """With the reason and the remedy."""
     _, _, everything, safety, _, ivy, _, mypyvy = section(tmp_path, runs=1, quick=True)
     assert re.fullmatch(
-        r"\| two-phase-commit \| Quorate \| everything \| 3( \| [\d.]+){3} \| - \| - \|", everything
+        r"\| two-phase-commit \| Quorate \| everything( \| [\d.]+){3} \| - \| - \|", everything
     )
-    assert safety.startswith("| two-phase-commit | Quorate | `no_disagreement` | - |")
+    assert safety.startswith("| two-phase-commit | Quorate | `no_disagreement` |")
     assert re.match("Not measured: Ivy: there is no `ivy_check`.*set IVY_CHECK", ivy)
     assert mypyvy.startswith("Not measured: mypyvy: MYPYVY is not set; set MYPYVY")
 

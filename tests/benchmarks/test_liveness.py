@@ -31,7 +31,7 @@ def spin(rms: int, fairness: Fairness, distinct: int, cache: Path) -> NestedSpin
 @pytest.mark.parametrize("rms", [1, 3, 4])
 def test_spin_stores_the_states_of_the_model_where_everybody_decides(rms: int, tmp_path: Path) -> None:
     """All of them, though it looks for cycles only, and each once."""
-    assert spin(rms, "as the spec has it", two_phase(rms).distinct, tmp_path).run().distinct == (
+    assert spin(rms, "as declared", two_phase(rms).distinct, tmp_path).run().distinct == (
         two_phase(rms).distinct
     )
 
@@ -72,9 +72,9 @@ def test_another_answer_than_the_expected_one_is_an_error(other: dict[str, objec
 def test_spin_with_another_answer_is_an_error(tmp_path: Path) -> None:
     """Other states, or a cycle where there should be none."""
     with pytest.raises(WrongResult, match="288 states, where 289 is right"):
-        spin(3, "as the spec has it", 289, tmp_path).run()
+        spin(3, "as declared", 289, tmp_path).run()
     waits = spin(3, "the TM may wait", 288, tmp_path)
-    waits.fairness = "as the spec has it"
+    waits.fairness = "as declared"
     with pytest.raises(WrongResult, match="acceptance cycle"):
         waits.run()
 

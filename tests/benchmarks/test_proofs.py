@@ -15,9 +15,7 @@ from tests.benchmarks import cases, table
 from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.peers.prover import ProofRun, Proving, without_lemmas
 
-EARLY = Proving(
-    "two-phase-commit-decides-early", "", "bmc", ("commits_only_what_all_prepared",), steps=5, target_s=60
-)
+EARLY = Proving("two-phase-commit-decides-early", "", "bmc", ("commits_only_what_all_prepared",), steps=5)
 
 
 def told(verdict: str, steps: int = 0) -> dict[str, Any]:
@@ -71,7 +69,7 @@ def test_a_row_has_the_largest_memory_and_the_median_of_time() -> None:
     """Over rounds, of which each has a seed of its own."""
     runs = [ProofRun("proved, 2 conjuncts", 5, s, s, s / 2, int(s * 1e6)) for s in (1.0, 9.0, 2.0)]
     line = table.proofs([(EARLY, runs)])[-1]
-    expected = "| two-phase-commit-decides-early | bmc | proved, 2 conjuncts | 5 | 60 | 2.0 | 1.0 | 9 |"
+    expected = "| two-phase-commit-decides-early | bmc | proved, 2 conjuncts | 5 | 2.0 | 1.0 | 9 |"
     assert line == expected
 
 

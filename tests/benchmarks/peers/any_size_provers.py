@@ -55,11 +55,10 @@ class Proof:
 
 @frozen
 class Case:
-    """A protocol of the library, its safety property, and the seconds that the proof of everything may take."""
+    """A library protocol and its safety property."""
 
     spec: str
     safety: str
-    target_s: float
 
 
 class Prover(Protocol):

@@ -29,7 +29,7 @@ UNFAIR = "tests/benchmarks/two_phase_waits.py:TwoPhaseCommitUnfair"
 CYCLE = "acceptance cycle"
 ERRORS = "errors: 1"
 
-Fairness = Literal["as the spec has it", "the TM may wait", "none"]
+Fairness = Literal["as declared", "the TM may wait", "none"]
 """What two-phase commit is fair to; only with the first does everybody decide."""
 
 
@@ -127,7 +127,7 @@ class NestedSpin:
     @property
     def violated(self) -> bool:
         """Whether somebody may never decide."""
-        return self.fairness != "as the spec has it"
+        return self.fairness != "as declared"
 
     def build(self, cache: Path) -> None:
         if (spin := shutil.which("spin")) is None:

@@ -51,7 +51,6 @@ class Proving:
     properties: tuple[str, ...]
     steps: int | None = None
     lemmas: bool = True
-    target_s: float | None = None
 
     @property
     def model(self) -> str:

@@ -1,6 +1,6 @@
-"""The section on a new node: what writes notice while it takes over a large store, ours beside etcd's.
+"""The catch-up section: write throughput while a new node copies a large store, for Quorate and etcd.
 
-Clients write all the time.  In each round a fourth node joins, catches up, gets its vote, and is removed again.  The usual rate
+Clients write all the time.  In each round a fourth node joins, catches up, gets its vote, and is removed again.  The baseline rate
 is the mean of the rates before and after, since the speed of a machine drifts.
 """
 
@@ -34,8 +34,8 @@ SETTLES_S = 2.0
 
 
 @frozen
-class Takeover:
-    """What writes have noticed of one new node.  Shares are those of the usual rate."""
+class CatchUp:
+    """The effect of one new node on writes. Shares are relative to the baseline rate."""
 
     seconds: float
     share: float
@@ -139,8 +139,8 @@ class Answers(list[float]):
         return (bisect_left(self, ended) - bisect_left(self, began)) / (ended - began)
 
 
-async def takeovers(store: Store, members: Members, runs: int, seconds: float) -> list[Takeover]:
-    """Let a node come and go so many times.  The usual rate is measured for so many seconds."""
+async def measure_catch_ups(store: Store, members: Members, runs: int, seconds: float) -> list[CatchUp]:
+    """Add and remove a node `runs` times, measuring the baseline rate for `seconds` around each round."""
     answers, goes_on, all_there = Answers(), True, asyncio.Barrier(CLIENTS + 1)
     tasks = [
         asyncio.create_task(writes(store, store.own_writes(number), all_there, lambda: goes_on, answers))
@@ -148,13 +148,13 @@ async def takeovers(store: Store, members: Members, runs: int, seconds: float) -
     ]
     await all_there.wait()
 
-    async def usual() -> float:
+    async def baseline() -> float:
         await asyncio.sleep(min(SETTLES_S, seconds))
         began = time.perf_counter()
         await asyncio.sleep(seconds)
         return answers.rate(began, time.perf_counter())
 
-    found, before = [], await usual()
+    found, before = [], await baseline()
     for _ in range(runs):
         term = await asyncio.to_thread(members.term)
         began = time.perf_counter()
@@ -164,12 +164,12 @@ async def takeovers(store: Store, members: Members, runs: int, seconds: float) -
         pause = max(later - one for one, later in pairwise(answers[bisect_left(answers, began) - 1 :]))
         elections = await asyncio.to_thread(members.term) - term
         await asyncio.to_thread(members.remove)
-        after = await usual()
+        after = await baseline()
         rate, before = (before + after) / 2, after
         starts = [began + tenth / 10 for tenth in range(max(1, int(10 * (ended - began - 1))))]
         slowest = min(answers.rate(start, start + 1) for start in starts)
         found.append(
-            Takeover(ended - began, answers.rate(began, ended) / rate, slowest / rate, pause, elections)
+            CatchUp(ended - began, answers.rate(began, ended) / rate, slowest / rate, pause, elections)
         )
     goes_on = False
     await asyncio.gather(*tasks)
@@ -196,10 +196,10 @@ def etcd_cluster(folder: Path) -> Iterator[tuple[Store, Members]]:
 def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
     """The table."""
     shapes = [(50, 100_000)] if quick else [(1000, 100_000), (100_000, 1000)]
-    folder = cache / "takeover"
+    folder = cache / "catch-up"
     lines = head(
         [
-            *("data", "store", "seconds", "share of the usual rate", "lowest and highest share"),
+            *("data", "store", "seconds", "share of baseline rate", "lowest and highest share"),
             *("in the slowest second", "longest pause, s", "elections"),
         ]
     )
@@ -208,13 +208,13 @@ def section(cache: Path, *, runs: int, quick: bool) -> list[str]:
             shutil.rmtree(folder, ignore_errors=True)
             with cluster(folder) as (store, members):
                 asyncio.run(fill(store, keys, length))
-                found = asyncio.run(takeovers(store, members, runs, 0.5 if quick else 6.0))
+                found = asyncio.run(measure_catch_ups(store, members, runs, 0.5 if quick else 6.0))
             lines.append(_row(f"{keys:,} values of {length // 1000} kB", store.name, found))
     shutil.rmtree(folder)
     return lines
 
 
-def _row(data: str, name: str, found: Sequence[Takeover]) -> str:
+def _row(data: str, name: str, found: Sequence[CatchUp]) -> str:
     shares = [one.share for one in found]
     cells = [
         *(data, name),
