@@ -23,7 +23,7 @@ OBJECTS = [
 class ConsistencyChoice(click.Choice[str]):
     """Accepts `serializable` and `serialisable`. Help shows the former; the API and JSON use the latter."""
 
-    def normalize_choice(self, choice: str, ctx: click.Context | None) -> str:
+    def normalize_choice(self, choice: object, ctx: click.Context | None) -> str:
         """Return the spelling in which choices are compared and displayed."""
         return super().normalize_choice(choice, ctx).replace("serialisable", "serializable")
 
