@@ -1,7 +1,12 @@
-"""Histories: the operations that clients observed, and whether a correct system could have produced them.
+"""Check client histories against a consistency model.
 
-`read_history` reads a file, `judge` judges; docs/histories.md says what a history is and what a verdict means.
-Nothing here knows how a history came about, nor how a verdict is shown.
+`read_history` reads a file and `judge` checks it; docs/histories.md defines histories and verdicts. This
+package neither records histories nor displays verdicts.
+
+Throughout the package, a completed operation has an `ok` response and must appear in the linearization. A
+pending operation has no known response, and may take effect at any time after its invocation, or never.
+`spec` is the sequential specification of the object (Knossos and Porcupine call it the model), and `model` is
+the consistency model.
 """
 
 from __future__ import annotations

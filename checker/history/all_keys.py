@@ -1,7 +1,8 @@
-"""The objects of all keys as one, for models that cannot be judged key by key.
+"""Combine the objects of all keys into one, for consistency models that cannot be checked key by key.
 
-Linearizability is local: a history is linearizable exactly if that of each object is (Herlihy and Wing 1990, section
-3.1).  Sequential consistency is not: each key can have its order, and the orders contradict each other.
+Linearizability is local: a history is linearizable if and only if each object's subhistory is (Herlihy and
+Wing 1990, section 3.1). Sequential consistency is not: each key may have a valid order while those orders
+contradict each other.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from checker.history.objects import NO, UNDECIDED, Apply, Pending, SequentialObject, State, Step, Undecided
+from checker.history.objects import NO, UNDECIDED, Apply, Deferral, SequentialObject, State, Step, Undecided
 from checker.history.operations import Operation, same
 
 if TYPE_CHECKING:
@@ -19,102 +20,104 @@ if TYPE_CHECKING:
 
 
 class Whole(SequentialObject):
-    """Objects by their keys; a state is the tuple of theirs."""
+    """The product of one object per key. Its state is the tuple of their states."""
 
     name: ClassVar[str] = "objects"
     operations: ClassVar[tuple[str, ...]] = ()
 
     def __init__(self, objects: Mapping[Hashable, SequentialObject]) -> None:
         self.objects = objects
-        self.start: State = tuple(each.start for each in objects.values())
+        self.start: State = tuple(spec.start for spec in objects.values())
         first = next(iter(objects.values()))
-        self.pending = first.pending
-        if any(each.pending is Pending.ORDERED for each in objects.values()):
-            self.pending = Pending.ORDERED
+        self.deferral = first.deferral
+        if any(spec.deferral is Deferral.ORDERED for spec in objects.values()):
+            self.deferral = Deferral.ORDERED
         self.name = first.name  # type: ignore[misc]
         self._only = first if len(objects) == 1 else None
         self._single = next(iter(objects)) if len(objects) == 1 else None
-        self._places = {key: place for place, key in enumerate(objects)}
+        self._indices = {key: index for index, key in enumerate(objects)}
 
     def step(self, operation: Operation) -> Step | None:
-        """The step of one of them."""
+        """Lift the step of the operation's key to the product state."""
         key = self._key(operation)
         inner = self.objects[key].step(operation)
-        return None if inner is None else Step(_at(self._places[key], inner.apply), inner.pure)
+        return None if inner is None else Step(_at(self._indices[key], inner.apply), inner.pure)
 
-    def alike(self, operation: Operation) -> Any:
-        """Two of one key that do the same."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Return a key that is equal for operations with the same key and effect."""
         key = self._key(operation)
-        return key, self.objects[key].alike(operation)
+        return key, self.objects[key].equivalence_key(operation)
 
     def freed(self, operation: Operation) -> Operation:
-        """As its key has it."""
+        """Make the operation pending, as defined by the object of its key."""
         return self.objects[self._key(operation)].freed(operation)
 
     def touches(self, operation: Operation) -> tuple[int | None, set[Any], set[Any]] | None:
-        """The same for one part of the state."""
+        """Return the index of the operation's key, with the values that it reads and writes."""
         key = self._key(operation)
         inner = self.objects[key].touches(operation)
-        return None if inner is None else (self._places[key], *inner[1:])
+        return None if inner is None else (self._indices[key], *inner[1:])
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """What is helpful for each key."""
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Return the pending operations that are relevant to any key."""
         if self._only is not None:
-            return self._only.helpful(free, bound)
-        others = by_key(bound)
+            return self._only.relevant_pending(pending, completed)
+        completed_by_key = by_key(completed)
         return [
             each
-            for key, mine in by_key(free).items()
-            for each in self.objects[key].helpful(mine, others.get(key, ()))
+            for key, operations in by_key(pending).items()
+            for each in self.objects[key].relevant_pending(operations, completed_by_key.get(key, ()))
         ]
 
     def overwrites(self, one: Operation, other: Operation) -> bool:
-        """What the only one says."""
+        """Delegate to the object if there is only one key; otherwise return False."""
         return self._only is not None and self._only.overwrites(one, other)
 
     def swaps(self, one: Operation, other: Operation) -> bool:
-        """What the only one says."""
+        """Delegate to the object if there is only one key; otherwise return False."""
         return self._only is not None and self._only.swaps(one, other)
 
     def _key(self, operation: Operation) -> Hashable:
-        """The key of its object.  All operations belong to a single one, whatever their keys."""
+        """Return the key of the operation's object. With a single object, the operation's own key is ignored."""
         return same(operation.key) if self._only is None else self._single
 
-    def arrange(self, given: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
-        """What the only one knows; nothing where there are several."""
+    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+        """Delegate to the object if there is only one key; otherwise a search must decide."""
         only = self._only
-        return UNDECIDED if only is None else only.arrange(given, order, meter)
+        return UNDECIDED if only is None else only.arrange(problem, order, meter)
 
     def explain(
-        self, given: Task, order: Order, meter: Meter
+        self, problem: Task, order: Order, meter: Meter
     ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
-        """What the only one says."""
-        return None if self._only is None else self._only.explain(given, order, meter)
+        """Delegate to the object if there is only one key; otherwise return None."""
+        return None if self._only is None else self._only.explain(problem, order, meter)
 
-    def objection(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
-        """The first reason that a key has."""
+    def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
+        """Return the first anomaly found under any key."""
         if self._only is not None:
-            return self._only.objection(operations)
-        found = (self.objects[key].objection(mine) for key, mine in by_key(operations).items())
-        return next((each for each in found if each is not None), None)
+            return self._only.find_anomaly(operations)
+        anomalies = (self.objects[key].find_anomaly(group) for key, group in by_key(operations).items())
+        return next((anomaly for anomaly in anomalies if anomaly is not None), None)
 
 
 def by_key(operations: Iterable[Operation], *, coupled: bool = False) -> dict[Hashable, list[Operation]]:
-    """The operations of each key; all together, if the keys are `coupled`."""
-    found: defaultdict[Hashable, list[Operation]] = defaultdict(list)
+    """Group operations by key, or into a single group if the keys are `coupled`."""
+    groups: defaultdict[Hashable, list[Operation]] = defaultdict(list)
     if coupled:
         return {None: [*operations]}
-    for each in operations:
-        found[same(each.key)].append(each)
-    return dict(found)
+    for op in operations:
+        groups[same(op.key)].append(op)
+    return dict(groups)
 
 
-def _at(place: int, inner: Apply) -> Apply:
+def _at(index: int, inner: Apply) -> Apply:
     def apply(state: State) -> State:
-        old = state[place]
+        old = state[index]
         new = inner(old)
         if new is NO or new is old:
             return NO if new is NO else state
-        return (*state[:place], new, *state[place + 1 :])
+        return (*state[:index], new, *state[index + 1 :])
 
     return apply

@@ -1,6 +1,6 @@
-"""What judging a history may use, and the meter that ends it when something ran out.
+"""Time and memory limits for checking a history.
 
-The general question is NP-complete, so a history may be beyond any budget.  Then the verdict is `unknown`.
+The problem is NP-complete in general, so a history may exceed any budget. The verdict is then `unknown`.
 """
 
 from __future__ import annotations
@@ -18,10 +18,11 @@ from checker.explore.budget import INTERRUPTED, memory_limit, out_of_memory, out
 
 @frozen
 class Budget:
-    """Seconds, and memory of this process in units of 2^30 bytes; None is no limit, or 80 % of what is free.
+    """Limits on time, in seconds, and on this process's memory, in GiB.
 
-    The seconds count from `began`, a moment of `time.monotonic`, or from when the judging begins.  `stopped` is asked
-    now and then whether to stop.
+    `seconds=None` means no time limit, and `memory_gib=None` means 80 % of the free memory. Time is measured
+    from `began`, a `time.monotonic` reading, or else from the start of the check. `stopped` is polled, and
+    cancels the check by returning True.
     """
 
     seconds: float | None = 60.0
@@ -31,7 +32,7 @@ class Budget:
 
 
 class RanOut(Exception):
-    """Something ran out before the answer was found; the text says what."""
+    """A limit was reached before a verdict. The message names the limit."""
 
 
 class Meter:
@@ -41,7 +42,7 @@ class Meter:
     """
 
     EVERY = 1 << 10
-    """Steps between two looks; each takes some microseconds."""
+    """Number of steps between limit checks, each of which takes a few microseconds."""
 
     def __init__(self, budget: Budget) -> None:
         self._process = psutil.Process()
@@ -56,19 +57,19 @@ class Meter:
 
     @property
     def seconds(self) -> float:
-        """How long it has taken so far."""
+        """Elapsed time in seconds."""
         return time.monotonic() - self._began
 
     def tick(self) -> None:
-        """One more step; RanOut if it was one too many."""
+        """Count one step. Raise RanOut if a limit is exceeded."""
         self._steps += 1
         if self._last is not None and self._steps > self._last:
             raise RanOut("the steps of this part of the search ran out")
         if self._steps % self.EVERY == 0:
-            self.look()
+            self.check_limits()
 
-    def look(self) -> None:
-        """RanOut if time or memory ran out, or the caller stops the judging."""
+    def check_limits(self) -> None:
+        """Raise RanOut if time or memory is exhausted, or the caller has cancelled the check."""
         if self._stopped():
             raise RanOut(INTERRUPTED)
         if self._until is not None and time.monotonic() >= self._until:
@@ -80,7 +81,7 @@ class Meter:
 
     @contextmanager
     def share(self, parts: float) -> Iterator[None]:
-        """Within, only one of so many parts of the time that is left may be spent."""
+        """Limit the enclosed block to `1 / parts` of the remaining time."""
         before = self._until
         if before is not None:
             now = time.monotonic()
@@ -92,15 +93,16 @@ class Meter:
 
     @property
     def over(self) -> bool:
-        """Whether the time is over, or the caller stops the judging."""
+        """True if the time is up or the caller has cancelled the check."""
         late = self._until is not None and time.monotonic() >= self._until
         return late or time.process_time() >= self._processor_until or self._stopped()
 
     @contextmanager
     def at_most(self, seconds: float) -> Iterator[None]:
-        """Within, no more than so many seconds of the processor may be spent.
+        """Limit the enclosed block to `seconds` of CPU time.
 
-        They do not pass while others use it, so that a busy machine finds the same as an idle one.
+        CPU time does not pass while other processes run, so a busy machine gives the same result as an idle
+        one.
         """
         before = self._processor_until
         self._processor_until = min(before, time.process_time() + seconds)
@@ -110,9 +112,9 @@ class Meter:
             self._processor_until = before
 
     @contextmanager
-    def steps(self, most: int) -> Iterator[None]:
-        """Within, only so many steps may be taken."""
-        before, self._last = self._last, self._steps + most
+    def steps(self, limit: int) -> Iterator[None]:
+        """Limit the enclosed block to `limit` steps."""
+        before, self._last = self._last, self._steps + limit
         try:
             yield
         finally:

@@ -1,4 +1,4 @@
-"""Causal consistency of a history: asks for bad patterns, and makes what they show small."""
+"""Check causal consistency by searching for bad patterns, and shrink any violation."""
 
 from __future__ import annotations
 
@@ -13,34 +13,35 @@ from checker.history.shrink import SHRINKING_S, shrink
 
 
 def reads_and_writes(operations: Sequence[Operation]) -> bool:
-    """Whether the patterns are defined for these operations."""
-    return all(each.f in ABLE and each.expects is None and each.version is None for each in operations)
+    """True if all operations are plain reads or writes, the only ones for which bad patterns are defined."""
+    return all(op.f in ABLE and op.expects is None and op.version is None for op in operations)
 
 
 def causal_violation(
     operations: Sequence[Operation], initial: Mapping[Hashable, Any], meter: Meter
 ) -> Violation | None:
-    """Why a history is not causally consistent, or None; RanOut if that was not found out."""
-    bound = [each for each in operations if each.known]
-    free = [each for each in operations if not each.known]
-    found = bad_pattern(bound, free, initial, meter)
-    if found is None:
+    """Return a violation of causal consistency, or None. Raise RanOut if the budget is exhausted first."""
+    completed = [op for op in operations if op.known]
+    pending = [op for op in operations if not op.known]
+    pattern = bad_pattern(completed, pending, initial, meter)
+    if pattern is None:
         return None
 
     def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
         return bad_pattern(some, others, initial, meter) is not None
 
-    # Those of the pattern come first; others are needed as well where setting them free would explain it.
-    shown = {id(each) for each in found.operations}
-    suspects = sorted(bound, key=lambda each: id(each) not in shown)
+    # The pattern's operations come first. Others are needed too if making them pending would explain the
+    # history.
+    in_pattern = {id(op) for op in pattern.operations}
+    suspects = sorted(completed, key=lambda op: id(op) not in in_pattern)
     with meter.at_most(SHRINKING_S):
-        core = shrink(suspects, free, impossible, meter)
-    mine = {(each.process, each.called) for each in core.operations}
-    rest = [freed(each) for each in bound if (each.process, each.called) not in mine]
+        core = shrink(suspects, pending, impossible, meter)
+    in_core = {(op.process, op.called) for op in core.operations}
+    rest = [freed(op) for op in completed if (op.process, op.called) not in in_core]
     try:
-        again = bad_pattern(core.operations, [*free, *rest], initial, meter) or found
+        core_pattern = bad_pattern(core.operations, [*pending, *rest], initial, meter) or pattern
     except RanOut:
-        again = found
-    also = {(each.process, each.called) for each in again.operations} - mine
-    helpers = tuple(each for each in operations if (each.process, each.called) in also)
-    return Violation(core.operations, again.why, core.minimal, helpers)
+        core_pattern = pattern
+    extra = {(op.process, op.called) for op in core_pattern.operations} - in_core
+    helpers = tuple(op for op in operations if (op.process, op.called) in extra)
+    return Violation(core.operations, core_pattern.why, core.minimal, helpers)

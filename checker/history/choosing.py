@@ -1,7 +1,7 @@
-"""Which object a history is about: named by the caller, or clear from the operations and their values.
+"""Select the object for a history: the one that the caller names, or the one that its operations and values imply.
 
-The rule it keeps: operations that several objects have, and that would be judged differently, are not guessed at.  The
-error tells the user what the file contains, and what to write instead.
+If several objects fit and could give different verdicts, none is guessed. The error lists the operations in
+the file and says how to choose.
 """
 
 from __future__ import annotations
@@ -14,113 +14,117 @@ from checker.history.operations import Operation
 from checker.lang.errors import CallError, suggestion
 
 SAME_ON_THEIR_COMMON = {("register", "cas-register"), ("kv", "text")}
-"""Where the first has all operations of a history, the second would judge it the same."""
+"""Pairs of objects that give the same verdict on any history that the first one supports."""
 
-LOG = "Logs with offsets, as those of Kafka, are not judged; the closest object is a queue, with `enqueue` and `dequeue`."
+LOG = "Logs with offsets, such as Kafka's, are not supported; the closest object is a queue, with `enqueue` and `dequeue`."
 ONE_MORE = "The closest object is a counter: write `add` with the value 1, or `add-and-get` if the answer is the sum."
 LOCKS = "The closest object is a lock: write `acquire` and `release`."
 NOT_JUDGED = {
     "send": LOG,
     "poll": LOG,
-    "insert": "Reads of all rows that fulfil a condition are not judged; the closest object is `transactions`, where each "
+    "insert": "Predicate reads are not supported; the closest object is `transactions`, where each "
     "read names its key.",
     "inc": ONE_MORE,
     "increment": ONE_MORE,
-    "echo": "Answers that repeat their calls are not judged.",
-    "watch": "What a watcher is told is not judged; the closest object is a kv, whose `get` may answer with a version.",
+    "echo": "Echo workloads are not supported.",
+    "watch": "Watches are not supported; the closest object is a kv, whose `get` may return a version.",
     "lock": LOCKS,
     "unlock": LOCKS,
-    "contains": "Questions about one member are not judged; the closest object is a set, whose `read` answers with all of them.",
+    "contains": "Membership queries are not supported; the closest object is a set, whose `read` returns all members.",
 }
-"""Operations of Jepsen's and Maelstrom's tests that no object has, and what comes closest."""
+"""Operations from Jepsen and Maelstrom workloads that no object supports, each with a hint."""
 
 
 def has(f: str) -> bool:
-    """Whether some object has an operation."""
+    """True if some object supports the operation `f`."""
     return any(f in cls.operations for cls in OBJECTS.values())
 
 
 def known_object(name: str) -> str:
-    """The name of an object; CallError if there is none."""
+    """Return `name`, or raise CallError if no object has that name."""
     if name not in OBJECTS:
         raise CallError("history/object", f"there is no object `{name}`", instead=suggestion(name, OBJECTS))
     return name
 
 
 def fitting(operations: Sequence[Operation], named: str | None) -> str:
-    """The object whose operations these are."""
-    used = {each.f: each for each in reversed(operations)}
+    """Return the name of the object that the operations belong to."""
+    used = {op.f: op for op in reversed(operations)}
     if named is not None:
         _fits(known_object(named), used)
         return named
-    able = _able(used)
-    if "kv" in able:
-        able.remove("store")  # it differs only in its transactions
+    candidates = _able(used)
+    if "kv" in candidates:
+        candidates.remove("store")  # it differs only in its transactions
     if not any(
-        each.f == "get" and each.result == "" for each in operations
-    ):  # `kv` tells it from null, `text` does not
-        able = [name for name in able if not any((other, name) in SAME_ON_THEIR_COMMON for other in able)]
-    if len(able) > 1:
-        able = [name for name in able if _means_something(name, operations)] or able[:1]
-    if able == ["counter", "set"]:
-        able = able[1:]  # no read was answered, and for a set that says so
-    if len(able) == 1:
-        return able[0]
-    if not able:
+        op.f == "get" and op.result == "" for op in operations
+    ):  # `kv` distinguishes "" from null; `text` does not
+        candidates = [
+            name
+            for name in candidates
+            if not any((other, name) in SAME_ON_THEIR_COMMON for other in candidates)
+        ]
+    if len(candidates) > 1:
+        candidates = [name for name in candidates if _means_something(name, operations)] or candidates[:1]
+    if candidates == ["counter", "set"]:
+        candidates = candidates[1:]  # no read completed, which the set reports
+    if len(candidates) == 1:
+        return candidates[0]
+    if not candidates:
         raise _nothing_has(operations, used)
     raise CallError(
         "history/which-object",
         f"the history has {_what(operations)}, and several objects have that",
-        why="They would be judged differently.",
-        instead="Name one: " + " or ".join(f"--object {name}" for name in able),
+        why="They could give different verdicts.",
+        instead="Name one: " + " or ".join(f"--object {name}" for name in candidates),
     )
 
 
 def _able(used: Mapping[str, Operation]) -> list[str]:
-    """The objects that have all of these operations."""
+    """Return the names of the objects that support every operation in `used`."""
     return [name for name, cls in OBJECTS.items() if set(used) <= set(cls.operations)]
 
 
 def _means_something(name: str, operations: Sequence[Operation]) -> bool:
-    """Whether an object knows all values with which these were called and answered."""
+    """True if the named object accepts the arguments and results of all the operations."""
     try:
-        thing = make(name, operations, None)
+        spec = make(name, operations, None)
         for each in operations:
-            thing.step(each)
+            spec.step(each)
     except CallError:
         return False
     return True
 
 
 def _what(operations: Sequence[Operation]) -> str:
-    """The operations of a history, with how many there are of each."""
-    tally = Tally(each.said for each in operations)
+    """Format the operation names of a history with their counts."""
+    tally = Tally(op.said for op in operations)
     return ", ".join(
         f"`{f}` ({'once' if count == 1 else f'{count:,} times'})" for f, count in tally.most_common()
     )
 
 
 def _nothing_has(operations: Sequence[Operation], used: Mapping[str, Operation]) -> CallError:
-    """Why no object will do, and which comes closest."""
-    strange = [f for f in used if not has(f)]
-    if strange:
-        names = ", ".join(f"`{f}`" for f in strange)
-        what = f"no object has the operation{'s' if len(strange) > 1 else ''} {names}"
+    """Build the error for a history that no object supports, with the closest match."""
+    unsupported = [f for f in used if not has(f)]
+    if unsupported:
+        names = ", ".join(f"`{f}`" for f in unsupported)
+        what = f"no object has the operation{'s' if len(unsupported) > 1 else ''} {names}"
         why = f"The history has {_what(operations)}."
     else:
         what = f"no object has all of these operations: {_what(operations)}"
-        why = "One history is judged as one kind of object."
-    hints = [*dict.fromkeys(NOT_JUDGED[f] for f in strange if f in NOT_JUDGED)]
-    if not hints and len(strange) < len(used):
+        why = "All operations of a history must belong to one type of object."
+    hints = [*dict.fromkeys(NOT_JUDGED[f] for f in unsupported if f in NOT_JUDGED)]
+    if not hints and len(unsupported) < len(used):
         hints = [_closest(operations, used)]
     table = [f"{name}: {', '.join(cls.operations)}" for name, cls in OBJECTS.items()]
-    at = used[strange[0] if strange else next(iter(used))].at
+    at = used[unsupported[0] if unsupported else next(iter(used))].at
     return CallError("history/object", what, why=why, instead="\n".join([*hints, *table]), at=at)
 
 
 def _closest(operations: Sequence[Operation], used: Mapping[str, Operation]) -> str:
-    """The object that has most of the operations, and what it has not."""
-    name = max(OBJECTS, key=lambda name: sum(each.f in OBJECTS[name].operations for each in operations))
+    """Format a hint that names the object supporting most of the operations, and those that it lacks."""
+    name = max(OBJECTS, key=lambda name: sum(op.f in OBJECTS[name].operations for op in operations))
     missing = ", ".join(f"`{f}`" for f in used if f not in OBJECTS[name].operations)
     return f"The closest object is `{name}`, which does not have {missing}."
 
@@ -136,6 +140,8 @@ def _fits(name: str, used: Mapping[str, Operation]) -> None:
                 why=f"It has {', '.join(cls.operations)}.",
                 instead=f"Take --object {' or '.join(others)}."
                 if others
-                else NOT_JUDGED.get(f, f"Judge others without it: {', '.join(cls.operations)}."),
+                else NOT_JUDGED.get(
+                    f, f"Remove it, and use only these operations: {', '.join(cls.operations)}."
+                ),
                 at=operation.at,
             )

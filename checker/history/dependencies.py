@@ -1,12 +1,12 @@
-"""Builds the dependency graph of transactions from their reads, and finds a serial order that respects the graph.
+"""Build the dependency graph of transactions from their reads, and find a serial order that respects it.
 
-Where every value is written once under its key, an answer names the transaction that it read from.  Lists that were read also
-say in which order others appended (Kingsbury and Alvaro, "Elle", VLDB 2020).  So for lists alone the graph of these dependencies
-decides: the history is serialisable exactly if it has no circle (Adya 1999).
+If every value is written once per key, a read identifies its writer. A list read also reveals the order of
+the appends (Kingsbury and Alvaro, "Elle", VLDB 2020). With lists alone the graph is therefore decisive: the
+history is serializable if and only if the graph is acyclic (Adya 1999).
 
-Of values that are overwritten, only a part of the order is known.  A third transaction wrote before the one that was read from, or
-after the reader (Papadimitriou 1979).  Where neither follows from what is known, an order is guessed and held against the answers,
-and at last both are tried.
+For registers the version order is only partly known: any other writer comes either before the write that was
+read or after the reader (Papadimitriou 1979). If the known edges imply neither, the search first guesses an
+order and checks it against the reads, and then branches on both alternatives.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ Edge = tuple[int, int]
 
 @frozen
 class Touch:
-    """What a transaction did to one key: whether it saw what had been there, what that was, and what it wrote, in order."""
+    """A transaction's access to one key: whether it read the previous value, that value, and its writes in order."""
 
     saw: bool = False
     found: Hashable = None
@@ -55,11 +55,11 @@ class Database(Protocol):
 
 
 class _Impossible(Exception):
-    """No order can be: the reason, and the transactions that show it."""
+    """No serial order exists. Carries the reason and the indices of the transactions involved."""
 
-    def __init__(self, why: str, *places: int) -> None:
+    def __init__(self, why: str, *indices: int) -> None:
         super().__init__(why)
-        self.places = places
+        self.indices = indices
 
 
 class _Repeated(Exception):
@@ -67,76 +67,83 @@ class _Repeated(Exception):
 
 
 def arrange(
-    thing: Database, given: Task, order: Order, meter: Meter
+    spec: Database, problem: Task, order: Order, meter: Meter
 ) -> tuple[Operation, ...] | Undecided | None:
-    """An order of all bound transactions and the free ones that were seen; None if there is none."""
-    every = (*given.bound, *given.free)
-    count = len(given.bound)
+    """Return a serial order of the completed transactions and the observed pending ones, or None if none exists."""
+    transactions = (*problem.completed, *problem.pending)
+    count = len(problem.completed)
     try:
-        known = _Dependencies(thing, every, meter)
+        graph = _Dependencies(spec, transactions, meter)
     except _Repeated:
         return UNDECIDED
     except _Impossible:
         return None
-    links = [(_place(one, count), _place(other, count)) for one, other in order.links()]
-    found = _Search(known, links, meter).order()
-    return None if found is None else tuple(every[place] for place in found)
+    links = [(_place(source, count), _place(target, count)) for source, target in order.links()]
+    serial = _Search(graph, links, meter).order()
+    return None if serial is None else tuple(transactions[index] for index in serial)
 
 
-def _place(place: int, count: int) -> int:
-    """A search writes free operations as `~place`; here they come after the bound ones."""
-    return place if place >= 0 else count + ~place
+def _place(index: int, count: int) -> int:
+    """Convert a search index (`~index` for a pending operation) to an index in which pending operations come last."""
+    return index if index >= 0 else count + ~index
 
 
 @frozen
 class _Read:
-    """A transaction that read a value under a key, and the one that wrote it."""
+    """A write-read dependency: transaction `index` read the value that `source` wrote to `key`."""
 
-    place: int
+    index: int
     source: int
     key: Hashable
 
 
 class _Dependencies:
-    """What is known from the answers alone; _Impossible if an answer cannot be, _Repeated if nothing is known."""
+    """The dependencies implied by the reads alone.
 
-    def __init__(self, thing: Database, operations: Sequence[Operation], meter: Meter) -> None:
+    Construction raises _Anomaly for a read that no order explains, and _DuplicateWrite if a value was written
+    twice.
+    """
+
+    def __init__(self, spec: Database, operations: Sequence[Operation], meter: Meter) -> None:
         self.operations = operations
         self.next: defaultdict[int, dict[int, str]] = defaultdict(dict)
         self.reads: list[_Read] = []
         self.touched: list[dict[Hashable, Touch]] = []
-        self._thing = thing
+        self._spec = spec
         self._writers: dict[tuple[Hashable, Hashable], int] = {}
         keys: defaultdict[Hashable, list[int]] = defaultdict(list)
-        for place, each in enumerate(operations):
+        for index, each in enumerate(operations):
             meter.tick()
-            touched = thing.touched(each)
+            touched = spec.touched(each)
             if touched is None:
-                raise _Impossible("it does not see what it wrote itself, or reads two things at once", place)
+                raise _Impossible(
+                    "internal inconsistency: the transaction misses its own write, or reads two values of one key",
+                    index,
+                )
             self.touched.append(touched)
             for key, touch in touched.items():
-                keys[key].append(place)
+                keys[key].append(index)
                 for value in touch.wrote:
-                    if self._writers.setdefault((key, value), place) != place or value in self._first(key):
+                    if self._writers.setdefault((key, value), index) != index or value in self._first(key):
                         raise _Repeated
                 if len(set(touch.wrote)) < len(touch.wrote):
                     raise _Repeated
-        for key, places in keys.items():
-            (self._list if key in thing.lists else self._value)(key, places, meter)
+        for key, indices in keys.items():
+            (self._list if key in spec.lists else self._value)(key, indices, meter)
 
     def _first(self, key: Hashable) -> tuple[Hashable, ...]:
-        first: Any = self._thing.first(key)
-        return first if key in self._thing.lists else (first,)
+        first: Any = self._spec.first(key)
+        return first if key in self._spec.lists else (first,)
 
-    def _before(self, one: int, other: int, why: str) -> None:
-        if one != other:
-            self.next[one].setdefault(other, why)
+    def _before(self, source: int, target: int, why: str) -> None:
+        if source != target:
+            self.next[source].setdefault(target, why)
 
     # -- keys to which values are appended --
 
-    def _list(self, key: Hashable, places: Sequence[int], meter: Meter) -> None:
-        """The longest list that a transaction read gives the order of all appends in that list."""
-        longest, witness = self._longest(key, places)
+    def _list(self, key: Hashable, indices: Sequence[int], meter: Meter) -> None:
+        """Add the dependencies of a list key. The longest list read gives the order of the appends that it contains."""
+        longest, witness = self._longest(key, indices)
         ends = {len(self._first(key)): -1}
         end, last = len(self._first(key)), -1
         while end < len(longest):
@@ -144,7 +151,7 @@ class _Dependencies:
             writer = self._writers.get((key, longest[end]))
             if writer is None:
                 raise _Impossible(
-                    f"nobody appended {text(longest[end])} to {text(key)}, or who did it failed", witness
+                    f"no committed transaction appended {text(longest[end])} to {text(key)}", witness
                 )
             wrote = self.touched[writer][key].wrote
             if longest[end : end + len(wrote)] != wrote:
@@ -155,27 +162,27 @@ class _Dependencies:
                 self._before(
                     last,
                     writer,
-                    f"{text(longest[end])} stands after {text(longest[end - 1])} in {text(key)}",
+                    f"{text(longest[end])} follows {text(longest[end - 1])} in {text(key)}",
                 )
             end += len(wrote)
             ends[end] = last = writer
         following = dict(pairwise(ends.values()))
         seen = set(following.values())
-        unseen = [place for place in places if self.touched[place][key].wrote and place not in seen]
-        for place in places:
-            touch = self.touched[place][key]
+        unseen = [index for index in indices if self.touched[index][key].wrote and index not in seen]
+        for index in indices:
+            touch = self.touched[index][key]
             if touch.saw:
-                found: Any = touch.found
-                if len(found) not in ends:
+                observed: Any = touch.found
+                if len(observed) not in ends:
                     raise _Impossible(
-                        f"{text(key)} was read with a part of what one transaction appended", place
+                        f"{text(key)} was read with a part of what one transaction appended", index
                     )
-                source = ends[len(found)]
+                source = ends[len(observed)]
                 if source >= 0:
-                    self._before(source, place, f"the second read {text(found[-1])} in {text(key)}")
+                    self._before(source, index, f"the second read {text(observed[-1])} in {text(key)}")
                 for later in [following[source]] if source in following else unseen:
                     meter.tick()
-                    self._missed(place, later, key)
+                    self._missed(index, later, key)
         for later in unseen if last >= 0 else []:
             self._before(
                 last, later, f"what the second appended to {text(key)} was not there when others read it"
@@ -185,89 +192,92 @@ class _Dependencies:
         value = self.touched[writer][key].wrote[0]
         self._before(reader, writer, f"the first did not see {text(value)} in {text(key)}")
 
-    def _longest(self, key: Hashable, places: Sequence[int]) -> tuple[tuple[Hashable, ...], int]:
-        """The longest list that is known to have been there, and its witness; all other lists are prefixes of it."""
-        known: list[tuple[tuple[Hashable, ...], int]] = [(self._first(key), -1)]
-        for place in places:
-            touch = self.touched[place][key]
+    def _longest(self, key: Hashable, indices: Sequence[int]) -> tuple[tuple[Hashable, ...], int]:
+        """Return the longest known value of a list and the transaction that saw it. All other reads must be
+        prefixes.
+        """
+        observed: list[tuple[tuple[Hashable, ...], int]] = [(self._first(key), -1)]
+        for index in indices:
+            touch = self.touched[index][key]
             if touch.saw:
                 found: Any = touch.found
-                known.append(((*found, *touch.wrote), place))
-        longest, witness = max(known, key=lambda each: len(each[0]))
-        for there, place in known:
-            if longest[: len(there)] != there:
+                observed.append(((*found, *touch.wrote), index))
+        longest, witness = max(observed, key=lambda entry: len(entry[0]))
+        for values, index in observed:
+            if longest[: len(values)] != values:
                 raise _Impossible(
-                    f"the lists that were read in {text(key)} contradict each other", place, witness
+                    f"the lists that were read in {text(key)} contradict each other", index, witness
                 )
         if len(set(longest)) < len(longest):
-            raise _Impossible(f"a value stands in {text(key)} twice, and was appended once", witness)
+            raise _Impossible(f"a value occurs twice in {text(key)}, but was appended once", witness)
         return longest, witness
 
     # -- keys whose values are overwritten --
 
-    def _value(self, key: Hashable, places: Sequence[int], meter: Meter) -> None:
-        writers = [place for place in places if self.touched[place][key].wrote]
-        for place in places:
-            touch = self.touched[place][key]
+    def _value(self, key: Hashable, indices: Sequence[int], meter: Meter) -> None:
+        writers = [index for index in indices if self.touched[index][key].wrote]
+        for index in indices:
+            touch = self.touched[index][key]
             if not touch.saw:
                 continue
             if (touch.found,) == self._first(key):
                 for writer in writers:
                     meter.tick()
-                    self._before(place, writer, f"the first read {text(key)} as it was at the beginning")
+                    self._before(index, writer, f"the first read {text(key)} with its initial value")
                 continue
             source = self._writers.get((key, touch.found))
-            if source is None or source == place:
-                raise _Impossible(
-                    f"nobody wrote {text(touch.found)} to {text(key)}, or who did it failed", place
-                )
+            if source is None or source == index:
+                raise _Impossible(f"no committed transaction wrote {text(touch.found)} to {text(key)}", index)
             if self.touched[source][key].wrote[-1] != touch.found:
                 raise _Impossible(
                     f"{text(touch.found)} in {text(key)} was overwritten within the same transaction",
-                    place,
+                    index,
                     source,
                 )
-            self._before(source, place, f"the second read {text(touch.found)} in {text(key)}")
-            self.reads.append(_Read(place, source, key))
+            self._before(source, index, f"the second read {text(touch.found)} in {text(key)}")
+            self.reads.append(_Read(index, source, key))
 
 
 @frozen
 class _Choice:
-    """Another transaction wrote between a write and its reader: it has to move before the one or behind the other."""
+    """A conflicting writer between a write and its reader. It must move before the write or after the reader."""
 
     other: int
     read: _Read
 
     @property
     def sides(self) -> tuple[Edge, Edge]:
-        """What has to come before what, in one way or the other."""
-        return (self.other, self.read.source), (self.read.place, self.other)
+        """The two alternative edges that resolve the conflict."""
+        return (self.other, self.read.source), (self.read.index, self.other)
 
     def shorter(self, where: Mapping[int, int]) -> Edge:
-        """The side that moves it less far, from where it is in an order."""
+        """Return the edge that moves the conflicting writer the shorter distance in the current order."""
         to_source = where[self.other] - where[self.read.source]
-        to_reader = where[self.read.place] - where[self.other]
+        to_reader = where[self.read.index] - where[self.other]
         return self.sides[to_reader < to_source]
 
 
 class _Search:
-    """Looks for an order that keeps to what is known, and in which each reader finds what it read."""
+    """Searches for an order that respects the known edges and in which every read sees its value."""
 
-    def __init__(self, known: _Dependencies, links: Iterable[Edge], meter: Meter) -> None:
-        self._known = known
+    def __init__(self, graph: _Dependencies, links: Iterable[Edge], meter: Meter) -> None:
+        self._known = graph
         self._meter = meter
-        self._size = len(known.operations)
-        self._edges = [*links, *((one, other) for one, others in known.next.items() for other in others)]
-        self._late = [each.until if each.until < inf else each.called for each in known.operations]
+        self._size = len(graph.operations)
+        self._edges = [
+            *links,
+            *((source, other) for source, others in graph.next.items() for other in others),
+        ]
+        self._late = [op.until if op.until < inf else op.called for op in graph.operations]
         self._writers: defaultdict[Hashable, int] = defaultdict(int)
-        """For each key a bit for each transaction that writes there."""
-        for place, touched in enumerate(known.touched if known.reads else ()):
+        """For each key, a bit set of the transactions that write it."""
+        for index, touched in enumerate(graph.touched if graph.reads else ()):
             for key, touch in touched.items():
                 if touch.wrote:
-                    self._writers[key] |= 1 << place
+                    self._writers[key] |= 1 << index
 
     def order(self) -> list[int] | None:
-        """The order, or None if there is none."""
+        """Return a valid serial order, or None if none exists."""
         waiting = [self._edges]
         while waiting:
             edges = waiting.pop()
@@ -284,30 +294,30 @@ class _Search:
         return None
 
     def _settled(self, edges: list[Edge]) -> list[int] | None:
-        """An order that keeps to all edges, after whatever follows from them was added; None if they make a circle."""
+        """Add implied edges up to a fixed point, and return a topological order, or None if there is a cycle."""
         while (order := self._sorted(edges)) is not None and self._known.reads:
-            news = self._forced(order, edges)
-            if not news:
+            implied = self._forced(order, edges)
+            if not implied:
                 break
-            edges += news
+            edges += implied
         return order
 
     def _sorted(self, edges: Sequence[Edge]) -> list[int] | None:
-        """An order that keeps to all edges, those that returned first in front; None if they make a circle."""
+        """Return a topological order that prefers earlier returns, or None if there is a cycle."""
         followers = self._followers(edges)
         missing = [0] * self._size
         for others in followers:
             for other in others:
                 missing[other] += 1
         late = self._late
-        ready = [(late[place], place) for place in range(self._size) if not missing[place]]
+        ready = [(late[index], index) for index in range(self._size) if not missing[index]]
         heapify(ready)
         order = []
         while ready:
             self._meter.tick()
-            place = heappop(ready)[1]
-            order.append(place)
-            for other in followers[place]:
+            index = heappop(ready)[1]
+            order.append(index)
+            for other in followers[index]:
                 missing[other] -= 1
                 if not missing[other]:
                     heappush(ready, (late[other], other))
@@ -315,63 +325,63 @@ class _Search:
 
     def _followers(self, edges: Iterable[Edge]) -> list[list[int]]:
         followers: list[list[int]] = [[] for _ in range(self._size)]
-        for one, other in edges:
-            followers[one].append(other)
+        for source, target in edges:
+            followers[source].append(target)
         return followers
 
     def _forced(self, order: Sequence[int], edges: Sequence[Edge]) -> list[Edge]:
         """Implied edges: a write after a read's source follows the read; a write before the read precedes its source."""
         after = self._reached(order[::-1], self._followers(edges))
         before = self._reached(order, self._followers((other, one) for one, other in edges))
-        news = []
+        implied = []
         for read in self._known.reads:
             self._meter.tick()
             writers = self._writers[read.key]
-            later = after[read.source] & writers & ~after[read.place] & ~(1 << read.place)
-            news += [(read.place, writer) for writer in _bits(later)]
-            earlier = before[read.place] & writers & ~before[read.source] & ~(1 << read.source)
-            news += [(writer, read.source) for writer in _bits(earlier)]
-        return news
+            later = after[read.source] & writers & ~after[read.index] & ~(1 << read.index)
+            implied += [(read.index, writer) for writer in _bits(later)]
+            earlier = before[read.index] & writers & ~before[read.source] & ~(1 << read.source)
+            implied += [(writer, read.source) for writer in _bits(earlier)]
+        return implied
 
     def _reached(self, order: Sequence[int], followers: Sequence[Sequence[int]]) -> list[int]:
-        """A bit for each transaction that can be reached from each; `order` has the followers first."""
+        """Return a bit set of the transactions reachable from each one. `order` must list successors first."""
         reached = [0] * self._size
-        for place in order:
+        for index in order:
             self._meter.tick()
             bits = 0
-            for other in followers[place]:
+            for other in followers[index]:
                 bits |= reached[other] | 1 << other
-            reached[place] = bits
+            reached[index] = bits
         return reached
 
     def _choices(self, order: Sequence[int]) -> list[_Choice]:
-        """The readers that do not find what they read, with each transaction that wrote in between."""
+        """Return a conflict for each write that `order` puts between a read and its source."""
         reads: defaultdict[int, list[_Read]] = defaultdict(list)
         for read in self._known.reads:
-            reads[read.place].append(read)
+            reads[read.index].append(read)
         wrote: defaultdict[Hashable, list[int]] = defaultdict(list)
-        found = []
-        for place in order:
-            for read in reads[place]:
-                there = wrote[read.key]
-                step = len(there) - 1
-                while there[step] != read.source:
+        conflicts = []
+        for index in order:
+            for read in reads[index]:
+                writers = wrote[read.key]
+                step = len(writers) - 1
+                while writers[step] != read.source:
                     self._meter.tick()
-                    found.append(_Choice(there[step], read))
+                    conflicts.append(_Choice(writers[step], read))
                     step -= 1
-            for key, touch in self._known.touched[place].items():
+            for key, touch in self._known.touched[index].items():
                 if touch.wrote:
-                    wrote[key].append(place)
-        return found
+                    wrote[key].append(index)
+        return conflicts
 
     def _guessed(
         self, order: list[int] | None, edges: Sequence[Edge], choices: Sequence[_Choice]
     ) -> list[int] | None:
-        """An order that is found by moving all intervening writers the shorter way; None if that leads nowhere."""
+        """Resolve all conflicts greedily by the shorter move. Return None if that yields no valid order."""
         for _ in range(GUESSES):
             if order is None or not choices:
                 return order
-            where = {place: number for number, place in enumerate(order)}
+            where = {index: number for number, index in enumerate(order)}
             edges = [*edges, *(each.shorter(where) for each in choices)]
             order = self._sorted(edges)
             choices = self._choices(order) if order else ()
@@ -379,11 +389,11 @@ class _Search:
 
 
 GUESSES = 20
-"""How often all intervening writers are moved at once, before they are moved one at a time."""
+"""Number of greedy rounds that move all conflicting writers at once, before the search branches on one."""
 
 
 def _bits(number: int) -> Iterator[int]:
-    """The places of the bits that are set."""
+    """Yield the positions of the set bits."""
     while number:
         low = number & -number
         yield low.bit_length() - 1
@@ -391,62 +401,64 @@ def _bits(number: int) -> Iterator[int]:
 
 
 def explain(
-    thing: Database, given: Task, order: Order, meter: Meter
+    spec: Database, problem: Task, order: Order, meter: Meter
 ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
-    """Why transactions have no order, and those that show it; None where answers and `order` do not say it at once."""
-    every = (*given.bound, *given.free)
+    """Describe the anomaly and return its transactions, or None if the reads and `order` do not show one directly."""
+    transactions = (*problem.completed, *problem.pending)
     try:
-        known = _Dependencies(thing, every, meter)
+        graph = _Dependencies(spec, transactions, meter)
     except _Repeated:
         return None
     except _Impossible as reason:
-        return (str(reason),), tuple(every[place] for place in reason.places if place >= 0)
-    edges = {one: dict(others) for one, others in known.next.items()}
-    for one, other in order.links():
-        edges.setdefault(_place(one, len(given.bound)), {}).setdefault(
-            _place(other, len(given.bound)), order.why
+        return (str(reason),), tuple(transactions[index] for index in reason.indices if index >= 0)
+    edges = {source: dict(others) for source, others in graph.next.items()}
+    for source, target in order.links():
+        edges.setdefault(_place(source, len(problem.completed)), {}).setdefault(
+            _place(target, len(problem.completed)), order.why
         )
-    around = _circle(edges, meter)
-    if around is None:
+    cycle = _circle(edges, meter)
+    if cycle is None:
         return None
     why = tuple(
-        f"{named(every[one])} comes before {named(every[other])}: {edges[one][other]}"
-        for one, other in pairwise([*around, around[0]])
+        f"{named(transactions[source])} comes before {named(transactions[target])}: {edges[source][target]}"
+        for source, target in pairwise([*cycle, cycle[0]])
     )
-    return why, tuple(every[place] for place in around)
+    return why, tuple(transactions[index] for index in cycle)
 
 
 STARTS = 50
-"""Transactions from which the way back to themselves is looked for."""
+"""Maximum number of components, and of transactions in each, from which to search for a shortest cycle."""
 
 
 def _circle(edges: Mapping[int, Mapping[int, str]], meter: Meter) -> list[int] | None:
-    """A short circle of edges, or None if there is none."""
+    """Return a short cycle, or None if the graph is acyclic."""
     from networkx import DiGraph, strongly_connected_components  # slow to import, and few histories need it
 
-    graph: DiGraph[int] = DiGraph((one, other) for one, others in edges.items() for other in others)
-    circles = [part for part in strongly_connected_components(graph) if len(part) > 1]
+    graph: DiGraph[int] = DiGraph((source, other) for source, others in edges.items() for other in others)
+    components = [component for component in strongly_connected_components(graph) if len(component) > 1]
     best: list[int] | None = None
-    for part in sorted(circles, key=lambda part: (len(part), min(part)))[:STARTS]:
-        for start in sorted(part)[:STARTS]:
-            found = _way_back(edges, start, part, meter)
-            if best is None or len(found) < len(best):
-                best = found
+    for component in sorted(components, key=lambda component: (len(component), min(component)))[:STARTS]:
+        for start in sorted(component)[:STARTS]:
+            cycle = _way_back(edges, start, component, meter)
+            if best is None or len(cycle) < len(best):
+                best = cycle
     return best
 
 
-def _way_back(edges: Mapping[int, Mapping[int, str]], start: int, part: Set[int], meter: Meter) -> list[int]:
-    """The shortest way from a transaction to itself; `part` is what it is in a circle with."""
-    came: dict[int, int] = {}
+def _way_back(
+    edges: Mapping[int, Mapping[int, str]], start: int, component: Set[int], meter: Meter
+) -> list[int]:
+    """Return the shortest cycle through `start` within its strongly connected `component`."""
+    parents: dict[int, int] = {}
     waiting = deque([start])
-    while start not in came:
-        here = waiting.popleft()
+    while start not in parents:
+        node = waiting.popleft()
         meter.tick()
-        for other in edges.get(here, ()):
-            if other in part and other not in came:
-                came[other] = here
+        for other in edges.get(node, ()):
+            if other in component and other not in parents:
+                parents[other] = node
                 waiting.append(other)
-    way = [came[start]]
-    while way[-1] != start:
-        way.append(came[way[-1]])
-    return way[::-1]
+    path = [parents[start]]
+    while path[-1] != start:
+        path.append(parents[path[-1]])
+    return path[::-1]

@@ -1,7 +1,7 @@
-"""`drain` empties a queue and answers with all that came out: one `dequeue` after the other, until one finds nothing.
+"""Expand each `drain` of a queue into a sequence of `dequeue` operations, the last of which finds the queue empty.
 
-Others may put something in, or take something out, between two of them.  So they are judged as operations of their own, which
-keep their order.
+Other clients may enqueue or dequeue in between, so the dequeues are checked as separate operations in a fixed
+order.
 """
 
 from __future__ import annotations
@@ -17,44 +17,44 @@ from checker.history.wording import text
 
 
 def drained(operations: Sequence[Operation], initial: Any) -> tuple[list[Operation], str] | None:
-    """The operations with each `drain` as what it did, and a note; None where there is none."""
-    if not any(each.f == "drain" for each in operations) or any(
-        each.f not in ("enqueue", "dequeue", "drain") for each in operations
+    """Return the operations with each `drain` expanded, and a note. Return None if there is nothing to expand."""
+    if not any(op.f == "drain" for op in operations) or any(
+        op.f not in ("enqueue", "dequeue", "drain") for op in operations
     ):
         return None
     left = _left(operations)
-    found: list[Operation] = []
-    for each in operations:
-        most = left[same(each.key)] + (len(initial) if isinstance(initial, list | tuple) else 0)
-        found += _parts(each, most) if each.f == "drain" else [each]
-    return found, "`drain` is judged as one `dequeue` after the other, until the queue was empty"
+    expanded: list[Operation] = []
+    for op in operations:
+        limit = left[same(op.key)] + (len(initial) if isinstance(initial, list | tuple) else 0)
+        expanded += _parts(op, limit) if op.f == "drain" else [op]
+    return expanded, "`drain` is checked as a sequence of `dequeue` operations that ends with an empty queue"
 
 
 def _left(operations: Sequence[Operation]) -> dict[Hashable, int]:
-    """For each queue how many values nobody is known to have taken out: a `drain` without an answer took no more."""
+    """Count, for each queue, the values not known to have been dequeued. A pending `drain` cannot have taken more."""
     left: defaultdict[Hashable, int] = defaultdict(int)
-    for each in operations:
-        if each.outcome is Outcome.FAIL:
+    for op in operations:
+        if op.outcome is Outcome.FAIL:
             continue
-        if each.f == "enqueue":
-            left[same(each.key)] += 1
-        elif each.known:
-            left[same(each.key)] -= len(_values(each)) if each.f == "drain" else each.result is not None
+        if op.f == "enqueue":
+            left[same(op.key)] += 1
+        elif op.known:
+            left[same(op.key)] -= len(_values(op)) if op.f == "drain" else op.result is not None
     return left
 
 
 def _parts(drain: Operation, left: int) -> list[Operation]:
-    """What one `drain` did: each value that came out, and at last nothing."""
-    one = evolve(drain, f="dequeue", alias="drain", value=None, result=None)
+    """Expand one `drain` into a `dequeue` for each value, and a final one that finds the queue empty."""
+    dequeue = evolve(drain, f="dequeue", alias="drain", value=None, result=None)
     if drain.outcome is Outcome.FAIL:
-        return [one]
+        return [dequeue]
     if not drain.known:
-        return [evolve(one) for _ in range(max(1, left))]
-    return [evolve(one, result=value, part=part) for part, value in enumerate([*_values(drain), None])]
+        return [evolve(dequeue) for _ in range(max(1, left))]
+    return [evolve(dequeue, result=value, part=part) for part, value in enumerate([*_values(drain), None])]
 
 
 def _values(drain: Operation) -> Sequence[Any]:
-    """What came out; a queue that was empty may be answered with nothing."""
+    """Return the values that a `drain` returned. A null result means that the queue was empty."""
     values = drain.result
     if values is None:
         return ()

@@ -1,6 +1,6 @@
-"""EDN, as Jepsen writes it: a strict reader that knows where each form stands, and takes one after the other.
+"""A strict, streaming parser for Jepsen's EDN that records the offset of each form.
 
-What the forms are as values is the business of `checker.history.edn_values`.
+`checker.history.edn_values` converts the tokens to Python values.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from checker.files.limits import MAX_DEPTH, TOO_DEEP
 from checker.history.edn_values import NAMED, BadEdn, Verbatim, character, collection, string, tagged, word
 
 TOKEN = re.compile(
-    r"""[\s,]*+(?:;[^\n]*+[\s,]*+)*+  # blanks and comments; nothing of them is given back
+    r"""[\s,]*+(?:;[^\n]*+[\s,]*+)*+  # whitespace and comments, without backtracking
     (?:([^\s,()\[\]{}";\\\#^][^\s,()\[\]{}";\\]*)  # a keyword, symbol or number
     |([\[({]|\#\{)
     |([\])}])
@@ -33,9 +33,9 @@ CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 
 
 def forms(text: str, within: str | None = None) -> Iterator[tuple[Any, int]]:
-    """The forms of a text, each with the place where it begins; those of one outer vector or list one by one.
+    """Lazily yield each top-level form with its offset. An outer vector or list is unwrapped.
 
-    With `within`, those of the vector that an outer map has under this keyword.  No more is read than is asked for.
+    With `within`, yield the elements of the vector that the outer map holds under that keyword.
     """
     first = TOKEN.match(text)
     if within is not None:
@@ -50,7 +50,7 @@ def forms(text: str, within: str | None = None) -> Iterator[tuple[Any, int]]:
 
 
 class _Reader:
-    """Goes through the tokens of a text; its methods have the token that they begin with, or take the next one."""
+    """A recursive-descent parser over the tokens of an EDN text."""
 
     def __init__(self, text: str, start: int = 0) -> None:
         self.tokens = TOKEN.finditer(text, start)
@@ -58,7 +58,7 @@ class _Reader:
         self._known = dict(NAMED)
 
     def until(self, closing: str) -> Iterator[tuple[Any, int]]:
-        """All forms before a bracket, or before the end of the text, each with its place."""
+        """Yield each form with its offset, up to the `closing` bracket, or to the end of the text if that is empty."""
         for token in self.tokens:
             kind = token.lastindex or END
             if kind in (CLOSE, END):
@@ -68,7 +68,9 @@ class _Reader:
                 yield value, token.start(kind)
 
     def within(self, keyword: str) -> Iterator[tuple[Any, int]]:
-        """The forms of the vector under a keyword of the first map; the text has been read once, so it is EDN."""
+        """Yield the forms of the vector under `keyword` in the first map. The text must already be known to
+        be valid.
+        """
         next(token for token in self.tokens if token[OPEN] == "{")
         for token in self.tokens:
             for key in self._form(token):
@@ -80,7 +82,7 @@ class _Reader:
                     value = next(self.tokens)
 
     def _form(self, token: re.Match[str]) -> tuple[Any, ...]:
-        """The form that begins with a token; none where it is to be left out."""
+        """Parse the form that starts at `token`. Return it as a 1-tuple, or an empty tuple if it is discarded."""
         kind = token.lastindex or END
         text, at = token[kind], token.start(kind)
         if kind == WORD:
@@ -96,28 +98,28 @@ class _Reader:
         return (_atom(kind, text, at),)
 
     def _one(self, at: int) -> Any:
-        """Exactly one form, which a mark at some place asks for."""
+        """Parse the single form that the tag or reader macro at offset `at` requires."""
         self._deeper(at)
-        while not (found := self._form(next(self.tokens))):
+        while not (form := self._form(next(self.tokens))):
             pass
         self._depth -= 1
-        return found[0]
+        return form[0]
 
     def _items(self, bracket: str, at: int) -> list[Any]:
-        """What stands between brackets."""
+        """Parse the elements of a collection, up to its closing bracket."""
         self._deeper(at)
-        known = self._known
+        cache = self._known
         items: list[Any] = []
         for token in self.tokens:
             kind = token.lastindex
-            if kind == WORD:  # most tokens are: this is `_form` without a call
+            if kind == WORD:  # the common case: `_form`, inlined for speed
                 text = token[WORD]
-                if text in known:
-                    items.append(known[text])
+                if text in cache:
+                    items.append(cache[text])
                 else:
                     items.append(word(text, token.start(WORD)))
                     if text[0] == ":" or len(text) < 4:
-                        known[text] = items[-1]
+                        cache[text] = items[-1]
             elif kind in (CLOSE, END):
                 _closed(token, CLOSING[bracket])
                 break
@@ -133,18 +135,20 @@ class _Reader:
 
 
 def _closed(token: re.Match[str], closing: str) -> None:
-    """See that a text goes on, and ends, with the right bracket; none is right for all of it."""
-    found = token[CLOSE] or ""
-    if found == closing:
+    """Raise BadEdn unless `token` is the expected closing bracket, or the end of the text if `closing` is empty."""
+    bracket = token[CLOSE] or ""
+    if bracket == closing:
         return
     at = token.start(token.lastindex or END)
-    if not found:
+    if not bracket:
         raise BadEdn("the text ends in the middle of a form", at)
-    raise BadEdn(f"`{found}` where `{closing}` was to come" if closing else f"`{found}` closes nothing", at)
+    raise BadEdn(
+        f"`{bracket}` where `{closing}` was expected" if closing else f"`{bracket}` closes nothing", at
+    )
 
 
 def _atom(kind: int, text: str, at: int) -> Any:
-    """A string, a character, or one of the forms that only programs print; anything else is a mistake."""
+    """Parse a string, a character or a special literal such as `##NaN`. Any other token is an error."""
     if kind == STRING:
         return string(text, at) if "\\" in text else text[1:-1]
     if kind == CHARACTER:
@@ -155,4 +159,4 @@ def _atom(kind: int, text: str, at: int) -> Any:
         raise BadEdn(f"`{text}` closes nothing", at)
     if kind == END:
         raise BadEdn("the text ends in the middle of a form", at)
-    raise BadEdn("a text begins here, and has no end" if text == '"' else f"`{text}` has no meaning here", at)
+    raise BadEdn("this string is never closed" if text == '"' else f"`{text}` has no meaning here", at)

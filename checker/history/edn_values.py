@@ -1,11 +1,12 @@
-"""Maps the tokens, strings and collections of EDN to Python values; a value that JSON lacks keeps its text.
+"""Convert EDN tokens, strings and collections to Python values.
 
-Keywords, symbols and characters become texts (`:read` keeps its colon), vectors and lists become lists, sets frozensets.
-What JSON has no value for (`1/3`, `##NaN`, `#inst "2024-01-01"`) is kept as `Verbatim`, so that it can still be compared.
-Of Clojure's records, `#jepsen.history.Op{...}`, the map is what counts.
+Keywords, symbols and characters become strings (`:read` keeps its colon), vectors and lists become lists, and
+sets become frozensets. A value with no JSON equivalent (`1/3`, `##NaN`, `#inst "2024-01-01"`) is kept as
+`Verbatim` text, so that it can still be compared. A Clojure record such as `#jepsen.history.Op{...}` becomes
+its map.
 
-The rule it keeps: values that differ in EDN differ here, so none is rounded to another one.  It does not know how a text is cut
-into words.
+Invariant: values that differ in EDN also differ here; nothing is rounded. Tokenising is done by
+`checker.history.edn`.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from checker.files.decimals import ExactFloat, parse_decimal
 from checker.files.limits import MAX_DIGITS, TOO_MANY_DIGITS, OverLimit, is_too_large
 
 MAX_NAMESPACE = 200
-"""Characters in the namespace of a map, which is copied into each key."""
+"""Maximum length of a map's namespace, which is copied into every key."""
 
 INTEGER = re.compile(r"[+-]?(0|[1-9]\d*)N?", re.ASCII)
 REAL = re.compile(r"[+-]?(0|[1-9]\d*)(\.\d*)?([eE][+-]?\d+)?M?", re.ASCII)
@@ -35,7 +36,7 @@ QUOTES = ("'", "`", "~", "@")
 
 
 class BadEdn(ValueError):
-    """A text that is no EDN; `at` is the place of the first letter that is wrong."""
+    """Invalid EDN. `at` is the offset of the first offending character."""
 
     def __init__(self, what: str, at: int) -> None:
         super().__init__(what)
@@ -43,7 +44,7 @@ class BadEdn(ValueError):
 
 
 class Verbatim(str):
-    """The text of a value that JSON has not; it equals no text that was a text in the file."""
+    """The source text of a value with no JSON equivalent. It never equals an ordinary string."""
 
     __slots__ = ()
 
@@ -57,21 +58,21 @@ class Verbatim(str):
 
 
 class Table(dict[Any, Any]):
-    """A map as a member of a set; nothing changes it."""
+    """A hashable map, for use as a member of a set. It must not be modified."""
 
     def __hash__(self) -> int:  # type: ignore[override]
         return hash(frozenset(self.items()))
 
 
 def word(text: str, at: int) -> Any:
-    """A keyword, a number or a symbol."""
+    """Parse a keyword, number or symbol."""
     if text in NAMED:
         return NAMED[text]
     first = text[0]
     if first == ":":
         if KEYWORD.fullmatch(text):
             return text
-        raise BadEdn(f"`{text}` is no keyword", at)
+        raise BadEdn(f"`{text}` is not a valid keyword", at)
     if first.isdecimal() or (first in "+-." and text[1:2].isdecimal()):
         return _number(text, at)
     if first in QUOTES:
@@ -80,7 +81,7 @@ def word(text: str, at: int) -> Any:
 
 
 def _number(text: str, at: int) -> Any:
-    """An integer, a decimal, or the text of a ratio."""
+    """Parse an integer or decimal. A ratio is kept as text."""
     if INTEGER.fullmatch(text):
         if len(text.strip("+-N")) > MAX_DIGITS:
             raise BadEdn(TOO_MANY_DIGITS, at)
@@ -93,33 +94,33 @@ def _number(text: str, at: int) -> Any:
     if RATIO.fullmatch(text):
         return Verbatim(text)
     if other := OTHER_BASE.fullmatch(text):
-        sign, sixteen, radix, digits = other.groups()
-        base, digits = (16, sixteen) if sixteen else (int(radix), digits)
+        sign, hexadecimal, radix, digits = other.groups()
+        base, digits = (16, hexadecimal) if hexadecimal else (int(radix), digits)
         if all(int(digit, 36) < base for digit in set(digits)):
             if len(digits) > MAX_DIGITS or is_too_large(number := int(sign + digits, base)):
                 raise BadEdn(TOO_MANY_DIGITS, at)
             return number
-    raise BadEdn(f"`{text}` is no number", at)
+    raise BadEdn(f"`{text}` is not a valid number", at)
 
 
 def string(text: str, at: int) -> str:
-    """What stands between quotes, which are part of the text."""
+    """Parse a string literal, including its quotes."""
 
-    def unescape(found: re.Match[str]) -> str:
-        letter = found[1]
+    def unescape(match: re.Match[str]) -> str:
+        letter = match[1]
         if letter[0] == "u" and len(letter) == 5:
             return chr(int(letter[1:], 16))
         if letter[0] in "01234567":
             return chr(int(letter, 8))
         if letter not in ESCAPES:
-            raise BadEdn(f"`\\{letter}` has no meaning in a string", at + found.start() + 1)
+            raise BadEdn(f"`\\{letter}` has no meaning in a string", at + match.start() + 1)
         return ESCAPES[letter]
 
     return _join_surrogates(ESCAPE.sub(unescape, text[1:-1]))
 
 
 def character(text: str, at: int) -> str:
-    """A letter by itself, or by its name or number."""
+    """Parse a character literal, given directly, by name or by code."""
     name = text[1:]
     if len(name) == 1:
         return name
@@ -129,7 +130,7 @@ def character(text: str, at: int) -> str:
         return chr(int(name[1:], 16))
     if re.fullmatch(r"o[0-3]?[0-7]{1,2}", name):
         return chr(int(name[1:], 8))
-    raise BadEdn(f"`{text}` is no character", at)
+    raise BadEdn(f"`{text}` is not a valid character", at)
 
 
 def _join_surrogates(text: str) -> str:
@@ -138,7 +139,7 @@ def _join_surrogates(text: str) -> str:
 
 
 def tagged(tag: str, value: Any, at: int) -> Any:
-    """A record as its map; names with the namespace of their map; anything else as a text."""
+    """Convert a tagged form: a record to its map, a namespaced map to qualified keys, and anything else to text."""
     if tag.startswith("#:"):
         if not isinstance(value, dict):
             raise BadEdn(f"`{tag}` is for the names in a map", at)
@@ -151,7 +152,7 @@ def tagged(tag: str, value: Any, at: int) -> Any:
 
 
 def _qualified(name: Any, namespace: str) -> Any:
-    """A keyword in the namespace of its map; `_` stands for none."""
+    """Qualify a keyword with its map's namespace. The namespace `_` means none."""
     if not isinstance(name, str) or not name.startswith(":"):
         return name
     if name.startswith(":_/"):
@@ -160,7 +161,7 @@ def _qualified(name: Any, namespace: str) -> Any:
 
 
 def collection(bracket: str, items: list[Any], at: int) -> Any:
-    """A set or a map; where Python takes two of its members for one (`1` and `true`), its text."""
+    """Build a set or map. Keep it as text if Python would merge two of its members, such as `1` and `true`."""
     if bracket == "#{":
         members = frozenset(map(_fixed, items))
         if len(members) == len(items):
@@ -180,14 +181,14 @@ def collection(bracket: str, items: list[Any], at: int) -> Any:
     return Verbatim(_map(zip(names, items[1::2], strict=True)))
 
 
-def _told_apart(items: list[Any], wrong: str, at: int) -> None:
-    """See that no two of these are written the same."""
+def _told_apart(items: list[Any], message: str, at: int) -> None:
+    """Raise BadEdn with `message` if two items have the same EDN text."""
     if len(set(map(written, items))) < len(items):
-        raise BadEdn(wrong, at)
+        raise BadEdn(message, at)
 
 
 def _fixed(value: Any) -> Any:
-    """A value that can be a member of a set."""
+    """Convert a value to a hashable form."""
     if isinstance(value, list):
         return tuple(map(_fixed, value))
     if isinstance(value, dict):
@@ -196,7 +197,7 @@ def _fixed(value: Any) -> Any:
 
 
 def written(value: Any) -> str:
-    """A value as EDN writes it; the same text for equal values."""
+    """Format a value as canonical EDN, so that equal values give equal text."""
     if isinstance(value, list | tuple):
         return f"[{' '.join(map(written, value))}]"
     if isinstance(value, dict):

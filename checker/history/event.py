@@ -1,7 +1,7 @@
-"""One event, as Jepsen records them: what its fields say, whatever they are called.
+"""Parse a single Jepsen-style event from its fields.
 
-The rule it keeps: a field that is looked at has a meaning, or the event is refused with its line.  What events mean together
-is the business of `checker.history.events`.
+If a field that the checker reads is invalid, the event is rejected with its line number.
+`checker.history.events` pairs events into operations.
 """
 
 from __future__ import annotations
@@ -23,29 +23,29 @@ OTHER_TYPES = {
     "fail": ("failed", "failure", "error", "aborted"),
     "info": ("timeout", "unknown", "indeterminate", "crash", "crashed"),
 }
-"""What others call them."""
+"""Names that other tools use for each event type."""
 
 TRANSACTION = "txn"
 MICRO = ("r", "w", "append")
-"""Steps of transactions."""
+"""The micro-operations of a transaction."""
 
 NUMBER = re.compile(r"0|[1-9][0-9]{0,17}")
 
 NEMESIS = "nemesis"
-"""The process of Jepsen that does harm, and no operations."""
+"""The Jepsen process that injects faults. It performs no client operations."""
 
 TAKE_NOTHING = ("read", "get", "dequeue", "acquire")
-"""Operations that are called without a value, or with a key alone."""
+"""Operations that are invoked without a value, or with only a key."""
 
 ASKS = ("read", "get", "dequeue")
-"""Those of them whose answer Knossos writes into the call as well, when it completes a history."""
+"""Operations whose result Knossos copies into the invocation when it completes a history."""
 
 
 GIVE = ("write", "put", "append", "add", "enqueue")
-"""Operations that are called with a value."""
+"""Operations that are invoked with a value."""
 
 UNNAMED = ""
-"""The operation of an answer that does not say which: there is only one that it can answer."""
+"""The `f` of a response that names no operation. It belongs to its process's only outstanding invocation."""
 
 
 @frozen
@@ -62,26 +62,26 @@ class Event:
     at: Location | None = field(default=None, eq=False)
 
 
-def event(given: Any, at: Location, *, strict: bool) -> Event:
-    """An event from what a line says; with `strict`, a value that may stand under another name is a mistake."""
-    if not isinstance(given, dict):
+def event(raw: Any, at: Location, *, strict: bool) -> Event:
+    """Build an event from a parsed line. With `strict`, reject one whose value may be under an unknown field name."""
+    if not isinstance(raw, dict):
         raise wrong("an event is an object with names and values", at)
     try:
-        fields = shape(tuple(given))
+        fields = shape(tuple(raw))
     except Misnamed as error:
-        raise wrong(error.args[0], at, instead=_way_out(given) or error.args[1]) from None
+        raise wrong(error.args[0], at, instead=_way_out(raw) or error.args[1]) from None
     names = fields.names
-    process, kind = _process(given[names["process"]], at), _bare(given[names["type"]])
+    process, kind = _process(raw[names["process"]], at), _bare(raw[names["type"]])
     if process == NEMESIS:
         return Event(NEMESIS, "info", UNNAMED, at=at)
-    value = given[names["value"]] if "value" in names else None
-    f = _bare(given[names["f"]]) if "f" in names else None
+    value = raw[names["value"]] if "value" in names else None
+    f = _bare(raw[names["f"]]) if "f" in names else None
     if kind not in TYPES:
         kind = _type(kind, at)
     if f is None:
         f = _operation(kind, value, fields.others, at)
     elif not isinstance(f, str):
-        raise wrong("`f` names an operation, so it is a text", at)
+        raise wrong("`f` must be a string: the name of the operation", at)
     if strict and fields.others and "value" not in names and _wants_value(kind, f):
         raise wrong(
             f"this `{f}` has no field `value`",
@@ -89,15 +89,15 @@ def event(given: Any, at: Location, *, strict: bool) -> Event:
             f"These fields are not read: {', '.join(f'`{name}`' for name in fields.others)}.",
             'Put the value under the name `value`, or write `"value": null` if there was none.',
         )
-    version = given[names["version"]] if "version" in names else None
+    version = raw[names["version"]] if "version" in names else None
     if version is not None and (type(version) is not int or version < 0):
-        raise wrong("a version is a whole number from 0 on", at)
-    time = given[names["time"]] if "time" in names else None
+        raise wrong("a version must be a non-negative integer", at)
+    time = raw[names["time"]] if "time" in names else None
     return Event(
         process,
         kind,
         f,
-        given[names["key"]] if "key" in names else None,
+        raw[names["key"]] if "key" in names else None,
         value,
         version,
         time if type(time) is int or isinstance(time, float) else None,
@@ -105,9 +105,9 @@ def event(given: Any, at: Location, *, strict: bool) -> Event:
     )
 
 
-def _way_out(given: dict[Any, Any]) -> str | None:
-    """How to get at an event that a logger has wrapped in an object, or in a text."""
-    for name, data in given.items():
+def _way_out(raw: dict[Any, Any]) -> str | None:
+    """Suggest how to extract an event that a logger has wrapped in an object or a string."""
+    for name, data in raw.items():
         with suppress(ValueError):
             inner, command = unwrapped(str(name), data, "FILE")
             if isinstance(inner, dict) and {"process", "type"} <= {str(each).lower() for each in inner}:
@@ -115,45 +115,47 @@ def _way_out(given: dict[Any, Any]) -> str | None:
     return None
 
 
-def _process(given: Any, at: Location) -> int | str:
-    """The process of an event.  A number becomes an int, however it is written."""
-    if type(given) is int:
-        return given
-    if isinstance(given, float) and given.is_integer():
-        return int(given)
-    if not isinstance(given, str) or not given:
-        raise wrong("the process of an event is a number or a text", at)
-    name = str(given).removeprefix(":")
+def _process(raw: Any, at: Location) -> int | str:
+    """Normalise a process identifier. A number becomes an int, however it is written."""
+    if type(raw) is int:
+        return raw
+    if isinstance(raw, float) and raw.is_integer():
+        return int(raw)
+    if not isinstance(raw, str) or not raw:
+        raise wrong("the process of an event must be a number or a string", at)
+    name = str(raw).removeprefix(":")
     if name.lower() == NEMESIS:
         return NEMESIS
     return int(name) if NUMBER.fullmatch(name) else name
 
 
 def _type(kind: Any, at: Location) -> str:
-    """A type in capitals, or the mistake of one that there is not."""
+    """Normalise the case and spacing of an event type. Raise CallError if the type is unknown."""
     plain = kind.strip().lower() if isinstance(kind, str) else kind
     if plain in TYPES:
         return str(plain)
-    meant = next((name for name, others in OTHER_TYPES.items() if plain in others), None)
+    intended = next((name for name, others in OTHER_TYPES.items() if plain in others), None)
     raise wrong(
-        f"`{kind}` is no type of event; there are `invoke`, `ok`, `fail` and `info`",
+        f"`{kind}` is not an event type; the types are `invoke`, `ok`, `fail` and `info`",
         at,
-        instead=f"Write `{meant}` for `{kind}`, if that is what it means." if meant else "",
+        instead=f"Write `{intended}` for `{kind}`, if that is what it means." if intended else "",
     )
 
 
 def _operation(kind: str, value: Any, others: tuple[str, ...], at: Location) -> str:
-    """What an event without `f` is about: micro-operations make a transaction, and an answer belongs to its call."""
+    """Infer a missing `f`: micro-operations imply a transaction, and a response takes that of its invocation."""
     if kind != "invoke":
         return UNNAMED
     if isinstance(value, list) and value and all(map(_micro, value)):
         return TRANSACTION
-    meant = nearest_field("f", others)
-    raise wrong("the event lacks the field `f`", at, instead=f"Write `f` for `{meant}`." if meant else "")
+    intended = nearest_field("f", others)
+    raise wrong(
+        "the event lacks the field `f`", at, instead=f"Write `f` for `{intended}`." if intended else ""
+    )
 
 
 def _micro(step: Any) -> bool:
-    """Whether this is a step of a transaction, like `[:append 4 1]`."""
+    """True if `step` is a micro-operation such as `[:append 4 1]`."""
     return isinstance(step, list) and len(step) == 3 and _bare(step[0]) in MICRO
 
 
@@ -162,12 +164,12 @@ def _wants_value(kind: str, f: str) -> bool:
 
 
 def _bare(name: Any) -> Any:
-    """A keyword of EDN without its colon."""
+    """Strip the colon from an EDN keyword."""
     return name.removeprefix(":") if isinstance(name, str) else name
 
 
 def wrong(what: str, at: Location | None, why: str = "", instead: str = "") -> CallError:
-    """The mistake of something that is no event, or does not follow from those before it."""
+    """Build the error for an event that is malformed or inconsistent with earlier events."""
     return CallError(
         "history/event",
         what,

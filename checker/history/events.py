@@ -1,8 +1,9 @@
-"""Events, as Jepsen records them, and the operations that they make up.
+"""Pair Jepsen-style invocations and responses into operations.
 
-A process calls (`invoke`) and gets an answer (`ok`, `fail` or `info`), one operation at a time.  Real time is the order
-of the events; their field `time` is only looked at to see that it does not run backwards.  After `info` a process is
-taken for crashed: its operation may still take effect, so the next call under its name counts as one of a new process.
+A process invokes one operation at a time (`invoke`) and gets a response (`ok`, `fail` or `info`). The order
+of the events defines real time; the `time` field is only used to warn if it decreases. After `info` a process
+is considered crashed. Its operation may still take effect, so the next invocation under that name belongs to
+a new process.
 """
 
 from __future__ import annotations
@@ -23,9 +24,9 @@ OWNED = ("acquire", "release")
 
 @frozen
 class History:
-    """The operations of a file, in the order of their calls, and remarks about what was left out.
+    """The operations of a file in invocation order, with notes on anything ignored or reinterpreted.
 
-    `notation` says how the file writes values: "json" or "edn".
+    `notation` is the file's notation for values: "json" or "edn".
     """
 
     operations: tuple[Operation, ...]
@@ -34,21 +35,21 @@ class History:
 
 
 def pair(events: Iterable[Event], notation: str = "json") -> History:
-    """Put each answer to its call."""
-    found = list(events)
-    clients = [each for each in found if each.process != NEMESIS]
+    """Match each response with its invocation."""
+    all_events = list(events)
+    clients = [item for item in all_events if item.process != NEMESIS]
     notes = []
-    if len(clients) < len(found):
-        notes.append(f"events of the nemesis were left out: {len(found) - len(clients)}")
-    if (back := _goes_back(found)) is not None:
-        notes.append(f"time runs backwards at line {back}: what counts is the order of the lines")
+    if len(clients) < len(all_events):
+        notes.append(f"events of the nemesis were left out: {len(all_events) - len(clients)}")
+    if (line := _goes_back(all_events)) is not None:
+        notes.append(f"time runs backwards at line {line}: what counts is the order of the lines")
     clients = _without_foresight(_named(clients))
     if _keys_in_values(clients):
-        clients = [_split(each) for each in clients]
+        clients = [_split(item) for item in clients]
         notes.append("the values are pairs of a key and a value, as jepsen.independent makes them")
-    pairing = _Pairing({each.process for each in clients})
-    for position, each in enumerate(clients):
-        pairing.take(position, each)
+    pairing = _Pairing({item.process for item in clients})
+    for position, item in enumerate(clients):
+        pairing.take(position, item)
     if pairing.again:
         process, name = next(iter(pairing.again.items()))
         more = f", and {len(pairing.again) - 1} others" if len(pairing.again) > 1 else ""
@@ -59,34 +60,34 @@ def pair(events: Iterable[Event], notation: str = "json") -> History:
 
 
 class _Pairing:
-    """Which processes wait for an answer, and which have crashed."""
+    """Tracks which processes await a response and which have crashed."""
 
     def __init__(self, processes: set[int | str]) -> None:
         self.again: dict[int | str, int | str] = {}
-        """Processes that went on after `info`, and the last name of each."""
+        """The latest name of each process that continued after `info`."""
         self._found: list[Operation | None] = []
         self._waiting: dict[int | str, tuple[int, int, Event]] = {}
         self._crashed: set[int | str] = set()
         self._processes = processes
 
     def take(self, position: int, event: Event) -> None:
-        """The next event."""
+        """Process the next event."""
         if event.type == "invoke":
             self._call(position, event)
         else:
             self._answer(position, event)
 
     def operations(self) -> tuple[Operation, ...]:
-        """All that were called, also those that wait for an answer to the end."""
-        for place, position, call in self._waiting.values():
-            self._found[place] = self._operation(position, call)
+        """Return all operations, including those that never got a response."""
+        for index, position, call in self._waiting.values():
+            self._found[index] = self._operation(position, call)
         return tuple(each for each in self._found if each is not None)
 
     def _call(self, position: int, event: Event) -> None:
         process = event.process
         if process in self._waiting:
             raise wrong(
-                f"process {process} calls before its last call has come back",
+                f"process {process} invokes an operation before its previous one has returned",
                 event.at,
                 "A process does one thing at a time; the order of its operations counts.",
                 "Give each thread a process of its own. Where a call got no answer, write an event of type `info` for it.",
@@ -114,14 +115,14 @@ class _Pairing:
         return f"{process}/{number}"
 
     def _answer(self, position: int, event: Event) -> None:
-        place, called, call = self._waiting.pop(event.process, (None, 0, event))
-        if place is None:
+        index, called, call = self._waiting.pop(event.process, (None, 0, event))
+        if index is None:
             raise wrong(
-                f"process {event.process} gets an answer to no call",
+                f"process {event.process} gets a response without an invocation",
                 event.at,
                 "After `info` nothing more is known of a call."
                 if event.process in self._crashed
-                else "When an operation was called decides which ones came before it.",
+                else "The invocation determines which operations precede this one.",
                 "Leave `info` out where an answer comes late."
                 if event.process in self._crashed
                 else "Write an event of type `invoke` before it.",
@@ -132,7 +133,7 @@ class _Pairing:
             )
         if event.type == "info":
             self._crashed.add(event.process)
-        self._found[place] = self._operation(called, call, position, event)
+        self._found[index] = self._operation(called, call, position, event)
 
     def _operation(
         self, called: int, call: Event, returned: int | None = None, answer: Event | None = None
@@ -154,63 +155,66 @@ class _Pairing:
 
 
 def _named(events: list[Event]) -> list[Event]:
-    """The events, with the operation of their call where answers do not name it."""
-    if all(each.f != UNNAMED for each in events):
+    """Fill in a response's missing `f` from its invocation."""
+    if all(item.f != UNNAMED for item in events):
         return events
     calls: dict[int | str, str] = {}
-    found = []
-    for each in events:
-        if each.type == "invoke":
-            calls[each.process] = each.f
-        found.append(evolve(each, f=calls.get(each.process, each.f)) if each.f == UNNAMED else each)
-    return found
+    named_events = []
+    for item in events:
+        if item.type == "invoke":
+            calls[item.process] = item.f
+        named_events.append(evolve(item, f=calls.get(item.process, item.f)) if item.f == UNNAMED else item)
+    return named_events
 
 
 def _goes_back(events: list[Event]) -> int | None:
-    """The first line whose time lies before that of an earlier one."""
+    """Return the first line whose timestamp is lower than an earlier one, or None."""
     latest = float("-inf")
-    for each in events:
-        if each.time is not None:
-            if each.time < latest:
-                return each.at.line if each.at else 0
-            latest = each.time
+    for item in events:
+        if item.time is not None:
+            if item.time < latest:
+                return item.at.line if item.at else 0
+            latest = item.time
     return None
 
 
 def _without_foresight(events: list[Event]) -> list[Event]:
-    """The events, without the answers that calls of a completed history know beforehand: `[key nil]` where all are pairs."""
+    """Remove results that Knossos copied into invocations. If all values are pairs, keep the key: `[key nil]`."""
     calls: dict[int | str, int] = {}
-    foretold = []
-    for place, each in enumerate(events):
-        if each.type == "invoke":
-            calls[each.process] = place
+    prefilled = []
+    for index, item in enumerate(events):
+        if item.type == "invoke":
+            calls[item.process] = index
         elif (
-            (call := calls.pop(each.process, None)) is not None and each.f in ASKS and each.value is not None
+            (call := calls.pop(item.process, None)) is not None and item.f in ASKS and item.value is not None
         ):
-            foretold += [call] if events[call].value == each.value else []
-    keyed = bool(foretold) and all(isinstance(each.value, list) and len(each.value) == 2 for each in events)
-    found = list(events)
-    for place in foretold:
-        found[place] = evolve(found[place], value=[found[place].value[0], None] if keyed else None)
-    return found
+            prefilled += [call] if events[call].value == item.value else []
+    keyed = bool(prefilled) and all(isinstance(item.value, list) and len(item.value) == 2 for item in events)
+    cleaned = list(events)
+    for index in prefilled:
+        cleaned[index] = evolve(cleaned[index], value=[cleaned[index].value[0], None] if keyed else None)
+    return cleaned
 
 
 def _keys_in_values(events: list[Event]) -> bool:
-    """Whether every value is a pair, also of calls that take nothing: `[key nil]`.  Old versions write an error in place of some values."""
-    asked = False
-    for each in events:
-        if each.key is not None:
+    """True if every value is a `[key value]` pair, including `[key nil]` for operations without an argument.
+
+    Old Jepsen versions write an error in place of the value of some failed operations.
+    """
+    has_query = False
+    for item in events:
+        if item.key is not None:
             return False
-        if _is_pair(each.value):
-            if each.value[0] is None:  # `[version value]` of a store whose call knows no version
+        if _is_pair(item.value):
+            if item.value[0] is None:  # a `[version value]` pair from a call without a version
                 return False
-            if each.type == "invoke" and each.f in TAKE_NOTHING:
-                if each.value[1] is not None:
+            if item.type == "invoke" and item.f in TAKE_NOTHING:
+                if item.value[1] is not None:
                     return False
-                asked = True
-        elif each.type in ("invoke", "ok"):
+                has_query = True
+        elif item.type in ("invoke", "ok"):
             return False
-    return asked
+    return has_query
 
 
 def _is_pair(value: Any) -> bool:

@@ -1,7 +1,7 @@
-"""Names a failed operation whose effect was observed anyway: a dirty read, or the equivalent for other objects.
+"""Identify a failed operation whose effect was observed: a dirty read, or its equivalent for other objects.
 
-The rule it keeps: the history is judged once more as if that operation had been free to take effect, and only if that explains
-the answers is the operation named.
+The history is rechecked with that operation pending, and the operation is reported only if this explains the
+responses.
 """
 
 from __future__ import annotations
@@ -18,43 +18,52 @@ from checker.history.shrink import SHRINKING_S, Impossible, answer
 from checker.history.wording import called, named
 
 MOST = 100
-"""Failed operations that are tried one by one, those called last in front."""
+"""Maximum number of failed operations to try individually, latest invocation first."""
 
 
 def with_failure(
-    found: Violation,
-    thing: SequentialObject,
+    violation: Violation,
+    spec: SequentialObject,
     others: Sequence[Operation],
     failed: Sequence[Operation],
     impossible: Impossible,
     meter: Meter,
 ) -> Violation:
-    """The violation, with the failed operation that would explain it; `others` are not part of it."""
-    again = [freed(each) for each in failed]
-    suspects = {id(one): each for one, each in zip(again, failed, strict=True) if thing.step(one) is not None}
-    if not suspects or found.anything_before:
-        return found
-    free = [one for one in map(thing.freed, others) if thing.step(one) is not None]
-    able = [one for one in again if id(one) in suspects]
-    useful = thing.helpful([*free, *able], found.operations)
-    free = [each for each in useful if id(each) not in suspects]
-    able = sorted((each for each in useful if id(each) in suspects), key=lambda each: -each.called)[:MOST]
+    """Attach to the violation a failed operation that would explain it. `others` are the operations outside it."""
+    as_pending = [freed(op) for op in failed]
+    suspects = {
+        id(candidate): op
+        for candidate, op in zip(as_pending, failed, strict=True)
+        if spec.step(candidate) is not None
+    }
+    if not suspects or violation.anything_before:
+        return violation
+    pending = [candidate for candidate in map(spec.freed, others) if spec.step(candidate) is not None]
+    candidates = [candidate for candidate in as_pending if id(candidate) in suspects]
+    useful = spec.relevant_pending([*pending, *candidates], violation.operations)
+    pending = [op for op in useful if id(op) not in suspects]
+    candidates = sorted((op for op in useful if id(op) in suspects), key=lambda op: -op.called)[:MOST]
     try:
         with meter.at_most(SHRINKING_S):
-            if not able or answer(impossible, found.operations, [*free, *able], meter) is not False:
-                return found
-            for one in able:
-                if answer(impossible, found.operations, [*free, one], meter) is False:
-                    return _blamed(found, suspects[id(one)])
+            if (
+                not candidates
+                or answer(impossible, violation.operations, [*pending, *candidates], meter) is not False
+            ):
+                return violation
+            for candidate in candidates:
+                if answer(impossible, violation.operations, [*pending, candidate], meter) is False:
+                    return _blamed(violation, suspects[id(candidate)])
     except RanOut:
         pass
-    return found
+    return violation
 
 
-def _blamed(found: Violation, failed: Operation) -> Violation:
-    it = f"`{called(failed)}` of process {failed.process}"
-    if len(found.operations) == 1:
-        why: tuple[str, ...] = (f"{it} failed, and yet {named(found.operations[0])} shows its effect",)
+def _blamed(violation: Violation, failed: Operation) -> Violation:
+    subject = f"`{called(failed)}` of process {failed.process}"
+    if len(violation.operations) == 1:
+        why: tuple[str, ...] = (
+            f"{subject} failed, and yet {named(violation.operations[0])} shows its effect",
+        )
     else:
-        why = (*found.why, f"{it} failed; had it taken effect, these answers would be possible")
-    return evolve(found, why=why, failed=failed)
+        why = (*violation.why, f"{subject} failed; had it taken effect, these answers would be possible")
+    return evolve(violation, why=why, failed=failed)

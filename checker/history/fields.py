@@ -1,7 +1,7 @@
-"""The fields of an event by their names, however those are written: `process`, `:process`, `Process`.
+"""Match the field names of an event in any spelling: `process`, `:process`, `Process`.
 
-The rule it keeps: a field that nobody looks at does no harm, unless it looks like one that matters and is missing.  Then a
-value would be lost without a word, and the history judged as another one.
+Unknown fields are ignored, unless one resembles a known field that is missing. Ignoring that one would
+silently drop a value and check a different history.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any
 from attrs import frozen
 
 FIELDS = ("process", "type", "f", "key", "value", "version", "time")
-"""What is looked at."""
+"""The fields that the checker reads."""
 
 OTHER_WORDS = {
     "process": ("client", "client_id", "clientid", "proc", "pid", "thread", "worker"),
@@ -23,83 +23,88 @@ OTHER_WORDS = {
         "val", "arg", "args", "argument", "arguments", "input", "output", "result", "response", "return", "returned", "ret",
     ),
 }  # fmt: skip
-"""What others call these fields."""
+"""Names that other tools use for each field."""
 
 FOR_PEOPLE = ("index", "error", "node")
-"""Other fields of Jepsen, none of which can hold a value."""
+"""Informational Jepsen fields, which never hold an operation's value."""
 
 PLURALS = ("keys", "versions", "times")
-"""Names of their own that are no slip of the pen."""
+"""Field names that are not treated as typos, although they differ from a known field by one letter."""
 
 
 class Misnamed(ValueError):
-    """Names of fields from which an event cannot be read; the second argument says what to write."""
+    """An event's field names are invalid. The second argument suggests a fix."""
 
 
 @frozen
 class Shape:
-    """Under which name an event has each field, and which other names it has."""
+    """The key under which an event stores each known field, and the names of its other fields."""
 
     names: Mapping[str, Any]
     others: tuple[str, ...]
 
 
 @lru_cache(maxsize=4096)
-def shape(given: tuple[Any, ...]) -> Shape:
-    """The fields of an event with these names, which most events of a file share; Misnamed if one is missing or in doubt."""
-    found: dict[str, Any] = {}
+def shape(keys: tuple[Any, ...]) -> Shape:
+    """Resolve an event's keys to fields. Raise Misnamed if a field is missing or ambiguous.
+
+    The result is cached because most events in a file have the same keys.
+    """
+    resolved: dict[str, Any] = {}
     others: dict[str, Any] = {}
-    for name in given:
+    for name in keys:
         plain = name.removeprefix(":").strip().lower() if isinstance(name, str) else str(name)
-        if plain in found:
-            raise Misnamed(f"the event gives `{plain}` twice: as `{found[plain]}` and as `{name}`", "")
-        (found if plain in FIELDS else others)[plain] = name
-    if whole := _no_event({*found, *others}):
-        raise Misnamed("this is no event", whole)
+        if plain in resolved:
+            raise Misnamed(f"the event gives `{plain}` twice: as `{resolved[plain]}` and as `{name}`", "")
+        (resolved if plain in FIELDS else others)[plain] = name
+    if hint := _no_event({*resolved, *others}):
+        raise Misnamed("this is not an event", hint)
     for field in FIELDS:
-        meant = (
-            None if field in found else next((other for other in others if _stands_for(other, field)), None)
+        intended = (
+            None
+            if field in resolved
+            else next((other for other in others if _stands_for(other, field)), None)
         )
-        if meant is not None and field != "f":
+        if intended is not None and field != "f":
             raise Misnamed(
-                f"the event has no field `{field}`, but `{others[meant]}`",
-                f"Write `{field}` for `{others[meant]}`.",
+                f"the event has no field `{field}`, but `{others[intended]}`",
+                f"Write `{field}` for `{others[intended]}`.",
             )
-        if field in ("process", "type") and field not in found:
+        if field in ("process", "type") and field not in resolved:
             raise Misnamed(f"the event lacks the field `{field}`", "")
-    return Shape(found, tuple(str(name) for plain, name in others.items() if plain not in FOR_PEOPLE))
+    return Shape(resolved, tuple(str(name) for plain, name in others.items() if plain not in FOR_PEOPLE))
 
 
 def _no_event(names: set[str]) -> str:
-    """What to give in place of something without a type, where its names tell what it is."""
+    """Return a hint if the field names identify a record without a `type` as something other than an event."""
     if "type" in names:
         return ""
     if "valid?" in names:
         return "These are results of Jepsen. The events are in `history.edn`, in the same folder."
     if names & {"call", "start", "called", "begin"} and names & {"return", "end", "returned", "finish"}:
         return (
-            "These are whole operations. Write two events for each, `invoke` and `ok`, in the order of time, or judge them "
+            "These are whole operations. Write two events for each, `invoke` and `ok`, in the time order, or check them "
             "from Python: `Operation(called=..., returned=...)`."
         )
     return ""
 
 
 def nearest_field(field: str, names: Iterable[str]) -> str | None:
-    """The first of these names that seems to be meant for a field."""
+    """Return the first of `names` that appears to mean `field`."""
     return next((name for name in names if _stands_for(name.removeprefix(":").lower(), field)), None)
 
 
 def _stands_for(name: str, field: str) -> bool:
-    """Whether a name is another word for a field, or the field with one slip: a letter too many, too few, wrong, or two swapped."""
+    """True if `name` is a synonym of `field`, or differs by one insertion, deletion, substitution or transposition."""
     if name in OTHER_WORDS.get(field, ()):
         return True
     if len(field) < 3 or name in PLURALS or abs(len(name) - len(field)) > 1:
         return False
-    same = next(
-        (i for i, (one, other) in enumerate(zip(name, field, strict=False)) if one != other),
+    common = next(
+        (i for i, (letter, other) in enumerate(zip(name, field, strict=False)) if letter != other),
         min(len(name), len(field)),
     )
-    rest, wanted = name[same:], field[same:]
+    rest, wanted = name[common:], field[common:]
     return (
         rest[1:] == wanted[1:]
         or rest[1:] == wanted

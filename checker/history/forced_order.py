@@ -1,9 +1,9 @@
-"""Derives the ordering constraints of sequential consistency, for histories in which each read has a known write.
+"""Derive the ordering constraints of sequential consistency from reads whose writer is known.
 
-A read comes after the write that it saw, and no other write of the key lies between them.  So another write that is known to
-come before the read comes before what it saw; one that is known to come after that comes after the read.  This is
-repeated until nothing new follows (Gibbons and Korach 1997 show that it cannot decide every history).  If something has
-to come before itself, there is no such order; otherwise a search that keeps to what was found has few choices left.
+A read follows the write that it saw, with no other write to the key in between. So a write known to precede
+the read also precedes its source, and a write known to follow the source also follows the read. These rules
+are applied up to a fixed point (Gibbons and Korach 1997 show that this cannot decide every history). A cycle
+means that no order exists; otherwise the constraints leave the search few choices.
 """
 
 from __future__ import annotations
@@ -20,101 +20,103 @@ from checker.history.budget import Meter
 from checker.history.objects import Task
 
 Clock = tuple[int, ...]
-"""For each process how many of its operations have to come first."""
+"""A vector clock: for each process, the number of its operations that must come first."""
 
 
-def forced(given: Task, chains: Sequence[Sequence[int]], meter: Meter) -> list[Clock] | None:
-    """The clock of each bound operation, or None if there is no order; `chains` are the processes."""
-    touched = [given.object.touches(each) for each in (*given.bound, *given.free)]
+def forced(problem: Task, chains: Sequence[Sequence[int]], meter: Meter) -> list[Clock] | None:
+    """Return the clock of each completed operation, or None if no order exists. `chains` has one entry per process."""
+    touched = [problem.object.touches(each) for each in (*problem.completed, *problem.pending)]
     if None in touched:
-        return [(0,) * len(chains)] * len(given.bound)
-    graph = _Graph([touch for touch in touched if touch], given, chains)
+        return [(0,) * len(chains)] * len(problem.completed)
+    graph = _Graph([touch for touch in touched if touch], problem, chains)
     while (clocks := graph.clocks(meter)) is not None:
-        news = graph.news(clocks, meter)
-        if news is None:
+        edges = graph.news(clocks, meter)
+        if edges is None:
             return None
-        if not news:
-            return [tuple(clock[: len(chains)]) for clock in clocks[: len(given.bound)]]
-        for before, after in news:
+        if not edges:
+            return [tuple(clock[: len(chains)]) for clock in clocks[: len(problem.completed)]]
+        for before, after in edges:
             graph.next[before].append(after)
     return None
 
 
 @frozen
 class _Reads:
-    """An operation that saw a value, and the only one that can have written it; None for the beginning."""
+    """A read and its only possible writer. `source` is None for the initial value."""
 
-    place: int
+    index: int
     source: int | None
     part: Any
 
 
 @frozen
 class _Nodes:
-    """Chains of operations, and for each operation its chain and its step there."""
+    """Chains of operations, and each operation's chain number and position."""
 
     chains: list[Sequence[int]]
     where: dict[int, tuple[int, int]]
 
 
 class _Graph:
-    """Operations and what is known to come next; free writes that were seen have chains of their own."""
+    """The known precedence between operations. Each observed pending write forms its own chain."""
 
-    def __init__(self, touched: Sequence[Any], given: Task, chains: Sequence[Sequence[int]]) -> None:
-        count = len(given.bound)
+    def __init__(self, touched: Sequence[Any], problem: Task, chains: Sequence[Sequence[int]]) -> None:
+        count = len(problem.completed)
         writers: defaultdict[Any, list[int | None]] = defaultdict(list)
-        for part, value in enumerate(given.object.start):
+        for part, value in enumerate(problem.object.start):
             writers[part, value].append(None)
-        for place, (part, _, gives) in enumerate(touched):
-            for value in gives:
-                writers[part, value].append(place)
+        for index, (part, _, writes) in enumerate(touched):
+            for value in writes:
+                writers[part, value].append(index)
         self.reads = []
-        for place, (part, needs, _) in enumerate(touched[:count]):
+        for index, (part, needs, _) in enumerate(touched[:count]):
             for value in needs:
-                sources = [one for one in writers[part, value] if one != place]
+                sources = [earlier for earlier in writers[part, value] if earlier != index]
                 if len(sources) == 1:
-                    self.reads.append(_Reads(place, sources[0], part))
-        late = sorted(
+                    self.reads.append(_Reads(index, sources[0], part))
+        observed_pending = sorted(
             {each.source for each in self.reads if each.source is not None and each.source >= count}
         )
-        every = [*chains, *([place] for place in late)]
+        all_chains = [*chains, *([index] for index in observed_pending)]
         where = {
-            place: (number, step) for number, chain in enumerate(every) for step, place in enumerate(chain)
+            index: (number, step)
+            for number, chain in enumerate(all_chains)
+            for step, index in enumerate(chain)
         }
-        self.nodes = _Nodes(every, where)
+        self.nodes = _Nodes(all_chains, where)
         self.next: defaultdict[int, list[int]] = defaultdict(list)
         for chain in chains:
-            for one, other in pairwise(chain):
-                self.next[one].append(other)
+            for earlier, other in pairwise(chain):
+                self.next[earlier].append(other)
         for each in self.reads:
             if each.source is not None:
-                self.next[each.source].append(each.place)
-        # For each part of the state and each chain the steps that write there.
-        self.writes: defaultdict[Any, list[list[int]]] = defaultdict(lambda: [[] for _ in every])
-        for number, chain in enumerate(every):
-            for step, place in enumerate(chain):
-                if touched[place][2]:
-                    self.writes[touched[place][0]][number].append(step)
+                self.next[each.source].append(each.index)
+        # For each state component and chain, the positions of the writes to that component.
+        self.writes: defaultdict[Any, list[list[int]]] = defaultdict(lambda: [[] for _ in all_chains])
+        for number, chain in enumerate(all_chains):
+            for step, index in enumerate(chain):
+                if touched[index][2]:
+                    self.writes[touched[index][0]][number].append(step)
         self._size = len(touched)
 
     def clocks(self, meter: Meter) -> list[list[int]] | None:
-        """How many of each chain come before each operation; None if one comes before itself."""
+        """Return the vector clock of each operation, or None if the graph has a cycle."""
         where = self.nodes.where
         missing = dict.fromkeys(where, 0)
         for followers in self.next.values():
-            for place in followers:
-                missing[place] += 1
-        ready = [place for place, count in missing.items() if not count]
+            for index in followers:
+                missing[index] += 1
+        ready = [index for index, count in missing.items() if not count]
         clocks = [[0] * len(self.nodes.chains) for _ in range(self._size)]
         done = 0
         while ready:
-            place = ready.pop()
+            index = ready.pop()
             done += 1
             meter.tick()
-            number, step = where[place]
-            clock = list(clocks[place])
+            number, step = where[index]
+            clock = list(clocks[index])
             clock[number] = step + 1
-            for later in self.next[place]:
+            for later in self.next[index]:
                 clocks[later] = list(map(max, clocks[later], clock))
                 missing[later] -= 1
                 if not missing[later]:
@@ -122,27 +124,27 @@ class _Graph:
         return clocks if done == len(where) else None
 
     def news(self, clocks: list[list[int]], meter: Meter) -> set[tuple[int, int]] | None:
-        """What follows of each read; None if a first value was read after a write."""
-        found: set[tuple[int, int]] = set()
+        """Return the new edges that the reads imply, or None if an initial value was read after a write."""
+        edges: set[tuple[int, int]] = set()
         for read in self.reads:
             for number, steps in enumerate(self.writes[read.part]):
                 meter.tick()
                 if not steps:
                     continue
                 chain = self.nodes.chains[number]
-                last = bisect_left(steps, clocks[read.place][number]) - 1
+                last = bisect_left(steps, clocks[read.index][number]) - 1
                 if last >= 0 and (before := chain[steps[last]]) != read.source:
                     if read.source is None:
                         return None
                     if clocks[read.source][number] <= steps[last]:
-                        found.add((before, read.source))
+                        edges.add((before, read.source))
                 after = self._next_write(read, number, steps, clocks)
-                if after is not None and not self._precedes(read.place, after, clocks):
-                    found.add((read.place, after))
-        return found
+                if after is not None and not self._precedes(read.index, after, clocks):
+                    edges.add((read.index, after))
+        return edges
 
     def _next_write(self, read: _Reads, number: int, steps: list[int], clocks: list[list[int]]) -> int | None:
-        """The first write of a chain that comes after the one that was seen, other than the reader's own."""
+        """Return the first write in a chain that follows the read's source, other than the reader's own."""
         chain = self.nodes.chains[number]
         source = read.source
         first = (
@@ -151,10 +153,10 @@ class _Graph:
             else bisect_left(steps, True, key=lambda s: self._precedes(source, chain[s], clocks))
         )
         for step in steps[first : first + 2]:
-            if chain[step] != read.place:
+            if chain[step] != read.index:
                 return chain[step]
         return None
 
-    def _precedes(self, one: int, other: int, clocks: list[list[int]]) -> bool:
-        number, step = self.nodes.where[one]
-        return clocks[other][number] > step
+    def _precedes(self, first: int, second: int, clocks: list[list[int]]) -> bool:
+        number, step = self.nodes.where[first]
+        return clocks[second][number] > step

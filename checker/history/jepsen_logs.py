@@ -1,9 +1,8 @@
-"""Events as Jepsen prints them for people: in `history.txt`, in `jepsen.log`, and on the console of any version.
+"""Parse events from Jepsen's human-readable output: `history.txt`, `jepsen.log` and the console of any version.
 
-    INFO [2021-03-02 10:00:01,001] jepsen worker 0 - jepsen.util 0	:invoke	:write	1
+    INFO [2021-03-02 10:00:01,001] jepsen worker 0 - jepsen.util 0 :invoke :write 1
 
-The rule it keeps: what stands before an event does not matter, and neither does what follows its value.  Other lines of a log
-are about something else.
+Text before an event or after its value is ignored, as are lines without an event.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from checker.lang.errors import CallError, Location
 PRINTED = re.compile(
     r"(?<!\S)(?!:(?:type|invoke|ok|fail|info)\b)[^\s{(\[\"]\S*+\s++:(?:invoke|ok|fail|info)\s++(?:[:\"]|nil\s)"
 )
-"""Where an event begins: process, type, operation; then come the value, and perhaps an error."""
+"""Matches the start of an event: process, type and operation. The value and an optional error follow."""
 
 COLOURS = re.compile(r"\x1b(?:\[[0-9;?]*[A-Za-z]|\][^\x07\x1b]*(?:\x07|\x1b\\))")
 """Escape sequences for terminals."""
@@ -31,25 +30,25 @@ FIELDS = ("process", "type", "f", "value")
 
 
 def is_printed(text: str) -> bool:
-    """Whether any line has an event."""
+    """True if any line of the text contains a logged event."""
     return PRINTED.search(text) is not None
 
 
 def printed_events(text: str, name: str) -> Iterator[Event]:
-    """The events of a text, without colours, line by line; CallError for one that cannot be read."""
+    """Yield the events of a log without colour codes. Raise CallError for an event that cannot be parsed."""
     lines = text.split("\n")
     for number, line in enumerate(lines, start=1):
-        if found := PRINTED.search(line):
-            at = Location(name, number, found.start() + 1, len(line) + 1)
+        if match := PRINTED.search(line):
+            at = Location(name, number, match.start() + 1, len(line) + 1)
             try:
-                values = [value for value, _ in islice(forms(line[found.start() :]), len(FIELDS))]
+                values = [value for value, _ in islice(forms(line[match.start() :]), len(FIELDS))]
             except BadEdn as error:
                 raise no_edn(error, evolve(at, column=at.column + error.at)) from error
             if len(values) < len(FIELDS) and number == len(lines):
                 raise CallError(
                     "history/syntax",
                     "the text ends in the middle of an event",
-                    why="Whatever wrote the history was stopped in the midst of it, or the file was cut.",
+                    why="The program that wrote the history was interrupted, or the file was truncated.",
                     instead="Complete the event, and end its line.",
                     at=at,
                 )
@@ -57,7 +56,7 @@ def printed_events(text: str, name: str) -> Iterator[Event]:
 
 
 def no_edn(error: BadEdn, at: Location) -> CallError:
-    """The mistake of a text that begins like EDN."""
+    """Build the error for a file that looks like EDN but does not parse."""
     return CallError(
         "history/syntax",
         f"this is not EDN: {error}",

@@ -1,7 +1,7 @@
-"""Events in JSON: one on each line, or in an array, or in an array that an object holds, however the lines are broken.
+"""Parse JSON events: one per line, in an array, or in an array inside an object, with any line breaks.
 
-The rule it keeps: each event is read by itself and has its own place, so a mistake is shown where it stands.  A line without
-an event is refused, for it may be what is left of one.
+Each event is parsed separately, so errors have exact locations. A line without an event is rejected because
+it may be a fragment of one.
 """
 
 from __future__ import annotations
@@ -23,15 +23,15 @@ FORMAT = 'One event on each line: {"process": 0, "type": "invoke", "f": "write",
 KEEP_ALL = """Leave out the lines of other programs, and no others: grep '[{}"]' FILE"""
 
 PYTHON = re.compile(r"[{,]?\s*'")
-"""A text in quotes that JSON does not have."""
+"""Matches a single-quoted string, as Python prints it."""
 
 TYPOGRAPHIC = re.compile(r"[^\n\"]*[“”„]")
-"""Quotes that an editor has made nicer, where JSON needs plain ones."""
+"""Matches curly quotes that an editor has substituted for plain ones."""
 
 
 def json_events(text: str, name: str) -> Iterator[Event]:
-    """The events of a text; CallError for what is no JSON, or no event."""
-    where = places(text, name)
+    """Yield the events of a JSON text. Raise CallError for invalid JSON or an invalid event."""
+    locate = places(text, name)
     log = JsonLog(text, lambda field: field.strip().lower() in FIELDS)
     try:
         wrapper, rest = log.read_wrapper()
@@ -39,18 +39,18 @@ def json_events(text: str, name: str) -> Iterator[Event]:
         if member is not None and rest is not None:
             raise BadJson("there is more after the end of the history", rest)
         for value, offset in log.read_values() if member is None else log.read_member(member):
-            yield event(value, where(offset), strict=True)
+            yield event(value, locate(offset), strict=True)
     except BadJson as error:
-        raise _syntax_error(text, error, where(error.offset)) from error
+        raise _syntax_error(text, error, locate(error.offset)) from error
 
 
-def holding(given: Any, colon: str) -> str | None:
-    """The name under which a map that is no event has the list of events."""
-    if not isinstance(given, dict) or f"{colon}type" in given:
+def holding(wrapper: Any, colon: str) -> str | None:
+    """Return the key under which a wrapper object holds the list of events, or None."""
+    if not isinstance(wrapper, dict) or f"{colon}type" in wrapper:
         return None
     lists = [
         name
-        for name, value in given.items()
+        for name, value in wrapper.items()
         if isinstance(value, list) and value and isinstance(value[0], dict) and f"{colon}type" in value[0]
     ]
     return str(lists[0]) if len(lists) == 1 else None
@@ -64,21 +64,21 @@ def _syntax_error(text: str, error: BadJson, at: Location) -> CallError:
             instead="Record such a value as a string.",
             at=at,
         )
-    place = error.offset
-    rest = text[place : place + 1_000_000].rstrip()
+    offset = error.offset
+    rest = text[offset : offset + 1_000_000].rstrip()
     if "\0" in rest[:1]:
         return CallError(
             "history/syntax",
-            "zeros stand here in place of a text",
-            why="A machine that crashed leaves them where it had not written all.",
-            instead="Take the zeros out if all events are there; otherwise record the history again.",
+            "the file has NUL bytes here instead of text",
+            why="A crash can leave them where data had not yet reached the disk.",
+            instead="Remove them if no event is missing; otherwise record the history again.",
             at=at,
         )
-    if "\n" not in rest and not rest.endswith(("}", "]")) and text[:place].strip():
+    if "\n" not in rest and not rest.endswith(("}", "]")) and text[:offset].strip():
         return CallError(
             "history/syntax",
             "the text ends in the middle of a value",
-            why="Whatever wrote the history was stopped in the midst of it, or the file was cut.",
+            why="The program that wrote the history was interrupted, or the file was truncated.",
             instead="Complete the event.",
             at=at,
         )
@@ -92,16 +92,16 @@ def _syntax_error(text: str, error: BadJson, at: Location) -> CallError:
 
 
 def _suggest_fix(text: str, error: BadJson) -> str:
-    """What to write in place of what is no JSON."""
-    place = error.offset
+    """Suggest a fix for invalid JSON."""
+    offset = error.offset
     if isinstance(error.__cause__, NonFinite):
-        return "Write `null`, or the value as a text."
-    if PYTHON.match(text, place - 1 if place else 0):
+        return "Write `null`, or the value as a string."
+    if PYTHON.match(text, offset - 1 if offset else 0):
         return "Write it with `json.dumps(event)`: this is how Python prints values."
-    if TYPOGRAPHIC.match(text, place):
+    if TYPOGRAPHIC.match(text, offset):
         return "Write plain quotes: an editor has put typographic ones in their place."
-    begins = text.rfind("\n", 0, place) + 1
-    line = text[begins : text.find("\n", place) + 1 or None]
+    line_start = text.rfind("\n", 0, offset) + 1
+    line = text[line_start : text.find("\n", offset) + 1 or None]
     if '":' in line and "{" not in line:
         return "This seems to be a part of an event: complete it."
     return FORMAT if "{" in line else KEEP_ALL

@@ -1,7 +1,8 @@
-"""Judges a history: takes the object, asks what the model needs, and says honestly where no answer was found.
+"""Check a history against a consistency model, and report `unknown` if the budget runs out.
 
-What is quick comes first, as long as it decides: a linearizable history is sequentially consistent, and one that is not
-causally consistent is not; a strictly serialisable one is serialisable.
+Cheap checks run first when they are conclusive: a linearizable history is sequentially consistent, a history
+that is not causally consistent is not sequentially consistent, and a strictly serializable history is
+serializable.
 """
 
 from __future__ import annotations
@@ -46,65 +47,71 @@ def judge(
     notes: Sequence[str] = (),
     notation: Notation | str | None = None,
 ) -> Judgement:
-    """Whether a right `object` could have answered like this, under a consistency model.
+    """Check whether a correct `object` could have produced these operations under a consistency model.
 
-    `model` is one of `linearizable`, `sequential`, `causal`, `serialisable` and `strict-serialisable`; `object` one of
-    `register`, `cas-register`, `kv`, `store`, `counter`, `set`, `queue`, `text`, `lock`, `bank`, `unique-ids` and `transactions`, or None where
-    the operations make it clear.
-    `initial` is what each key begins with, for a `kv` or a bank a dict; `overdraft` lets balances fall below zero.
-    `notation`, "json" or "edn", is how values are written in reasons; None is what they look like.
-    CallError for operations that mean nothing to the object.
+    `model` is `linearizable`, `sequential`, `causal`, `serialisable` or `strict-serialisable`. `object` is
+    `register`, `cas-register`, `kv`, `store`, `counter`, `set`, `queue`, `text`, `lock`, `bank`, `unique-ids`
+    or `transactions`; None infers it from the operations.
+
+    `initial` is the initial value of each key, or a dict for a `kv` or a bank. `overdraft` allows negative
+    balances. `notation`, "json" or "edn", selects how explanations format values; None infers it from the
+    values.
+
+    Raises CallError if the object does not support an operation or its value.
     """
     if model not in WORDS:
         raise CallError("history/model", f"there is no model `{model}`", instead=suggestion(model, WORDS))
-    there = tuple(operations)
-    notation = notation_of(there) if notation is None else Notation(notation)
+    history = tuple(operations)
+    notation = notation_of(history) if notation is None else Notation(notation)
     with written_as(notation):
-        _well_formed(there)
-        shape, remarks = shaped(there, object, initial, has)
-        there = tuple(shape)
-        name = fitting(there, object)
-        keyed(there, name)
-        real = [each for each in there if each.outcome is not Outcome.FAIL]
-        failed = [each for each in there if each.outcome is Outcome.FAIL]
-        keys = by_key(real, coupled=name in COUPLED)
-        case = _Case(model, name, real, initial, overdraft, keys, failed)
+        _well_formed(history)
+        normalised, extra_notes = shaped(history, object, initial, has)
+        history = tuple(normalised)
+        name = fitting(history, object)
+        keyed(history, name)
+        not_failed = [op for op in history if op.outcome is not Outcome.FAIL]
+        failed = [op for op in history if op.outcome is Outcome.FAIL]
+        keys = by_key(not_failed, coupled=name in COUPLED)
+        case = _Case(model, name, not_failed, initial, overdraft, keys, failed)
         meter = Meter(budget or Budget())
         try:
-            found = case.judge(meter)
+            outcome = case.judge(meter)
         except RanOut as reason:
-            found = str(reason)
-        if isinstance(found, Violation):
-            found = case.with_failure(found, meter)
-        remarks = (*remarks, *case.remarks(found, meter))
+            outcome = str(reason)
+        if isinstance(outcome, Violation):
+            outcome = case.with_failure(outcome, meter)
+        extra_notes = (*extra_notes, *case.remarks(outcome, meter))
     return Judgement(
         model,
         name,
         object is None,
-        _verdict(found),
-        there,
+        _verdict(outcome),
+        history,
         len(case.keys),
         meter.seconds,
-        found if isinstance(found, Violation) else None,
-        found if isinstance(found, str) else None,
-        (*notes, *remarks),
+        outcome if isinstance(outcome, Violation) else None,
+        outcome if isinstance(outcome, str) else None,
+        (*notes, *extra_notes),
         notation,
-        found in (NOTHING_CERTAIN, NOTHING_ASKED),
+        outcome in (NOTHING_CERTAIN, NOTHING_ASKED),
     )
 
 
 NOTHING_CERTAIN = "no operation took effect for certain, so nothing was checked"
-NOTHING_ASKED = "no operation that asks was answered, so nothing was checked"
-"""What a history lacks that says nothing."""
+NOTHING_ASKED = "no read completed, so nothing was checked"
+"""The reason given for a vacuous history, in which no response could have been wrong."""
 
 IN_REAL_TIME = ("linearizable", "strict-serialisable")
 
 Answer = Violation | str | None
-"""A violation, what ran out, or None where the history fulfils the model."""
+"""A violation, the reason for an unknown verdict, or None if the history satisfies the model."""
 
 
 def _silent(operation: Operation) -> bool:
-    """Whether an answer says only that something took effect, so that it fits everywhere; of a bank, if it may begin with anything."""
+    """True if the response only acknowledges a write, and so is valid in any order.
+
+    For a bank, this holds only if the initial balances are unknown.
+    """
     if operation.f == "txn" and isinstance(operation.value, dict):
         return not operation.value.get("get") and not operation.value.get("if")
     if operation.f == "txn":
@@ -118,45 +125,45 @@ def _silent(operation: Operation) -> bool:
 
 
 def _nearly_the_same(operations: Iterable[Operation]) -> tuple[str, ...]:
-    """A remark on a key that is a number in some places and a text in others: in JSON these are two keys."""
-    keys = {same(each.key): each.key for each in operations}.values()
+    """Return a note if a key appears both as a number and as a string, which JSON treats as two keys."""
+    keys = {same(op.key): op.key for op in operations}.values()
     numbers = {str(key): key for key in keys if type(key) is int}
     twice = next((key for key in keys if isinstance(key, str) and key in numbers), None)
     if twice is None:
         return ()
     return (
-        f"{text(numbers[twice])} and {text(twice)} are judged as two keys: one is a number, the other a text",
+        f"{text(numbers[twice])} and {text(twice)} are treated as two keys: one is a number, the other a string",
     )
 
 
-def _verdict(found: Answer) -> Verdict:
-    if found is None:
+def _verdict(outcome: Answer) -> Verdict:
+    if outcome is None:
         return Verdict.HOLDS
-    return Verdict.UNKNOWN if isinstance(found, str) else Verdict.VIOLATED
+    return Verdict.UNKNOWN if isinstance(outcome, str) else Verdict.VIOLATED
 
 
 def _well_formed(operations: Sequence[Operation]) -> None:
-    """See that an answer comes after its call, and that a process does one thing at a time."""
+    """Raise CallError unless each response follows its invocation and each process is sequential."""
     latest: dict[int | str, Operation] = {}
-    for each in sorted(operations, key=lambda each: each.called):
-        if each.known and each.returned is None:
-            raise refused(each, "took effect, and never returned", "Only an answer can say that it did.")
-        if each.returned is not None and each.returned < each.called:
-            raise refused(each, "returned before it was called")
-        before = latest.get(each.process)
-        if before is not None and (before.returned is None or before.returned > each.called):
+    for op in sorted(operations, key=lambda op: op.called):
+        if op.known and op.returned is None:
+            raise refused(op, "took effect, and never returned", "Only an answer can say that it did.")
+        if op.returned is not None and op.returned < op.called:
+            raise refused(op, "returned before it was called")
+        before = latest.get(op.process)
+        if before is not None and (before.returned is None or before.returned > op.called):
             raise refused(
-                each,
+                op,
                 "was called before the last operation of its process had returned",
                 "A process does one thing at a time.",
-                "Give it a process of its own.",
+                "Give it its own process.",
             )
-        latest[each.process] = each
+        latest[op.process] = op
 
 
 @frozen
 class _Case:
-    """A history, the object that it is about, and what is asked of it."""
+    """A history with its object and the consistency model to check."""
 
     model: str
     name: str
@@ -167,15 +174,15 @@ class _Case:
     failed: Sequence[Operation]
 
     def judge(self, meter: Meter) -> Answer:
-        """What the model asks; CallError where an operation means nothing to the object."""
-        for mine in self.keys.values():
-            thing = self.make(mine)
-            for each in mine:
-                thing.step(each)
-        known = [each for each in self.operations if each.known]
-        if not known:
+        """Check the history. Raise CallError if the object does not support an operation."""
+        for group in self.keys.values():
+            spec = self.make(group)
+            for op in group:
+                spec.step(op)
+        completed = [op for op in self.operations if op.known]
+        if not completed:
             return NOTHING_CERTAIN
-        if all(map(_silent, known)) and not (self.name == "bank" and self.initial):
+        if all(map(_silent, completed)) and not (self.name == "bank" and self.initial):
             return NOTHING_ASKED
         if self.model == "causal":
             return self._causal(meter)
@@ -183,123 +190,125 @@ class _Case:
             return self._linearizable(meter)
         return self._weaker(meter)
 
-    def with_failure(self, found: Violation, meter: Meter) -> Violation:
-        """The violation, with the failed operation that would explain it, if there is one."""
-        mine = {id(each) for each in found.operations}
-        there, failed = self.operations, self.failed
+    def with_failure(self, anomaly: Violation, meter: Meter) -> Violation:
+        """Attach to the violation a failed operation that would explain it, if there is one."""
+        subset = {id(op) for op in anomaly.operations}
+        operations, failed = self.operations, self.failed
         if self.model in IN_REAL_TIME and self.name not in COUPLED:
-            key = same(found.operations[0].key)
-            there = self.keys[key]
-            failed = [each for each in failed if same(each.key) == key]
-        others = [each for each in there if id(each) not in mine]
+            key = same(anomaly.operations[0].key)
+            operations = self.keys[key]
+            failed = [op for op in failed if same(op.key) == key]
+        others = [op for op in operations if id(op) not in subset]
         try:
-            keys = by_key([*there, *failed], coupled=self.name in COUPLED)
-            things = {key: self.make(mine) for key, mine in keys.items()}
-            alone = self.model in IN_REAL_TIME and len(things) == 1
-            thing = next(iter(things.values())) if alone else Whole(things)
-            return with_failure(found, thing, others, failed, self._impossible(thing, meter), meter)
-        except CallError:  # what failed meant nothing to the object
-            return found
+            keys = by_key([*operations, *failed], coupled=self.name in COUPLED)
+            specs = {key: self.make(subset) for key, subset in keys.items()}
+            alone = self.model in IN_REAL_TIME and len(specs) == 1
+            spec = next(iter(specs.values())) if alone else Whole(specs)
+            return with_failure(anomaly, spec, others, failed, self._impossible(spec, meter), meter)
+        except CallError:  # the object does not support the failed operation
+            return anomaly
 
-    def remarks(self, found: Answer, meter: Meter) -> tuple[str, ...]:
-        """What else there is to know of the history."""
-        return (*_nearly_the_same(self.operations), *self._fates(found, meter))
+    def remarks(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
+        """Return notes about the history to accompany the verdict."""
+        return (*_nearly_the_same(self.operations), *self._fates(outcome, meter))
 
-    def _fates(self, found: Answer, meter: Meter) -> tuple[str, ...]:
-        """What became of the values of a set."""
-        if self.name != "set" or isinstance(found, str):
+    def _fates(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
+        """Return notes on the lost, stale and never-read values of a set."""
+        if self.name != "set" or isinstance(outcome, str):
             return ()
-        of_key = self.operations if found is None else self.keys[same(found.operations[0].key)]
-        if found is None and len(self.keys) > 1:
+        of_key = self.operations if outcome is None else self.keys[same(outcome.operations[0].key)]
+        if outcome is None and len(self.keys) > 1:
             return ()
-        thing = self.make(of_key)
-        return fates(thing, of_key, meter) if isinstance(thing, Set) else ()
+        spec = self.make(of_key)
+        return fates(spec, of_key, meter) if isinstance(spec, Set) else ()
 
     def make(self, operations: Sequence[Operation]) -> SequentialObject:
-        """The object of one key."""
+        """Build the sequential specification for one key's operations."""
         initial = self.initial
         if self.name == "kv" and isinstance(initial, dict):
             initial = at_first(initial, operations[0].key) if operations else None
         return make(self.name, operations, initial, overdraft=self.overdraft)
 
     def _linearizable(self, meter: Meter) -> Answer:
-        objections = (self._objection(self.make(mine), mine) for mine in self.keys.values())
-        known = next((each for each in objections if each is not None), None)
-        # Where the answer is known already, the search is only for more to show of it.
-        with meter.at_most(SHRINKING_S) if known else nullcontext():
-            found = linearize(self.keys, self.make, meter)
-        if found.refuted:
-            return violation(found.refuted, self.make, meter)
-        return known or next(iter(found.unknown.values()), None)
+        anomalies = (self._objection(self.make(group), group) for group in self.keys.values())
+        anomaly = next((each for each in anomalies if each is not None), None)
+        # If the verdict is already known, the search only improves the counterexample.
+        with meter.at_most(SHRINKING_S) if anomaly else nullcontext():
+            outcomes = linearize(self.keys, self.make, meter)
+        if outcomes.refuted:
+            return violation(outcomes.refuted, self.make, meter)
+        return anomaly or next(iter(outcomes.unknown.values()), None)
 
-    def _objection(self, thing: SequentialObject, there: Sequence[Operation]) -> Violation | None:
-        """What cannot be in any order, found without a search."""
-        objection = thing.objection(there)
-        if objection is None:
+    def _objection(self, spec: SequentialObject, operations: Sequence[Operation]) -> Violation | None:
+        """Return an anomaly that rules out every order and needs no search, or None."""
+        anomaly = spec.find_anomaly(operations)
+        if anomaly is None:
             return None
-        why, core = objection
+        why, core = anomaly
         return Violation(core, (why,), minimal=len(core) == 1, key=core[0].key)
 
     # -- models that are not local --
 
     def _weaker(self, meter: Meter) -> Answer:
-        """One order of all keys, which need not respect real time."""
+        """Search for a single order over all keys that need not respect real time."""
         with meter.share(3):
             strict = linearize(self.keys, self.make, meter)
         if not strict.refuted and not strict.unknown:
             return None
-        whole = Whole({key: self.make(mine) for key, mine in self.keys.items()})
-        if (known := self._objection(whole, self.operations)) is not None:
+        product = Whole({key: self.make(group) for key, group in self.keys.items()})
+        if (anomaly := self._objection(product, self.operations)) is not None:
             quick = self.name in ("set", "unique-ids")
-            return self._smaller(known, whole, meter) if quick and not known.minimal else known
+            return self._smaller(anomaly, product, meter) if quick and not anomaly.minimal else anomaly
         if self.model == "sequential" and self.name in CELLS:
             with suppress(RanOut), meter.share(2):
-                if (found := causal_violation(self.operations, self._first(), meter)) is not None:
-                    return self._smaller(found, whole, meter)
-        return self._searched(whole, strict.refuted, meter)
+                if (causal := causal_violation(self.operations, self._first(), meter)) is not None:
+                    return self._smaller(causal, product, meter)
+        return self._searched(product, strict.refuted, meter)
 
-    def _impossible(self, whole: SequentialObject, meter: Meter) -> Impossible:
-        """The question whether operations have no order under this model."""
+    def _impossible(self, product: SequentialObject, meter: Meter) -> Impossible:
+        """Return a predicate that is true if the given operations have no valid order under this model."""
 
-        def impossible(bound: Sequence[Operation], free: Sequence[Operation]) -> bool:
+        def impossible(completed: Sequence[Operation], pending: Sequence[Operation]) -> bool:
             if self.model == "causal":
-                return bad_pattern(bound, free, self._first(), meter) is not None
+                return bad_pattern(completed, pending, self._first(), meter) is not None
             if self.model in IN_REAL_TIME:
-                return real_time_order(whole, bound, free, meter) is None
-            given = task(whole, bound, free)
+                return real_time_order(product, completed, pending, meter) is None
+            problem = task(product, completed, pending)
             if self.model != "sequential":
-                return search(given, AnyOrder(given), meter) is None
-            first = forced(given, list(processes(given).values()), meter)
-            return first is None or search(given, EachProcess(given, first), meter) is None
+                return search(problem, AnyOrder(problem), meter) is None
+            first = forced(problem, list(processes(problem).values()), meter)
+            return first is None or search(problem, EachProcess(problem, first), meter) is None
 
         return impossible
 
-    def _searched(self, whole: Whole, refuted: Sequence[Sequence[Operation]], meter: Meter) -> Answer:
-        """Look for the order, everywhere if need be."""
-        impossible = self._impossible(whole, meter)
-        bound = [each for each in self.operations if each.known]
-        free = [each for each in self.operations if not each.known]
-        if not impossible(bound, free):
+    def _searched(self, product: Whole, refuted: Sequence[Sequence[Operation]], meter: Meter) -> Answer:
+        """Run the exhaustive search for an order, and shrink the violation if there is none."""
+        impossible = self._impossible(product, meter)
+        completed = [op for op in self.operations if op.known]
+        pending = [op for op in self.operations if not op.known]
+        if not impossible(completed, pending):
             return None
-        if refuted:  # what is wrong in real time is suspicious
-            bound = suspects(whole, first_culprit(refuted, self.make, meter), bound)
+        if refuted:  # start from the operations that violate real-time order
+            completed = suspects(product, first_culprit(refuted, self.make, meter), completed)
         order = EachProcess if self.model == "sequential" else AnyOrder
         with meter.at_most(SHRINKING_S):
-            _, bound = explained(whole, bound, free, order, meter)
-            core = shrink(bound, free, impossible, meter, whole.freed)
+            _, completed = explained(product, completed, pending, order, meter)
+            core = shrink(completed, pending, impossible, meter, product.freed)
         kept = "keeps that of each process" if self.model == "sequential" else "there can be"
         why = f"in every order that {kept}, one of these {len(core.operations):,} gets another answer"
-        others = helpers(whole, core.operations, self.operations)
-        said, _ = explained(whole, core.operations, [whole.freed(each) for each in others], order, meter)
-        return Violation(core.operations, said or (why,), core.minimal, others)
+        others = helpers(product, core.operations, self.operations)
+        explanation, _ = explained(
+            product, core.operations, [product.freed(op) for op in others], order, meter
+        )
+        return Violation(core.operations, explanation or (why,), core.minimal, others)
 
-    def _smaller(self, found: Violation, whole: Whole, meter: Meter) -> Violation:
-        """What contradicts a weaker model, without what only that one needs for it."""
-        mine = {id(each) for each in found.operations}
-        free = [each if not each.known else freed(each) for each in self.operations if id(each) not in mine]
+    def _smaller(self, anomaly: Violation, product: Whole, meter: Meter) -> Violation:
+        """Shrink a violation of a weaker model by dropping the operations that only that model needs."""
+        in_core = {id(op) for op in anomaly.operations}
+        pending = [op if not op.known else freed(op) for op in self.operations if id(op) not in in_core]
         with meter.at_most(SHRINKING_S):
-            core = shrink(found.operations, free, self._impossible(whole, meter), meter)
-        return evolve(found, operations=core.operations, minimal=core.minimal)
+            core = shrink(anomaly.operations, pending, self._impossible(product, meter), meter)
+        return evolve(anomaly, operations=core.operations, minimal=core.minimal)
 
     def _causal(self, meter: Meter) -> Answer:
         if not self._has_causality():
@@ -307,7 +316,7 @@ class _Case:
             *others, last = (name for name in WORDS if name != "causal")
             raise CallError(
                 "history/model",
-                f"causal consistency is not judged for {these} {self.name}",
+                f"causal consistency cannot be checked for {these} {self.name}",
                 why="It is defined for operations that either read or write: `read` and `write`, or `get`, `put` "
                 "and `delete`, without versions.",
                 instead=f"Ask for --model {', '.join(others)} or {last}.",
@@ -315,8 +324,8 @@ class _Case:
         return causal_violation(self.operations, self._first(), meter)
 
     def _first(self) -> dict[Hashable, Any]:
-        """What each key begins with."""
-        return {key: self.make(mine).initial for key, mine in self.keys.items()}
+        """Return the initial value of each key."""
+        return {key: self.make(group).initial for key, group in self.keys.items()}
 
     def _has_causality(self) -> bool:
         return self.name in ("register", "kv") and reads_and_writes(self.operations)

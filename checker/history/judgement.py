@@ -1,4 +1,4 @@
-"""What judging a history comes to: a verdict, and of a violation the operations that show it."""
+"""The result of checking a history: a verdict and, for a violation, the operations that demonstrate it."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from checker.lang.notebook import InNotebook
 
 
 class Verdict(Enum):
-    """Whether a right system could have shown this history."""
+    """Whether a correct system could have produced the history."""
 
     HOLDS = "holds"
     VIOLATED = "violated"
@@ -30,12 +30,12 @@ WORDS = {
     "serialisable": "serialisable",
     "strict-serialisable": "strictly serialisable",
 }
-"""What a history is that fulfils a model."""
+"""For each consistency model, the adjective for a history that satisfies it."""
 
 
 @frozen
 class Prefix:
-    """The longest beginning of a history that could have been: up to just before `ends_at` returned."""
+    """The longest valid prefix of a history, which ends just before `ends_at` returned."""
 
     completed: int
     order: tuple[Operation, ...]
@@ -44,13 +44,15 @@ class Prefix:
 
 @frozen
 class Violation:
-    """A part of a history that could not have been, whatever the rest did.
+    """A subset of a history that is invalid whatever the other operations did.
 
-    Everything that is not in `operations` may take effect at any time after its call, or never, and `operations` are
-    still impossible.  `minimal` says that this is no longer so if one of them is given the same freedom; that was tried
-    for each.  Of a queue it stays known what came out.  `helpers` are those of the others that could have helped.  With `anything_before`, what had returned before all
-    of these is over, and may have left any value.  `failed` is an operation that failed, and that would explain all if it had taken
-    effect.
+    `operations` have no valid order even if every other operation is treated as pending, that is, free to
+    take effect at any time after its invocation, or never. (For a queue, the dequeued values stay known.)
+    `minimal` is true if making any one of them pending was shown to remove the violation.
+
+    `helpers` are the other operations that could have affected the outcome. With `anything_before`,
+    operations that returned before all of `operations` are considered finished, and may have left any state.
+    `failed` is a failed operation that would explain the history had it taken effect.
     """
 
     operations: tuple[Operation, ...]
@@ -66,9 +68,10 @@ class Violation:
 
 @frozen
 class Judgement(InNotebook):
-    """The verdict on a history, for one model and one object.
+    """The verdict on a history for one consistency model and one object.
 
-    With `says_nothing` it is unknown because no answer in the history could have been wrong, and not because something ran out.
+    `says_nothing` is true if the verdict is unknown because no response could have been wrong, rather than
+    because a limit was reached.
     """
 
     model: str
@@ -92,7 +95,7 @@ class Judgement(InNotebook):
 
     @property
     def holds(self) -> bool:
-        """Whether the history fulfils the model."""
+        """True if the history satisfies the consistency model."""
         return self.verdict is Verdict.HOLDS
 
     def __bool__(self) -> bool:
@@ -100,7 +103,7 @@ class Judgement(InNotebook):
 
     @property
     def exit_code(self) -> int:
-        """0 if it does, 1 if not, 3 if that is not known."""
+        """0 if the history is valid, 1 if it is not, and 3 if the verdict is unknown."""
         return EXIT_CODES[self.verdict]
 
     @property

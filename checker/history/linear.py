@@ -1,6 +1,7 @@
-"""Linearizability, key by key: the order of operations has to respect real time.
+"""Check linearizability key by key.
 
-Where it is violated, the history is cut at the first answer that is impossible, and what is left is made small.
+On a violation, the history is truncated at the first response that cannot be linearized, and the prefix is
+shrunk.
 """
 
 from __future__ import annotations
@@ -24,90 +25,94 @@ from checker.history.shrink import SHRINKING_S, Core, answer, helpers, shrink
 from checker.history.window import window
 
 FEW = 16
-"""Operations among which a contradiction is looked for first."""
+"""Number of suspect operations in which to look for a contradiction first."""
 
-NOT_FOUND = "which answer was the first impossible one was not found: the time for that ran out"
+NOT_FOUND = "time ran out before the first non-linearizable response was found"
 
 Make = Callable[[Sequence[Operation]], SequentialObject]
 
 
 @frozen
 class Outcomes:
-    """The operations of the keys that are not linearizable; and of the keys that are not decided, what ran out."""
+    """The operations of each non-linearizable key, and the limit that was reached for each undecided key."""
 
     refuted: tuple[Sequence[Operation], ...]
     unknown: Mapping[Hashable, str]
 
 
 def linearize(keys: Mapping[Hashable, Sequence[Operation]], make: Make, meter: Meter) -> Outcomes:
-    """Judge each key: first all of them for a fair share of the time, then the hard ones for the rest of it."""
+    """Check each key: first all keys with an equal share of the time, then the undecided ones with the remainder."""
     refuted: list[Sequence[Operation]] = []
     unknown: dict[Hashable, str] = dict.fromkeys(keys, "")
     for last in (False, True):
         for key in list(unknown):
-            there = keys[key]
-            bound, free = [op for op in there if op.known], [op for op in there if not op.known]
+            operations = keys[key]
+            completed, pending = (
+                [op for op in operations if op.known],
+                [op for op in operations if not op.known],
+            )
             try:
                 with meter.share(1 if last else len(unknown) + 1):
-                    possible = real_time_order(make(there), bound, free, meter) is not None
+                    possible = real_time_order(make(operations), completed, pending, meter) is not None
             except RanOut as reason:
                 unknown[key] = str(reason)
                 continue
             del unknown[key]
             if not possible:
-                refuted.append(there)
+                refuted.append(operations)
         if refuted:
-            break  # a violation is an answer; hard keys would only take the rest of the time
+            break  # one violation decides the verdict, so skip the hard keys
     return Outcomes(tuple(refuted), unknown)
 
 
 def real_time_order(
-    thing: SequentialObject, bound: Sequence[Operation], free: Sequence[Operation], meter: Meter
+    spec: SequentialObject, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
 ) -> tuple[Operation, ...] | None:
-    """An order that keeps to real time, sorted out or searched for; None if there is none."""
-    found = thing.linearized(bound, free, meter)
-    if found is not UNDECIDED:
-        return None if isinstance(found, Contradiction) else found
-    meter.look()
-    given = task(thing, bound, free)
-    meter.look()
-    return search(given, RealTime(given), meter)
+    """Return a linearization, or None if none exists. Use the object's own algorithm if it has one."""
+    order = spec.linearize(completed, pending, meter)
+    if order is not UNDECIDED:
+        return None if isinstance(order, Contradiction) else order
+    meter.check_limits()
+    problem = task(spec, completed, pending)
+    meter.check_limits()
+    return search(problem, RealTime(problem), meter)
 
 
 @frozen
 class _Cut:
-    """A history up to a return, which is impossible, and the order of what came before it.
+    """A non-linearizable prefix of a history, ending at a return, with a linearization of what precedes that return.
 
-    Without an order, time ran out before the first such return was found: this is a later one, and means nothing.
+    `before` is None if time ran out before the shortest such prefix was found. The last return then has no
+    significance.
     """
 
     there: Sequence[Operation]
-    bound: Sequence[Operation]
-    free: Sequence[Operation]
+    completed: Sequence[Operation]
+    pending: Sequence[Operation]
     before: tuple[Operation, ...] | None
 
     @property
     def last(self) -> Operation:
         """The operation whose return is the last event."""
-        return self.bound[-1]
+        return self.completed[-1]
 
     @property
     def culprit(self) -> Operation | None:
-        """The same, if everything was possible before it."""
+        """The last operation, if the history is known to be linearizable up to its return."""
         return None if self.before is None else self.last
 
 
 def violation(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) -> Violation:
-    """The first of several violations in real time, cut and made small."""
+    """Return the earliest linearizability violation among the refuted keys, truncated and shrunk."""
     with meter.at_most(SHRINKING_S):
         cut = _first_cut(refuted, make, meter)
-    thing = make(cut.there)
+    spec = make(cut.there)
     with meter.at_most(SHRINKING_S):
-        core, began = _core(thing, cut, meter)
-    there = [each for each in cut.there if each.called <= cut.last.until and each.until >= began]
-    others = helpers(thing, core.operations, there)
-    said, _ = explained(thing, core.operations, [thing.freed(each) for each in others], RealTime, meter)
-    why = said or reasons(thing, core.operations, cut.there)
+        core, began = _core(spec, cut, meter)
+    relevant = [op for op in cut.there if op.called <= cut.last.until and op.until >= began]
+    others = helpers(spec, core.operations, relevant)
+    explanation, _ = explained(spec, core.operations, [spec.freed(op) for op in others], RealTime, meter)
+    why = explanation or reasons(spec, core.operations, cut.there)
     return Violation(
         core.operations,
         why if cut.before is not None else (*why, NOT_FOUND),
@@ -115,45 +120,45 @@ def violation(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) 
         others,
         cut.last.key,
         cut.culprit,
-        None if cut.before is None else Prefix(len(cut.bound) - 1, cut.before, cut.last),
+        None if cut.before is None else Prefix(len(cut.completed) - 1, cut.before, cut.last),
         anything_before=began > -inf,
     )
 
 
-def _core(thing: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]:
-    """Few operations that contradict each other, and from which moment on that is so; minus infinity for always."""
+def _core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]:
+    """Return a small set of contradictory operations, and the start of its window (-inf for the whole history)."""
 
     def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
-        return real_time_order(thing, some, others, meter) is None
+        return real_time_order(spec, some, others, meter) is None
 
     with suppress(RanOut):
-        if isinstance(found := thing.linearized(cut.bound, cut.free, meter), Contradiction):
-            mine = {id(each) for each in found.operations}
-            others = [each for each in chain(cut.bound, cut.free) if id(each) not in mine]
-            free = [thing.freed(each) for each in thing.helpful(others, found.operations)]
-            return shrink(found.operations, free, impossible, meter, thing.freed), -inf
-    _, suspicious = explained(thing, suspects(thing, cut.last, cut.bound), cut.free, RealTime, meter)
-    few, rest = suspicious[:FEW], [thing.freed(each) for each in suspicious[FEW:]]
+        if isinstance(contradiction := spec.linearize(cut.completed, cut.pending, meter), Contradiction):
+            in_core = {id(each) for each in contradiction.operations}
+            others = [each for each in chain(cut.completed, cut.pending) if id(each) not in in_core]
+            pending = [spec.freed(each) for each in spec.relevant_pending(others, contradiction.operations)]
+            return shrink(contradiction.operations, pending, impossible, meter, spec.freed), -inf
+    _, suspicious = explained(spec, suspects(spec, cut.last, cut.completed), cut.pending, RealTime, meter)
+    few, rest = suspicious[:FEW], [spec.freed(each) for each in suspicious[FEW:]]
     with suppress(RanOut):
-        if not rest or (answer(impossible, few, [*cut.free, *rest], meter)):
-            return shrink(few, [*cut.free, *rest], impossible, meter, thing.freed), -inf
-        if (last := window(thing, cut.bound, cut.free, meter)) is not None:
-            among = suspects(thing, cut.last, last.bound)
-            return shrink(among, last.free, last.impossible, meter, thing.freed), last.moment
-    return shrink(suspicious, cut.free, impossible, meter, thing.freed), -inf
+        if not rest or (answer(impossible, few, [*cut.pending, *rest], meter)):
+            return shrink(few, [*cut.pending, *rest], impossible, meter, spec.freed), -inf
+        if (last := window(spec, cut.completed, cut.pending, meter)) is not None:
+            among = suspects(spec, cut.last, last.completed)
+            return shrink(among, last.pending, last.impossible, meter, spec.freed), last.moment
+    return shrink(suspicious, cut.pending, impossible, meter, spec.freed), -inf
 
 
-def suspects(thing: SequentialObject, culprit: Operation, operations: Sequence[Operation]) -> list[Operation]:
-    """The culprit, then what is related to it, then the others, those that returned about when it did first.
+def suspects(spec: SequentialObject, culprit: Operation, operations: Sequence[Operation]) -> list[Operation]:
+    """Sort operations by suspicion: the culprit, then related operations, then the rest by closeness of return time.
 
-    A refusal says little, so it comes late.
+    An operation that returned false carries little information, so it sorts late.
     """
 
     def order(operation: Operation) -> tuple[bool, bool, bool, float]:
         return (
             operation is not culprit,
             operation.result is False,
-            not thing.related(culprit, operation),
+            not spec.related(culprit, operation),
             abs(operation.until - culprit.until),
         )
 
@@ -161,54 +166,57 @@ def suspects(thing: SequentialObject, culprit: Operation, operations: Sequence[O
 
 
 def first_culprit(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) -> Operation:
-    """The first operation whose return is impossible in real time, or a later one where time runs out."""
+    """Return the first operation whose return cannot be linearized, or a later one if time runs out."""
     with meter.at_most(SHRINKING_S):
         return _first_cut(refuted, make, meter).last
 
 
 def _first_cut(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) -> _Cut:
-    """The earliest cut of several keys; those that are possible up to there are not looked at further."""
+    """Return the earliest invalid prefix among several keys, skipping keys that are linearizable up to that point."""
     first = _cut(refuted[0], make, meter)
-    for there in refuted[1:]:
-        bound = [each for each in there if each.until <= first.last.until]
-        thing = make(there)
+    for operations in refuted[1:]:
+        completed = [op for op in operations if op.until <= first.last.until]
+        spec = make(operations)
         try:
-            if not bound or real_time_order(thing, bound, _unfinished(there, bound), meter) is not None:
+            if (
+                not completed
+                or real_time_order(spec, completed, _unfinished(operations, completed), meter) is not None
+            ):
                 continue
         except RanOut:
             continue
-        first = _cut(there, make, meter)
+        first = _cut(operations, make, meter)
     return first
 
 
-def _cut(there: Sequence[Operation], make: Make, meter: Meter) -> _Cut:
-    """Cut at the first return that is impossible: found by halving, for a part of what is possible is possible."""
-    returns = sorted((each for each in there if each.known), key=lambda each: each.until)
-    untils = [each.until for each in returns]
-    thing = make(there)
+def _cut(operations: Sequence[Operation], make: Make, meter: Meter) -> _Cut:
+    """Find the shortest non-linearizable prefix by bisection, which works because linearizability is prefix-closed."""
+    returns = sorted((op for op in operations if op.known), key=lambda op: op.until)
+    untils = [op.until for op in returns]
+    spec = make(operations)
     possible, impossible = 0, len(returns)
     before: tuple[Operation, ...] | None = ()
-    bound = returns
+    completed = returns
     order: tuple[Operation, ...] | Contradiction | Undecided | None
     try:
         while impossible - possible > 1:
-            order = thing.linearized(bound, free := _unfinished(there, bound), meter)
-            if order is UNDECIDED and bound is not returns:
-                order = real_time_order(thing, bound, free, meter)
+            order = spec.linearize(completed, pending := _unfinished(operations, completed), meter)
+            if order is UNDECIDED and completed is not returns:
+                order = real_time_order(spec, completed, pending, meter)
             if isinstance(order, Contradiction) and not order.by_answers:
-                impossible = bisect_right(untils, max(each.until for each in order.operations), hi=len(bound))
+                impossible = bisect_right(untils, max(op.until for op in order.operations), hi=len(completed))
             elif order is None or isinstance(order, Contradiction):
-                impossible = len(bound)
+                impossible = len(completed)
             elif order is not UNDECIDED:
-                possible, before = len(bound), order
-            bound = returns[: (possible + impossible) // 2]
+                possible, before = len(completed), order
+            completed = returns[: (possible + impossible) // 2]
     except RanOut:
         before = None
-    bound = returns[:impossible]
-    return _Cut(there, bound, _unfinished(there, bound), before)
+    completed = returns[:impossible]
+    return _Cut(operations, completed, _unfinished(operations, completed), before)
 
 
-def _unfinished(there: Sequence[Operation], bound: Sequence[Operation]) -> list[Operation]:
-    """What had been called when the last of these returned, and had not returned: nobody knew its answer then."""
-    mine, end = {id(each) for each in bound}, bound[-1].until
-    return [freed(each) for each in there if each.called <= end and id(each) not in mine]
+def _unfinished(operations: Sequence[Operation], completed: Sequence[Operation]) -> list[Operation]:
+    """Return, as pending, the operations that were in flight when the last of `completed` returned."""
+    finished, end = {id(op) for op in completed}, completed[-1].until
+    return [freed(op) for op in operations if op.called <= end and id(op) not in finished]

@@ -1,7 +1,8 @@
-"""What became of the values of a set, in the words of Jepsen: lost, stale, never read.
+"""Classify the values of a set as Jepsen does: lost, stale or never read.
 
-A value is known to be there once an operation that added or found it has returned.  It is lost if the last read since
-then lacks it, stale if only earlier reads do, and never read if no read found it and no read has been called since.
+A value is known to be present once an operation that added or read it has returned. It is lost if the last
+read after that lacks it, and stale if only earlier reads lack it. It is never read if no read saw it and none
+was invoked afterwards.
 """
 
 from __future__ import annotations
@@ -17,49 +18,49 @@ from checker.history.wording import called, named, some, text
 from checker.lang.errors import counted
 
 
-def fates(thing: Set, there: Sequence[Operation], meter: Meter) -> tuple[str, ...]:
-    """How many values met which fate; nothing where values are taken out, or where time runs out."""
-    if not thing.grows:
+def fates(spec: Set, operations: Sequence[Operation], meter: Meter) -> tuple[str, ...]:
+    """Return notes that count the values in each class. Return none if the set has removals or time runs out."""
+    if not spec.grows:
         return ()
-    reads = sorted((each for each in there if each.f == "read" and each.known), key=lambda each: each.called)
-    adds = {same(each.value): each.value for each in there if each.f == "add"}
+    reads = sorted((op for op in operations if op.f == "read" and op.known), key=lambda op: op.called)
+    adds = {same(op.value): op.value for op in operations if op.f == "add"}
     lost: set[Hashable] = set()
     stale: set[Hashable] = set()
-    known = sorted(_known_since(thing, there).items(), key=lambda one: one[1])
+    known = sorted(_known_since(spec, operations).items(), key=lambda entry: entry[1])
     now: set[Hashable] = set()
     at = 0
     try:
         for read in reads:
-            meter.look()
+            meter.check_limits()
             while at < len(known) and known[at][1] < read.called:
                 now.add(known[at][0])
                 at += 1
-            lost = now - thing.members(read)
+            lost = now - spec.members(read)
             stale |= lost
     except RanOut:
         return ()
-    found = frozenset().union(*map(thing.members, reads))
-    unread = [value for value, since in known[at:] if value not in found]
-    said = [
+    observed = frozenset().union(*map(spec.members, reads))
+    unread = [value for value, since in known[at:] if value not in observed]
+    classes = [
         ("lost", lost),
         ("stale", stale - lost),
         ("never read, for no read was called afterwards", unread),
     ]
-    said_twice = _twice(thing, reads)
+    duplicates = _twice(spec, reads)
     return (
-        *said_twice,
+        *duplicates,
         *(
             f"{word}: {some(adds.get(value, value) for value in values)} "
             f"({len(values):,} of {counted(len(adds), 'added value')})"
-            for word, values in said
+            for word, values in classes
             if values
         ),
     )
 
 
-def _twice(thing: Set, reads: Sequence[Operation]) -> tuple[str, ...]:
-    """A remark on lists that have something more than once, which means nothing in a set."""
-    longer = [each for each in reads if len(each.result or ()) > len(thing.members(each))]
+def _twice(spec: Set, reads: Sequence[Operation]) -> tuple[str, ...]:
+    """Return a note if a read lists a value more than once, which has no meaning in a set."""
+    longer = [op for op in reads if len(op.result or ()) > len(spec.members(op))]
     if not longer:
         return ()
     tally = Tally(map(same, longer[0].result))
@@ -69,70 +70,72 @@ def _twice(thing: Set, reads: Sequence[Operation]) -> tuple[str, ...]:
     )
 
 
-def _known_since(thing: Set, there: Sequence[Operation]) -> dict[Hashable, float]:
-    """For each value that somebody put in for certain, or found, the first return that says so."""
+def _known_since(spec: Set, operations: Sequence[Operation]) -> dict[Hashable, float]:
+    """Map each value that was definitely added or read to the earliest return that proves it present."""
     since: dict[Hashable, float] = {}
-    for each in sorted(there, key=lambda each: each.until):
-        if each.f == "read" and each.known:
-            since.update(dict.fromkeys(thing.members(each) - since.keys(), each.until))
-        elif each.until < inf:
-            since.setdefault(same(each.value), each.until)
+    for op in sorted(operations, key=lambda op: op.until):
+        if op.f == "read" and op.known:
+            since.update(dict.fromkeys(spec.members(op) - since.keys(), op.until))
+        elif op.until < inf:
+            since.setdefault(same(op.value), op.until)
     return since
 
 
-def missed(thing: Set, core: Sequence[Operation], there: Sequence[Operation]) -> tuple[str, ...] | None:
-    """Why a read, alone or beside another operation, contradicts real time; `there` are all operations of the set."""
-    if not thing.grows:
+def missed(spec: Set, core: Sequence[Operation], operations: Sequence[Operation]) -> tuple[str, ...] | None:
+    """Explain why a read in `core` violates real-time order. `operations` is the set's whole history."""
+    if not spec.grows:
         return None
-    reads = [each for each in core if each.f == "read" and each.known]
+    reads = [op for op in core if op.f == "read" and op.known]
     for read in reads:
-        early = _called_after(thing, read, read, there)
+        early = _called_after(spec, read, read, operations)
         if early:
             return (f"{_read(read)} returned before {some(as_answered(read, early))} was added",)
     for before in core:
         for read in reads:
-            found = _gone(thing, before, read) if before.f == "read" else _lacks(thing, before, read, there)
-            if found:
-                return (found,)
+            message = (
+                _gone(spec, before, read) if before.f == "read" else _lacks(spec, before, read, operations)
+            )
+            if message:
+                return (message,)
     return None
 
 
 def _called_after(
-    thing: Set, read: Operation, before: Operation, there: Sequence[Operation]
+    spec: Set, read: Operation, before: Operation, operations: Sequence[Operation]
 ) -> frozenset[Hashable]:
-    """What a read found, and nobody had begun to add when another operation returned."""
-    begun = {same(each.value) for each in there if each.f == "add" and each.called <= before.until}
-    found: frozenset[Hashable] = thing.members(read) - thing.start - begun
-    return found
+    """Return the values that `read` saw although no add of them had been invoked when `before` returned."""
+    begun = {same(op.value) for op in operations if op.f == "add" and op.called <= before.until}
+    early: frozenset[Hashable] = spec.members(read) - spec.start - begun
+    return early
 
 
-def _gone(thing: Set, before: Operation, read: Operation) -> str | None:
-    """What was found, and not by a read that came later."""
-    gone = thing.members(before) - thing.members(read)
+def _gone(spec: Set, before: Operation, read: Operation) -> str | None:
+    """Describe the values that one read saw and a later read did not."""
+    gone = spec.members(before) - spec.members(read)
     if not gone or before.until >= read.called:
         return None
     return f"{_read(before)} had found {some(as_answered(before, gone))}, and {_read(read)}, which was called later, did not"
 
 
-def _lacks(thing: Set, add: Operation, read: Operation, there: Sequence[Operation]) -> str | None:
-    """What a read should have found, for it had been added, or something else that the read found was added later."""
+def _lacks(spec: Set, add: Operation, read: Operation, operations: Sequence[Operation]) -> str | None:
+    """Describe an added value that a read missed, although the add had returned or the read saw a later add."""
     value = same(add.value)
-    if value in thing.members(read):
+    if value in spec.members(read):
         return None
     if add.until < read.called:
-        later = [each for each in there if each.f == "read" and each.known and each.called > read.called]
-        last = max(later, key=lambda each: each.called, default=read)
-        word = "stale" if value in thing.members(last) else "lost"
+        later = [op for op in operations if op.f == "read" and op.known and op.called > read.called]
+        last = max(later, key=lambda op: op.called, default=read)
+        word = "stale" if value in spec.members(last) else "lost"
         return (
             f"{text(add.value)} is {word}: {named(add)} had returned before {_read(read)} was called, "
             f"which did not find it{'; the last read did' if word == 'stale' else ''}"
         )
-    if newer := _called_after(thing, read, add, there):
+    if newer := _called_after(spec, read, add, operations):
         what = some(as_answered(read, newer))
         return f"{_read(read)} found {what}, and not {text(add.value)}, which had been added before"
     return None
 
 
 def _read(read: Operation) -> str:
-    """A read without what it found, which may be long."""
+    """Format a read without its result, which may be long."""
     return f"`{called(read)}` of process {read.process}"

@@ -1,6 +1,6 @@
-"""Texts that are no history: what they look like, and what to give in their place.
+"""Diagnose a file that is not a history, and suggest what to pass instead.
 
-The rule it keeps: no advice loses a part of a history.
+Following a suggestion must never discard part of a history.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ INSTEAD = {
     PAIRS: "Let the logger write JSON, or write a table of all events.",
     JEPSEN_LOG: "There are no operations in this one. The same folder has them in `history.edn`.",
 }
-"""For kinds of texts what helps more than an example of an event."""
+"""For some file types, a hint that is more useful than an example event."""
 
 EVENT_LATER = re.compile(r"""^[^\n{]*+\{\s*+(?::|"[^\n]*"type")""", re.MULTILINE)
 
 
 def told(text: str, name: str) -> CallError:
-    """The mistake of giving this text as a history."""
-    begins = len(text) - len(text.lstrip())
-    at = Location(name, text.count("\n", 0, begins) + 1)
+    """Build the error for a text that is not a history."""
+    start = len(text) - len(text.lstrip())
+    at = Location(name, text.count("\n", 0, start) + 1)
     if EVENT_LATER.search(text):
-        return _wrong("this line is no event, and there are events below it", KEEP_ALL, at)
-    kind = kind_of_text(text[begins:])
-    return _wrong(f"this is no history, but looks like {kind}", INSTEAD.get(kind, FORMAT), at)
+        return _wrong("this line is not an event, but later lines are", KEEP_ALL, at)
+    kind = kind_of_text(text[start:])
+    return _wrong(f"this is not a history; it looks like {kind}", INSTEAD.get(kind, FORMAT), at)
 
 
 def _wrong(what: str, instead: str, at: Location) -> CallError:

@@ -1,7 +1,7 @@
-"""An operation of a client: from its call to what came back of it, if anything did.
+"""Client operations, each with its invocation and its response, if any.
 
-The outcomes are those of Jepsen: `ok` took effect between call and return; `fail` never took effect; `info`, or no
-answer at all, may take effect at any time after the call, or never.
+Outcomes follow Jepsen. `ok` took effect between invocation and response, and `fail` never took effect.
+`info`, or no response at all, may take effect at any time after the invocation, or never.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from checker.lang.errors import CallError, Location
 
 
 class Outcome(Enum):
-    """What is known of an operation."""
+    """Whether an operation took effect."""
 
     OK = "ok"
     FAIL = "fail"
@@ -28,13 +28,15 @@ class Outcome(Enum):
 
 @frozen
 class Operation:
-    """One operation; values are those of JSON: None, truth values, numbers, texts, lists, dicts.
+    """One client operation. Values are JSON values: None, booleans, numbers, strings, lists and dicts.
 
-    `called` and `returned` are positions in one order, or moments of one clock; at the same moment, two operations
-    overlap.  `returned` is None where nothing came back.  `value` is what it was called with, `result` what it gave;
-    `outcome` may be written as in a file: "ok", "fail" or "info".  `expects` and `version` are the same for versions: the
-    one that was demanded, and the one that was given.  `alias` is the name of the operation in its file, where an object calls
-    it otherwise.  Where one call is judged as several operations, `part` is the place of each among them; they come in this order.
+    `called` and `returned` are positions in one sequence or readings of one clock; operations that share an
+    instant are concurrent. `returned` is None if there was no response. `value` is the argument and `result`
+    the return value. `outcome` also accepts "ok", "fail" or "info". `expects` is the version required, and
+    `version` the version returned.
+
+    `alias` is the operation's name in its file, if the object uses another. If one invocation is checked as
+    several operations, `part` gives their order.
     """
 
     process: int | str
@@ -53,27 +55,29 @@ class Operation:
 
     @property
     def said(self) -> str:
-        """The name of the operation as its file has it."""
+        """The operation's name as written in its file."""
         return self.alias or self.f
 
     @property
     def known(self) -> bool:
-        """Whether it took effect, and its answer is known."""
+        """True if the operation completed: it took effect and its result is known."""
         return self.outcome is Outcome.OK
 
     @property
     def until(self) -> float:
-        """When it had taken effect at the latest; infinite where it need not have."""
+        """The time by which the operation must have taken effect; infinite unless it completed."""
         return inf if self.returned is None or not self.known else self.returned
 
 
 def freed(operation: Operation) -> Operation:
-    """An operation that may take effect or not, at any time after its call, and of whose answer nothing is known."""
+    """Return the operation as pending: its result is unknown, and it may take effect at any later time, or never."""
     return evolve(operation, outcome=Outcome.UNKNOWN, result=None, version=None)
 
 
 def same(value: Any) -> Hashable:
-    """A value such that two are equal exactly if they are equal in JSON: `true` is not 1."""
+    """Return a hashable key that is equal for two values if and only if they are equal in JSON, where `true`
+    is not 1.
+    """
     kind = type(value)
     if kind is int or kind is str or value is None:
         return value  # type: ignore[no-any-return]
@@ -91,14 +95,16 @@ def same(value: Any) -> Hashable:
 
 
 def at_first(initial: Mapping[Any, Any], key: Any) -> Any:
-    """What a key begins with; one that is no text may stand there as JSON, whose objects have texts for names."""
+    """Return a key's initial value. A non-string key may appear as its JSON text, since JSON object keys are
+    strings.
+    """
     if isinstance(key, Hashable) and key in initial:
         return initial[key]
     return initial.get(json.dumps(key, default=str))
 
 
 def refused(operation: Operation, what: str, why: str = "", instead: str = "") -> CallError:
-    """The mistake of a history whose operation means nothing to the object."""
+    """Build the error for an operation that is invalid for its object."""
     return CallError(
         "history/value",
         f"`{operation.said}` of process {operation.process} {what}",

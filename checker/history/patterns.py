@@ -1,15 +1,15 @@
-"""Causal consistency of reads and writes, by bad patterns (Bouajjani, Enea, Guerraoui and Hamza 2017, section 5: CC).
+"""Check causal consistency of reads and writes by bad patterns (Bouajjani, Enea, Guerraoui and Hamza 2017,
+section 5: CC).
 
-An operation happened before another if the same process called it earlier, or if the other read what it wrote, and so
-on.  A history is causally consistent exactly if none of four things happened: a value was read that nobody wrote; an
-operation happened before itself; a first value was read after a write was known; a value was read after it was known to be
-overwritten.
+Happens-before is the transitive closure of process order and reads-from. A history is causally consistent if
+and only if it has none of four patterns: a read of a value never written, a happens-before cycle, a read of
+the initial value after a write, or a read of a value after it was overwritten.
 
-That is exact where it is clear which write a read saw.  Where several wrote the same value, each choice is tried: the
-history is consistent exactly if one of them has no bad pattern.
+This is exact if each read has one possible writer. If several operations wrote the same value, every
+assignment of writers is tried, and the history is consistent if and only if one has no bad pattern.
 
-A compare-and-swap reads and writes.  One that failed, or got no answer, is taken for less than it is; so with them a bad
-pattern is still bad, but to find none proves nothing.
+A compare-and-swap both reads and writes. A failed or pending one is only partly modelled, so a bad pattern is
+still a violation, but the absence of one proves nothing.
 """
 
 from __future__ import annotations
@@ -31,112 +31,117 @@ ABLE = ("read", "write", "get", "put", "delete")
 """Operations that either read or write."""
 
 Sources = Mapping[int, int | None]
-"""For a read the write that it saw; None is the beginning."""
+"""The reads-from relation: the write that each read saw, or None for the initial value."""
 
 
 @frozen
 class BadPattern:
-    """Operations that cannot be, and why."""
+    """Operations that violate causal consistency, with an explanation."""
 
     operations: tuple[Operation, ...]
     why: tuple[str, ...]
 
 
 def bad_pattern(
-    bound: Sequence[Operation], free: Sequence[Operation], initial: Mapping[Hashable, Any], meter: Meter
+    completed: Sequence[Operation],
+    pending: Sequence[Operation],
+    initial: Mapping[Hashable, Any],
+    meter: Meter,
 ) -> BadPattern | None:
-    """What makes a history inconsistent, or None; RanOut if there are too many choices.
+    """Return a bad pattern, or None. Raise RanOut if there are too many assignments of writers to try.
 
-    `initial` has the first value of each key.
+    `initial` holds the initial value of each key.
     """
-    operations = [*bound, *(each for each in free if written(each))]
-    options = _options(operations, len(bound), initial)
+    operations = [*completed, *(each for each in pending if written(each))]
+    options = _options(operations, len(completed), initial)
     for read, writes in options.items():
         if not writes:
-            why = f"nobody wrote {_value(operations[read])}, and it was not there at the beginning"
+            why = f"nobody wrote {_value(operations[read])}, and it is not the initial value"
             return BadPattern((operations[read],), (why,))
-    clear = {read: writes[0] for read, writes in options.items() if len(writes) == 1}
-    found = _Past(operations, len(bound), clear, meter).bad()
-    if found is not None or len(clear) == len(options):
-        return found
+    unambiguous = {read: writes[0] for read, writes in options.items() if len(writes) == 1}
+    pattern = _Past(operations, len(completed), unambiguous, meter).bad()
+    if pattern is not None or len(unambiguous) == len(options):
+        return pattern
     likely = {read: writes[0] for read, writes in options.items()}
-    found = _Past(operations, len(bound), likely, meter).bad()
-    return found and _any_choice(operations, len(bound), clear, options, meter)
+    pattern = _Past(operations, len(completed), likely, meter).bad()
+    return pattern and _any_choice(operations, len(completed), unambiguous, options, meter)
 
 
 def _any_choice(
     operations: Sequence[Operation],
-    bound: int,
-    clear: Sources,
+    completed_count: int,
+    unambiguous: Sources,
     options: Mapping[int, Sequence[int | None]],
     meter: Meter,
 ) -> BadPattern | None:
-    """None if some choice of writes has no bad pattern; otherwise that none has."""
-    open_reads = [read for read in options if read not in clear]
-    waiting: list[dict[int, int | None]] = [dict(clear)]
+    """Return None if some assignment of writers has no bad pattern, and otherwise a pattern that covers them all."""
+    open_reads = [read for read in options if read not in unambiguous]
+    waiting: list[dict[int, int | None]] = [dict(unambiguous)]
     while waiting:
         chosen = waiting.pop()
-        meter.look()
-        if _Past(operations, bound, chosen, meter).bad() is not None:
+        meter.check_limits()
+        if _Past(operations, completed_count, chosen, meter).bad() is not None:
             continue
         left = next((read for read in open_reads if read not in chosen), None)
         if left is None:
             return None
         waiting += [{**chosen, left: write} for write in reversed(options[left])]
     why = "whichever of the writes of the same value each read saw, one of them had been overwritten"
-    return BadPattern(tuple(operations[:bound]), (why,))
+    return BadPattern(tuple(operations[:completed_count]), (why,))
 
 
 def _options(
-    operations: Sequence[Operation], bound: int, initial: Mapping[Hashable, Any]
+    operations: Sequence[Operation], completed_count: int, initial: Mapping[Hashable, Any]
 ) -> dict[int, list[int | None]]:
-    """For each read the writes that it may have seen, the latest before its return in front."""
+    """Return the possible writers of each read, starting with the latest one invoked before the read returned."""
     writes: defaultdict[Any, list[int]] = defaultdict(list)
-    for place, each in enumerate(operations):
-        for value in written(each):
-            writes[same(each.key), value].append(place)
-    found: dict[int, list[int | None]] = {}
-    for place, each in enumerate(operations[:bound]):
-        for value in () if denied(each) else seen(each):
-            key = same(each.key)
-            able = sorted(
-                (one for one in writes[key, value] if one != place),
-                key=lambda one: (operations[one].called > each.until, -operations[one].called),
+    for index, op in enumerate(operations):
+        for value in written(op):
+            writes[same(op.key), value].append(index)
+    writers: dict[int, list[int | None]] = {}
+    for index, op in enumerate(operations[:completed_count]):
+        for value in () if denied(op) else seen(op):
+            key = same(op.key)
+            candidates = sorted(
+                (write for write in writes[key, value] if write != index),
+                key=lambda write: (operations[write].called > op.until, -operations[write].called),
             )
-            found[place] = [*able, *([None] if value == same(initial.get(key)) else [])]
-    return found
+            writers[index] = [*candidates, *([None] if value == same(initial.get(key)) else [])]
+    return writers
 
 
 def _value(read: Operation) -> str:
-    """The value that an operation saw."""
+    """Format the value that an operation read."""
     return text(read.value[0] if read.f == "cas" else read.result)
 
 
 class _Past:
-    """What happened before each operation, for a choice of writes: how many operations of each process."""
+    """The happens-before relation for one assignment of writers, as vector clocks."""
 
-    def __init__(self, operations: Sequence[Operation], bound: int, sources: Sources, meter: Meter) -> None:
+    def __init__(
+        self, operations: Sequence[Operation], completed_count: int, sources: Sources, meter: Meter
+    ) -> None:
         self.operations = operations
         self.sources = sources
         self.meter = meter
         chains: defaultdict[Any, list[int]] = defaultdict(list)
-        for place in sorted(range(bound), key=lambda place: operations[place].called):
-            chains[operations[place].process].append(place)
-        # A free write that was seen comes after what its process did before it, and before nothing of it.
-        late = sorted({write for write in sources.values() if write is not None and write >= bound})
-        self.chains = [*chains.values(), *([place] for place in late)]
+        for index in sorted(range(completed_count), key=lambda index: operations[index].called):
+            chains[operations[index].process].append(index)
+        # An observed pending write follows its process's earlier operations, but precedes none of them.
+        late = sorted({write for write in sources.values() if write is not None and write >= completed_count})
+        self.chains = [*chains.values(), *([index] for index in late)]
         self.where = {
-            place: (number, step)
+            index: (number, step)
             for number, chain in enumerate(self.chains)
-            for step, place in enumerate(chain)
+            for step, index in enumerate(chain)
         }
         self.next: defaultdict[int, list[int]] = defaultdict(list)
         for chain in self.chains:
-            for one, other in itertools.pairwise(chain):
-                self.next[one].append(other)
+            for earlier, other in itertools.pairwise(chain):
+                self.next[earlier].append(other)
         for write in late:
-            mine = chains.get(operations[write].process, ())
-            before = [one for one in mine if operations[one].called < operations[write].called]
+            own = chains.get(operations[write].process, ())
+            before = [earlier for earlier in own if operations[earlier].called < operations[write].called]
             if before:
                 self.next[before[-1]].append(write)
         for read, source in sources.items():
@@ -145,14 +150,14 @@ class _Past:
         self.clocks: dict[int, list[int]] = {}
 
     def bad(self) -> BadPattern | None:
-        """The first bad pattern."""
-        if (circle := self._count()) is not None:
-            return circle
+        """Return the first bad pattern, or None."""
+        if (cycle := self._count()) is not None:
+            return cycle
         writes: defaultdict[Any, list[int]] = defaultdict(list)
         for number, chain in enumerate(self.chains):
-            for step, place in enumerate(chain):
-                if written(self.operations[place]):
-                    writes[same(self.operations[place].key), number].append(step)
+            for step, index in enumerate(chain):
+                if written(self.operations[index]):
+                    writes[same(self.operations[index].key), number].append(step)
         for read, write in self.sources.items():
             for number, known in enumerate(self.clocks[read]):
                 steps = writes.get((same(self.operations[read].key), number), ())
@@ -162,44 +167,46 @@ class _Past:
         return None
 
     def _after(self, write: int | None, other: int) -> bool:
-        """Whether a write was known when another one was called."""
+        """True if `write` happens before `other`. The initial value, None, precedes every write."""
         if write is None:
             return True
         number, step = self.where[write]
         return other != write and self.clocks[other][number] > step
 
     def _count(self) -> BadPattern | None:
-        """Fill in the clocks; an operation that happened before itself, if there is one."""
+        """Compute the vector clocks. Return a bad pattern if happens-before has a cycle."""
         missing = dict.fromkeys(self.where, 0)
         for followers in self.next.values():
-            for place in followers:
-                missing[place] += 1
-        ready = [place for place, count in missing.items() if not count]
-        self.clocks = {place: [0] * len(self.chains) for place in self.where}
+            for index in followers:
+                missing[index] += 1
+        ready = [index for index, count in missing.items() if not count]
+        self.clocks = {index: [0] * len(self.chains) for index in self.where}
         while ready:
-            place = ready.pop()
+            index = ready.pop()
             self.meter.tick()
-            number, step = self.where[place]
-            clock = list(self.clocks[place])
+            number, step = self.where[index]
+            clock = list(self.clocks[index])
             clock[number] = max(clock[number], step + 1)
-            for later in self.next[place]:
+            for later in self.next[index]:
                 self.clocks[later] = list(map(max, self.clocks[later], clock))
                 missing[later] -= 1
                 if not missing[later]:
                     ready.append(later)
-        stuck = [place for place, count in missing.items() if count]
+        stuck = [index for index, count in missing.items() if count]
         return self._circle(stuck) if stuck else None
 
     def _circle(self, stuck: Sequence[int]) -> BadPattern:
-        """The operations of a circle: each stuck operation waits for another, until an operation repeats."""
+        """Find a cycle among the `stuck` operations by following predecessors until one repeats."""
         left = set(stuck)
-        waits_for = {later: place for place in stuck for later in self.next[place] if later in left}
-        place, met = stuck[0], set()
-        while place not in met:
-            met.add(place)
-            place = waits_for[place]
-        path = self._path(place, place)
-        return BadPattern(self._all(path), ("these happened before themselves:", *self._told(path)))
+        waits_for = {later: index for index in stuck for later in self.next[index] if later in left}
+        index, met = stuck[0], set()
+        while index not in met:
+            met.add(index)
+            index = waits_for[index]
+        path = self._path(index, index)
+        return BadPattern(
+            self._all(path), ("these operations form a happens-before cycle:", *self._told(path))
+        )
 
     def _overwritten(self, write: int | None, other: int, read: int) -> BadPattern:
         first = [] if write is None else self._path(write, other)
@@ -209,22 +216,22 @@ class _Past:
         return BadPattern(self._all([*first, *second]), (head, *self._told(first), *self._told(second)))
 
     def _all(self, path: Sequence[int]) -> tuple[Operation, ...]:
-        there = [self.operations[place] for place in set(path)]
-        return tuple(sorted(there, key=lambda each: each.called))
+        operations = [self.operations[index] for index in set(path)]
+        return tuple(sorted(operations, key=lambda op: op.called))
 
     def _path(self, start: int, end: int) -> list[int]:
-        """The shortest way from one to another along what happened before; a process counts as one step."""
+        """Return the shortest happens-before path from `start` to `end`. A move within a process counts as one edge."""
         before: dict[int, int] = {}
         waiting = deque([start])
         reached = [len(chain) for chain in self.chains]
         while waiting:
-            place = waiting.popleft()
-            number, step = self.where[place]
+            index = waiting.popleft()
+            number, step = self.where[index]
             same_process = self.chains[number][step + 1 : reached[number]]
             reached[number] = min(reached[number], step + 1)
-            for later in (*same_process, *self.next[place]):
+            for later in (*same_process, *self.next[index]):
                 if later not in before:
-                    before[later] = place
+                    before[later] = index
                     waiting.append(later)
                 if later == end:
                     path = [end]
@@ -234,11 +241,11 @@ class _Past:
         return []
 
     def _told(self, path: Sequence[int]) -> list[str]:
-        told = []
-        for one, other in itertools.pairwise(path):
-            first, second = self.operations[one], self.operations[other]
-            if self.sources.get(other, other) == one:
-                told.append(f"  {named(second)} saw {named(first)}")
+        lines = []
+        for source, target in itertools.pairwise(path):
+            first, second = self.operations[source], self.operations[target]
+            if self.sources.get(target, target) == source:
+                lines.append(f"  {named(second)} saw {named(first)}")
             else:
-                told.append(f"  {named(first)} came before its `{label(second)}`")
-        return told
+                lines.append(f"  {named(first)} came before its `{label(second)}`")
+        return lines

@@ -1,7 +1,7 @@
-"""Reads a file of events in each form in which people have them: JSON, Jepsen's EDN and logs, tables.
+"""Read a history file in any supported format: JSON, Jepsen's EDN and logs, or a table.
 
-The rule it keeps: nothing is guessed.  What is no event is told with its line, and what is no history with what it looks like.
-What the events mean together is the business of `checker.history.events`.
+Nothing is guessed. An invalid event is reported with its line, and a file that is not a history with its
+apparent type. `checker.history.events` pairs the events into operations.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from checker.history.tables import header, table_events
 from checker.lang.errors import CallError
 
 LIMIT = 256 << 20
-"""Bytes of a history, unpacked: some three million events, which take about 2 GB of memory."""
+"""Maximum uncompressed size of a history in bytes: about three million events, or 2 GB of memory."""
 
 LOOKS_LIKE_EDN = re.compile(
     r"""(?:[\s,]|;[^\n]*+\n)*+           # blanks and comments
@@ -33,15 +33,15 @@ LOOKS_LIKE_EDN = re.compile(
     re.VERBOSE,
 )
 LOOKS_LIKE_JSON = re.compile(r"\s*+(?:\{|\[(?![^\n\[\]{}]*\][ \t]*[^\s,\]]))")
-"""An object or an array; `[10:00] INFO ...` is neither."""
+"""Matches the start of a JSON object or array, but not a log prefix such as `[10:00] INFO`."""
 BEHIND = re.compile(
     r"""\s*+[^\s{(;\#^"'][^\n{"]*+\{\s*(?:"[^\n]*"type"\s*:|(?=:)[^\n]*:type\b)""", re.IGNORECASE
 )
-"""A text in whose first line an event stands behind something else."""
+"""Matches a first line in which an event follows a prefix."""
 
 
 def read_history(path: str | PathLike[str]) -> History:
-    """The operations of a file (`-` is standard input), in the order of their calls; CallError for anything that is no history."""
+    """Read a history from a file, or from standard input for `-`. Raise CallError if it is not a valid history."""
     name = str(path)
     text = read_text(
         path, "history/no-file", "Give a file of events: docs/histories.md shows its form.", limit=LIMIT
@@ -52,28 +52,28 @@ def read_history(path: str | PathLike[str]) -> History:
         raise CallError(
             "history/empty",
             f"the file `{name}` has no operations in it",
-            why="A history of nothing is always right, and says nothing.",
+            why="An empty history is trivially valid, so the check would prove nothing.",
             instead=FORMAT,
         )
     return history
 
 
 def _events(text: str, name: str, *, prefixed: bool = True) -> tuple[str, Iterator[Event]]:
-    """How a file writes values, and its events."""
-    for given in (text, COLOURS.sub("", text)) if "\x1b" in text else (text,):
-        if LOOKS_LIKE_EDN.match(given):
-            return "edn", _edn_events(given, name)
-        if LOOKS_LIKE_JSON.match(given):
-            return "json", json_events(given, name)
-    if is_printed(given):
-        return "edn", printed_events(given, name)
-    if (found := header(given)) is not None:
-        return "json", table_events(given, name, *found)
-    if prefixed and BEHIND.match(given):
-        return _events(_strip_prefixes(given, name), name, prefixed=False)
-    if not given.strip():
+    """Detect a file's format, and return its notation and events."""
+    for candidate in (text, COLOURS.sub("", text)) if "\x1b" in text else (text,):
+        if LOOKS_LIKE_EDN.match(candidate):
+            return "edn", _edn_events(candidate, name)
+        if LOOKS_LIKE_JSON.match(candidate):
+            return "json", json_events(candidate, name)
+    if is_printed(candidate):
+        return "edn", printed_events(candidate, name)
+    if (table_header := header(candidate)) is not None:
+        return "json", table_events(candidate, name, *table_header)
+    if prefixed and BEHIND.match(candidate):
+        return _events(_strip_prefixes(candidate, name), name, prefixed=False)
+    if not candidate.strip():
         return "json", iter(())
-    raise told(given, name)
+    raise told(candidate, name)
 
 
 def _strip_prefixes(text: str, name: str) -> str:
@@ -83,7 +83,7 @@ def _strip_prefixes(text: str, name: str) -> str:
         first, second, *_ = containers
         raise CallError(
             "history/syntax",
-            f"these events are of several containers: `{first}` and `{second}`",
+            f"these events come from several containers: `{first}` and `{second}`",
             why="Such lines are merged as they arrive, but a history must be in chronological order.",
             instead="Sort them first: docker compose logs --no-log-prefix --timestamps | sort",
             at=places(text, name)(containers[second]),
@@ -92,17 +92,17 @@ def _strip_prefixes(text: str, name: str) -> str:
 
 
 def _edn_events(text: str, name: str) -> Iterator[Event]:
-    where = places(text, name)
+    locate = places(text, name)
     within = None
     try:
-        for number, (form, place) in enumerate(forms(text)):
+        for number, (form, offset) in enumerate(forms(text)):
             if within is not None:
-                raise BadEdn("there is more after the end of the history", place)
+                raise BadEdn("there is more after the end of the history", offset)
             if number == 0 and (within := holding(form, ":")) is not None:
                 continue
-            yield event(form, where(place), strict=False)
+            yield event(form, locate(offset), strict=False)
         if within is not None:
-            for form, place in forms(text, within):
-                yield event(form, where(place), strict=False)
+            for form, offset in forms(text, within):
+                yield event(form, locate(offset), strict=False)
     except BadEdn as error:
-        raise no_edn(error, where(error.at)) from error
+        raise no_edn(error, locate(error.at)) from error

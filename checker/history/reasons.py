@@ -1,6 +1,6 @@
-"""Why a few operations are impossible, in a sentence where there is a simple reason.
+"""Explain a violation in one sentence when it matches a simple anomaly.
 
-The rule it keeps: each sentence is checked against the operations before it is said.
+Each explanation is verified against the operations before it is given.
 """
 
 from __future__ import annotations
@@ -17,79 +17,79 @@ from checker.history.search import task
 from checker.history.wording import named, text
 
 EXPLAINING_S = 5.0
-"""Seconds that an explanation may take: a verdict is there already."""
+"""Time limit for an explanation, in seconds. It is short because the verdict is already known."""
 
 CELLS = ("register", "cas-register", "kv")
 
 
 def reasons(
-    thing: SequentialObject, core: Sequence[Operation], there: Sequence[Operation]
+    spec: SequentialObject, core: Sequence[Operation], operations: Sequence[Operation]
 ) -> tuple[str, ...]:
-    """Why the operations of a core cannot be put in any order that respects real time; `there` are all of the key."""
-    objection = thing.objection(there)
-    if objection is not None and all(any(each is one for one in objection[1]) for each in core):
-        return (objection[0],)
-    if thing.name in CELLS:
-        for each in core:
-            if each.known and not denied(each) and (found := _too_late(thing, each, core, there)):
-                return found
-    if thing.name == "queue" and (found := _not_empty(core, there)):
-        return found
-    if thing.name == "queue" and not thing.start and (found := _not_its_turn(core, there)):
-        return found
-    if isinstance(thing, Set) and (found := missed(thing, core, there)):
-        return found
-    if thing.name == "lock" and (found := _not_higher(core) or _still_held(core, there)):
-        return found
+    """Explain why `core` is not linearizable. `operations` is the whole history of its key."""
+    anomaly = spec.find_anomaly(operations)
+    if anomaly is not None and all(any(op is one for one in anomaly[1]) for op in core):
+        return (anomaly[0],)
+    if spec.name in CELLS:
+        for op in core:
+            if op.known and not denied(op) and (explanation := _too_late(spec, op, core, operations)):
+                return explanation
+    if spec.name == "queue" and (explanation := _not_empty(core, operations)):
+        return explanation
+    if spec.name == "queue" and not spec.start and (explanation := _not_its_turn(core, operations)):
+        return explanation
+    if isinstance(spec, Set) and (explanation := missed(spec, core, operations)):
+        return explanation
+    if spec.name == "lock" and (explanation := _not_higher(core) or _still_held(core, operations)):
+        return explanation
     if len(core) == 1:
-        return ("whatever the others did, the object could not have answered like this",)
+        return ("no order of the other operations explains this response",)
     return (
-        f"these {len(core)} contradict each other: in every order that keeps to their calls and returns, "
+        f"these {len(core)} contradict each other: in every order that respects real time, "
         "one of them gets another answer",
     )
 
 
 def explained(
-    thing: SequentialObject,
-    bound: Sequence[Operation],
-    free: Sequence[Operation],
+    spec: SequentialObject,
+    completed: Sequence[Operation],
+    pending: Sequence[Operation],
     order: Callable[[Task], Order],
     meter: Meter,
 ) -> tuple[tuple[str, ...], list[Operation]]:
-    """What the object itself says of a contradiction, if anything, and the bound operations, with those that show it in front."""
-    given = task(thing, bound, free)
+    """Return the object's own explanation, if any, and the completed operations with those involved first."""
+    problem = task(spec, completed, pending)
     try:
         with meter.at_most(EXPLAINING_S):
-            said = thing.explain(given, order(given), meter)
+            explanation = spec.explain(problem, order(problem), meter)
     except RanOut:
-        said = None
-    if said is None:
-        return (), list(bound)
-    shown = {id(each) for each in said[1]}
-    return said[0], sorted(bound, key=lambda each: id(each) not in shown)
+        explanation = None
+    if explanation is None:
+        return (), list(completed)
+    shown = {id(each) for each in explanation[1]}
+    return explanation[0], sorted(completed, key=lambda each: id(each) not in shown)
 
 
 def _too_late(
-    thing: SequentialObject, read: Operation, core: Sequence[Operation], there: Sequence[Operation]
+    spec: SequentialObject, read: Operation, core: Sequence[Operation], operations: Sequence[Operation]
 ) -> tuple[str, ...] | None:
-    """A value that was seen before it was written, or after it was overwritten."""
+    """Describe a value that was read before it was written, or after it was overwritten."""
     wanted = seen(read)
     if not wanted:
         return None
     value = text(read.result if read.f in READS else read.value[0])
-    sources = [each for each in there if written(each) == wanted and each is not read]
-    at_first = {same(getattr(thing, "initial", None))} == wanted
-    if not at_first and sources and all(each.called > read.until for each in sources):
+    sources = [op for op in operations if written(op) == wanted and op is not read]
+    is_initial = {same(getattr(spec, "initial", None))} == wanted
+    if not is_initial and sources and all(op.called > read.until for op in sources):
         return (f"{named(read)} returned before {value} was written",)
     for other in core:
         if (
             written(other)
             and written(other) != wanted
             and other.until < read.called
-            and all(each.until < other.called for each in sources)
+            and all(op.until < other.called for op in sources)
         ):
             if not sources:
-                first = f"{value} was there only at the beginning, and had been overwritten"
+                first = f"{value} was only the initial value, and had been overwritten"
                 return (f"{first}: {named(other)} returned before {named(read)} was called",)
             return (
                 f"{value} had been overwritten: {named(other)} was called after {value} was written, "
@@ -98,23 +98,23 @@ def _too_late(
     return None
 
 
-def _not_its_turn(core: Sequence[Operation], there: Sequence[Operation]) -> tuple[str, ...] | None:
-    """A value that came out of a queue while another one was in front of it."""
+def _not_its_turn(core: Sequence[Operation], operations: Sequence[Operation]) -> tuple[str, ...] | None:
+    """Describe a value that was dequeued while another was ahead of it."""
     for out in core:
         if out.f != "dequeue" or not out.known or out.result is None:
             continue
-        into = [each for each in there if each.f == "enqueue" and same(each.value) == same(out.result)]
+        into = [op for op in operations if op.f == "enqueue" and same(op.value) == same(out.result)]
         for ahead in core:
-            if ahead.f != "enqueue" or not into or any(each.called < ahead.until for each in into):
+            if ahead.f != "enqueue" or not into or any(op.called < ahead.until for op in into):
                 continue
-            if not any(_may_have_taken(each, ahead, out) for each in there):
+            if not any(_may_have_taken(op, ahead, out) for op in operations):
                 first, last = text(ahead.value), text(out.result)
-                return (f"{first} was in front of {last}, and nobody had taken it out",)
+                return (f"{first} was in front of {last}, and had not been dequeued",)
     return None
 
 
-def _not_empty(core: Sequence[Operation], there: Sequence[Operation]) -> tuple[str, ...] | None:
-    """A queue in which nothing was found, and something had been put in that nobody can have taken out."""
+def _not_empty(core: Sequence[Operation], operations: Sequence[Operation]) -> tuple[str, ...] | None:
+    """Describe a dequeue that found the queue empty although it must have held a value."""
     for out in core:
         if out.f != "dequeue" or not out.known or out.result is not None:
             continue
@@ -122,49 +122,49 @@ def _not_empty(core: Sequence[Operation], there: Sequence[Operation]) -> tuple[s
             if (
                 into.f == "enqueue"
                 and into.until < out.called
-                and not any(_may_have_taken(each, into, out) for each in there)
+                and not any(_may_have_taken(each, into, out) for each in operations)
             ):
-                return (f"{text(into.value)} was in it, and nobody had taken it out",)
+                return (f"{text(into.value)} was in the queue, and had not been dequeued",)
     return None
 
 
 def _may_have_taken(dequeue: Operation, ahead: Operation, out: Operation) -> bool:
-    """Whether it may have taken out what was ahead before the other one came out."""
+    """True if `dequeue` may have removed the value of `ahead` before `out` returned."""
     if dequeue.f != "dequeue" or dequeue.outcome is Outcome.FAIL or dequeue.called > out.until:
         return False
     return not dequeue.known or same(dequeue.result) == same(ahead.value)
 
 
 def _not_higher(core: Sequence[Operation]) -> tuple[str, ...] | None:
-    """A fencing token that is not higher than one that was given, or released, before."""
-    tokens = [(each, each.result if each.f == "acquire" else each.value) for each in core if each.known]
-    for first, given in tokens:
-        for second, next_given in tokens:
+    """Describe a fencing token that is not greater than one issued or released earlier."""
+    tokens = [(op, op.result if op.f == "acquire" else op.value) for op in core if op.known]
+    for first, token in tokens:
+        for second, next_token in tokens:
             if (
                 first.until < second.called
                 and second.f == "acquire"
-                and type(given) is type(next_given) is int
-                and next_given <= given
+                and type(token) is type(next_token) is int
+                and next_token <= token
             ):
                 return (
-                    f"fencing tokens grow: {next_given} was given out after {given}, "
+                    f"fencing tokens grow: {next_token} was given out after {token}, "
                     "so a resource would refuse the new holder",
                 )
     return None
 
 
-def _still_held(core: Sequence[Operation], there: Sequence[Operation]) -> tuple[str, ...] | None:
-    """A lock that somebody got while somebody else had it."""
-    held = [each for each in core if each.f == "acquire" and each.known and each.result is not False]
+def _still_held(core: Sequence[Operation], operations: Sequence[Operation]) -> tuple[str, ...] | None:
+    """Describe a lock that was acquired while another process held it."""
+    held = [op for op in core if op.f == "acquire" and op.known and op.result is not False]
     for first in held:
         for second in held:
             if first.until < second.called and not any(
-                each.f == "release"
-                and each.outcome is not Outcome.FAIL
-                and each.called < second.until
-                and each.until > first.called
-                and (each.value is not None or each.process == first.process)
-                for each in there
+                op.f == "release"
+                and op.outcome is not Outcome.FAIL
+                and op.called < second.until
+                and op.until > first.called
+                and (op.value is not None or op.process == first.process)
+                for op in operations
             ):
                 return (
                     f"process {first.process} had it, and had not released it when process {second.process} got it",

@@ -1,17 +1,16 @@
-"""The search for an order of operations that a sequential object could have answered: Wing and Gong, with memory.
+"""Search for an order of operations that satisfies a sequential specification: Wing and Gong, with memoisation.
 
-It goes depth first through pairs of what has been put in order and the state that this led to, and remembers each
-(Lowe 2017, section 4).  Four things keep it short:
+The search is depth-first over pairs of the operations ordered so far and the resulting state, and caches each
+pair (Lowe 2017, section 4). Four reductions keep it small:
 
-- A step that only asks, and is possible now, is taken at once: no other choice is needed, since it leaves everything
-  as it was, and is out of the way.
-- Operations that need not take effect do so just in time, before one that would be impossible without them
-  (`Pending` says why that misses nothing).
-- Of those that do the same, the first is taken first.
-- What somebody still has to see is not given up for good, and nothing goes into a queue before its turn
+- A read-only step that is legal now is taken immediately, without alternatives, because it changes nothing.
+- A pending operation is taken just in time, before an operation that would be illegal without it. `Deferral`
+  explains why this is complete.
+- Equivalent operations are taken in order.
+- A value that must still be read is never lost, and no value is enqueued too early
   (`checker.history.pruning`).
 
-What may come next is the business of an `Order`: real time, the order of each process, or none.
+An `Order` decides which operations may come next: real time, process order, or none.
 """
 
 from __future__ import annotations
@@ -19,190 +18,202 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Sequence
 
 from checker.history.budget import Meter
-from checker.history.objects import NO, UNDECIDED, Done, Order, Pending, SequentialObject, State, Task
+from checker.history.objects import NO, UNDECIDED, Deferral, Done, Order, SequentialObject, State, Task
 from checker.history.operations import Operation
 from checker.history.pruning import Pruning
 from checker.history.pruning.registers import RegisterPruning
 
 
-def task(thing: SequentialObject, bound: Sequence[Operation], free: Sequence[Operation]) -> Task:
-    """What is to be put in order: bound operations by their return, free ones by their call."""
-    ordered = sorted(bound, key=lambda each: (each.until, each.part or 0))
-    steps = [step for each in ordered if (step := thing.step(each)) is not None]
+def task(spec: SequentialObject, completed: Sequence[Operation], pending: Sequence[Operation]) -> Task:
+    """Build a search problem, with completed operations sorted by return and pending ones by invocation."""
+    ordered = sorted(completed, key=lambda op: (op.until, op.part or 0))
+    steps = [step for op in ordered if (step := spec.step(op)) is not None]
     assert len(steps) == len(ordered), "an operation with an answer has a step"
-    useful = thing.helpful([each for each in free if thing.step(each) is not None], ordered)
-    late = sorted(useful, key=lambda each: each.called)
+    useful = spec.relevant_pending([op for op in pending if spec.step(op) is not None], ordered)
+    late = sorted(useful, key=lambda op: op.called)
     return Task(
-        thing,
+        spec,
         tuple(ordered),
         tuple(late),
         tuple(step.apply for step in steps),
         tuple(step.pure for step in steps),
-        tuple(step.apply for each in late if (step := thing.step(each)) is not None),
+        tuple(step.apply for op in late if (step := spec.step(op)) is not None),
     )
 
 
 Move = tuple[tuple[int, ...], Done, State]
-"""Operations that are taken one after the other, and where that leads; free ones as `~place`."""
+"""A sequence of operations, and the progress and state after it. A pending operation is written `~index`."""
 
 
-def search(given: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | None:
-    """An order of all bound operations and some free ones, or None if there is none; RanOut if the meter says so."""
-    moves = _Moves(given, order, meter)
-    arranged = given.object.arrange(given, order, meter)
+def search(problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | None:
+    """Return a valid order of all completed and some pending operations, or None. Raise RanOut at a limit."""
+    moves = _Moves(problem, order, meter)
+    arranged = problem.object.arrange(problem, order, meter)
     if arranged is not UNDECIDED:
         return arranged
-    start = (order.start, given.object.start)
-    known = {start}
+    start = (order.start, problem.object.start)
+    visited = {start}
     taken: list[tuple[int, ...]] = []
-    if order.complete(order.start):
+    if order.is_complete(order.start):
         return ()
-    waiting = [moves.of(*start)]
-    while waiting:
-        for places, done, state in waiting[-1]:
-            if (done, state) in known:
+    stack = [moves.of(*start)]
+    while stack:
+        for indices, done, state in stack[-1]:
+            if (done, state) in visited:
                 continue
             meter.tick()
-            known.add((done, state))
-            taken.append(places)
-            if order.complete(done):
-                return _operations(given, taken)
-            waiting.append(moves.of(done, state))
+            visited.add((done, state))
+            taken.append(indices)
+            if order.is_complete(done):
+                return _operations(problem, taken)
+            stack.append(moves.of(done, state))
             break
         else:
-            waiting.pop()
+            stack.pop()
             if taken:
                 taken.pop()
     return None
 
 
-def _operations(given: Task, taken: Sequence[tuple[int, ...]]) -> tuple[Operation, ...]:
+def _operations(problem: Task, taken: Sequence[tuple[int, ...]]) -> tuple[Operation, ...]:
     return tuple(
-        given.bound[place] if place >= 0 else given.free[~place] for places in taken for place in places
+        problem.completed[index] if index >= 0 else problem.pending[~index]
+        for indices in taken
+        for index in indices
     )
 
 
 class _Moves:
-    """What can follow on a state, the most promising first."""
+    """Generates the successors of a search node, most promising first."""
 
-    def __init__(self, given: Task, order: Order, meter: Meter) -> None:
-        self.given = given
+    def __init__(self, problem: Task, order: Order, meter: Meter) -> None:
+        self.problem = problem
         self.order = order
         self.meter = meter
-        self.pending = given.object.pending
+        self.deferral = problem.object.deferral
         self.needing: dict[Hashable, list[int]] = {}
-        for place, each in enumerate(given.free):
-            self.needing.setdefault(given.object.needs(each), []).append(place)
-        specialised = given.object.real_time_pruning(given.bound, given.free) if order.in_real_time else None
-        self.pruning: Pruning = specialised or RegisterPruning(given.object, given.bound, given.free)
+        for index, each in enumerate(problem.pending):
+            self.needing.setdefault(problem.object.needs(each), []).append(index)
+        specialised = (
+            problem.object.real_time_pruning(problem.completed, problem.pending)
+            if order.in_real_time
+            else None
+        )
+        self.pruning: Pruning = specialised or RegisterPruning(
+            problem.object, problem.completed, problem.pending
+        )
 
     def of(self, done: Done, state: State) -> Iterator[Move]:
-        """Every move that is needed."""
-        steps, pure, order = self.given.steps, self.given.pure, self.order
-        useful, missed = self.pruning.useful, self.pruning.missed
+        """Yield every move that must be explored from this node."""
+        steps, pure, order = self.problem.steps, self.problem.pure, self.order
+        useful, is_dead_end = self.pruning.useful, self.pruning.is_dead_end
         possible: list[tuple[int, State]] = []
         blocked: list[int] = []
         settling: list[int] = []
-        for place in order.bound(done):
-            new = steps[place](state)
+        for index in order.next_completed(done):
+            new = steps[index](state)
             if new is NO:
-                blocked.append(place)
-            elif new is state and pure[place]:
-                yield (place,), order.after(done, place), state
+                blocked.append(index)
+            elif new is state and pure[index]:
+                yield (index,), order.after(done, index), state
                 return
-            elif pure[place]:
-                settling.append(place)
-            if new is not NO and not (useful and missed(order, done, place, state, new)):
-                possible.append((place, new))
-        for place, new in possible:
-            yield (place,), order.after(done, place), new
-        if self.given.free_steps:
-            if self.pending is Pending.ORDERED:
+            elif pure[index]:
+                settling.append(index)
+            if new is not NO and not (useful and is_dead_end(order, done, index, state, new)):
+                possible.append((index, new))
+        for index, new in possible:
+            yield (index,), order.after(done, index), new
+        if self.problem.pending_steps:
+            if self.deferral is Deferral.ORDERED:
                 yield from self._any_time(done, state)
-            elif self.pending is Pending.LASTS:
+            elif self.deferral is Deferral.LASTS:
                 yield from self._if_it_lasts(done, state)
             elif blocked or settling:
                 yield from self._just_in_time(done, state, blocked + settling)
 
     def _not_ruled_out(self, state: State) -> list[int]:
-        """The free operations that need no fact, or one of this state.  Those that never took effect are many in the end."""
-        facts = (None, *self.given.object.facts(state))
-        return sorted(place for fact in facts for place in self.needing.get(fact, ()))
+        """Return the pending operations whose required fact, if any, holds in `state`.
+
+        This filter matters because pending operations that never took effect accumulate over a long history.
+        """
+        facts = (None, *self.problem.object.facts(state))
+        return sorted(index for fact in facts for index in self.needing.get(fact, ()))
 
     def _any_time(self, done: Done, state: State) -> Iterator[Move]:
-        """Free operations like others."""
-        for place in self.order.free(done):
-            new = self.given.free_steps[place](state)
+        """Yield each enabled pending operation as a move of its own."""
+        for index in self.order.next_pending(done):
+            new = self.problem.pending_steps[index](state)
             if new is not NO and not (
-                self.pruning.useful and self.pruning.missed_free(self.order, done, place, state, new)
+                self.pruning.useful and self.pruning.is_dead_end_pending(self.order, done, index, state, new)
             ):
-                yield (~place,), self.order.after_free(done, place), new
+                yield (~index,), self.order.after_pending(done, index), new
 
     def _if_it_lasts(self, done: Done, state: State) -> Iterator[Move]:
-        """Some free operations, and then a bound one, where each could not do as well without the one before.
+        """Yield sequences of pending operations followed by a completed one, in which each step depends on the last.
 
-        It was impossible, or settles what was unknown, or something lasts of the one before that would otherwise come too late.  Free ones
-        that can change places come in their order.
+        A step depends on its predecessor if it was illegal without it, resolves an unknown, or preserves an
+        effect that could not come later. Pending operations that commute are taken in index order.
         """
-        given, order = self.given, self.order
-        steps, free_steps, thing = given.steps, given.free_steps, given.object
-        waiting: list[tuple[Done, State, State, tuple[int, ...]]] = [(done, state, NO, ())]
-        known: set[tuple[Done, State, int]] = set()
-        while waiting:
-            here, now, before, taken = waiting.pop()
-            for place in order.free(here, self._not_ruled_out(now)):
+        problem, order = self.problem, self.order
+        steps, pending_steps, spec = problem.steps, problem.pending_steps, problem.object
+        stack: list[tuple[Done, State, State, tuple[int, ...]]] = [(done, state, NO, ())]
+        visited: set[tuple[Done, State, int]] = set()
+        while stack:
+            progress, current, before, taken = stack.pop()
+            for index in order.next_pending(progress, self._not_ruled_out(current)):
                 self.meter.tick()
-                one = given.free[place]
-                if taken and free_steps[place](before) is not NO:
-                    last = given.free[~taken[-1]]
-                    if thing.overwrites(last, one) or (thing.swaps(last, one) and place < ~taken[-1]):
+                candidate = problem.pending[index]
+                if taken and pending_steps[index](before) is not NO:
+                    last = problem.pending[~taken[-1]]
+                    if spec.overwrites(last, candidate) or (
+                        spec.swaps(last, candidate) and index < ~taken[-1]
+                    ):
                         continue
-                new = free_steps[place](now)
-                then = order.after_free(here, place)
-                if new is NO or (then, new, place) in known:
+                new = pending_steps[index](current)
+                extended = order.after_pending(progress, index)
+                if new is NO or (extended, new, index) in visited:
                     continue
-                known.add((then, new, place))
-                path = (*taken, ~place)
-                for next_ in order.bound(then):
+                visited.add((extended, new, index))
+                path = (*taken, ~index)
+                for next_ in order.next_completed(extended):
                     after = steps[next_](new)
                     if after is NO:
                         continue
-                    other = given.bound[next_]
-                    settles = given.pure[next_] and after is not new
-                    idle = thing.overwrites(one, other) or thing.swaps(one, other)
-                    if settles or steps[next_](now) is NO or not idle:
-                        yield (*path, next_), order.after(then, next_), after
-                waiting.append((then, new, now, path))
+                    other = problem.completed[next_]
+                    settles = problem.pure[next_] and after is not new
+                    idle = spec.overwrites(candidate, other) or spec.swaps(candidate, other)
+                    if settles or steps[next_](current) is NO or not idle:
+                        yield (*path, next_), order.after(extended, next_), after
+                stack.append((extended, new, current, path))
 
     def _just_in_time(self, done: Done, state: State, blocked: list[int]) -> Iterator[Move]:
-        """Some free operations, and then a bound one that was impossible before the last of them.
+        """Yield sequences of pending operations followed by a completed one that the last of them enables.
 
-        Or one that settles what was unknown: afterwards a free one that needs it otherwise may be impossible.
+        The completed operation may instead resolve an unknown, which could disable a pending operation that
+        needs another value.
         """
-        order, steps, free_steps = self.order, self.given.steps, self.given.free_steps
-        pure = self.given.pure
-        commutes = self.pending is Pending.COMMUTES
-        known = {(done, state)}
-        waiting: list[tuple[Done, State, State, tuple[int, ...], list[int]]] = [
-            (done, state, NO, (), blocked)
-        ]
-        while waiting:
-            here, now, before, taken, stuck = waiting.pop()
-            for place in order.free(here):
+        order, steps, pending_steps = self.order, self.problem.steps, self.problem.pending_steps
+        pure = self.problem.pure
+        commutes = self.deferral is Deferral.COMMUTES
+        visited = {(done, state)}
+        stack: list[tuple[Done, State, State, tuple[int, ...], list[int]]] = [(done, state, NO, (), blocked)]
+        while stack:
+            progress, current, before, taken, stuck = stack.pop()
+            for index in order.next_pending(progress):
                 self.meter.tick()
-                if taken and (place < ~taken[-1] if commutes else free_steps[place](before) is not NO):
+                if taken and (index < ~taken[-1] if commutes else pending_steps[index](before) is not NO):
                     continue
-                new = free_steps[place](now)
-                then = order.after_free(here, place)
-                if new is NO or (then, new) in known:
+                new = pending_steps[index](current)
+                extended = order.after_pending(progress, index)
+                if new is NO or (extended, new) in visited:
                     continue
-                known.add((then, new))
-                path = (*taken, ~place)
+                visited.add((extended, new))
+                path = (*taken, ~index)
                 still = []
-                for one in stuck:
-                    last = steps[one](new)
-                    if last is NO or (pure[one] and last is not new):
-                        still.append(one)
+                for target in stuck:
+                    last = steps[target](new)
+                    if last is NO or (pure[target] and last is not new):
+                        still.append(target)
                     if last is not NO:
-                        yield (*path, one), order.after(then, one), last
-                waiting.append((then, new, now, path, still))
+                        yield (*path, target), order.after(extended, target), last
+                stack.append((extended, new, current, path, still))

@@ -1,9 +1,9 @@
-"""Shrinks a violating history to a few operations that contradict each other, without creating a false violation.
+"""Shrink a violating history to a few contradictory operations, without creating a false violation.
 
-An operation must not simply be dropped: without a write, its value could not be read.  So it is set free instead: it
-may take effect at any time after its call, or never, and nothing is known of its answer.  Whatever is possible of a
-history is still possible then; so what is impossible afterwards was so before.  The operations that are left bound are the
-ones that contradict each other.
+An operation cannot simply be dropped: without a write, a read of its value would be invalid. It is made
+pending instead, so that its result is unknown and it may take effect at any time after its invocation, or
+never. This only adds valid orders, so any remaining violation was in the original. The operations that stay
+completed form the contradiction.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from checker.history.operations import Operation, freed
 from checker.history.search import task
 
 Impossible = Callable[[Sequence[Operation], Sequence[Operation]], bool]
-"""Whether bound operations are impossible beside free ones; RanOut if that is not found out."""
+"""A predicate that is true if the completed and pending operations have no valid order. It may raise RanOut."""
 
 STEPS = 50_000
-"""Steps that one attempt may take."""
+"""Maximum number of search steps for one shrinking attempt."""
 
 SHRINKING_S = 5.0
-"""Seconds that all attempts may take: a verdict is there already."""
+"""Time limit for all shrinking attempts, in seconds. It is short because the verdict is already known."""
 
 
 @frozen
 class Core:
-    """Operations that contradict each other; `minimal` if each was set free in vain."""
+    """Contradictory operations. `minimal` is true if each one was shown to be necessary."""
 
     operations: tuple[Operation, ...]
     minimal: bool
@@ -37,35 +37,35 @@ class Core:
 
 def shrink(
     suspects: Sequence[Operation],
-    free: Sequence[Operation],
+    pending: Sequence[Operation],
     impossible: Impossible,
     meter: Meter,
     freed: Callable[[Operation], Operation] = freed,
 ) -> Core:
-    """Set free as many as can be, of operations that are impossible together; the most suspicious stand in front.
+    """Make as many of the contradictory `suspects` pending as possible. The most suspicious must come first.
 
-    Few of them are quickly judged, and many are not.  So the first two are tried, the first four, and so on; of those
-    that contradict each other, halves are set free, then quarters, at last single ones.  One round with single ones is
-    enough: what is needed among many is needed among fewer.
+    Small sets are much faster to check, so prefixes of 2, 4, 8, ... suspects are tried first. From the first
+    contradictory prefix, halves are removed, then quarters, and finally single operations. One pass over
+    single operations suffices: an operation that is necessary in a set is also necessary in its subsets.
     """
 
     def still(some: Sequence[Operation]) -> bool | None:
-        return answer(impossible, some, [*free, *(freed(each) for each in _others(suspects, some))], meter)
+        return answer(impossible, some, [*pending, *(freed(each) for each in _others(suspects, some))], meter)
 
     kept, minimal = _first(suspects, still), True
     size = max(1, len(kept) // 2)
     while True:
-        place = 0
-        while place < len(kept):
+        index = 0
+        while index < len(kept):
             if meter.over:
                 return Core(_in_order(kept), minimal=False)
-            fewer = kept[:place] + kept[place + size :]
-            found = still(fewer)
-            if found:
+            fewer = kept[:index] + kept[index + size :]
+            violates = still(fewer)
+            if violates:
                 kept = fewer
             else:
-                place += size
-                minimal = minimal and (found is not None or size > 1)
+                index += size
+                minimal = minimal and (violates is not None or size > 1)
         if size == 1:
             return Core(_in_order(kept), minimal)
         size //= 2
@@ -74,7 +74,7 @@ def shrink(
 def _first(
     suspects: Sequence[Operation], still: Callable[[Sequence[Operation]], bool | None]
 ) -> list[Operation]:
-    """The first so many that contradict each other."""
+    """Return the shortest contradictory prefix whose length is a power of two, or else all suspects."""
     size = 2
     while size < len(suspects) and not still(suspects[:size]):
         size *= 2
@@ -82,32 +82,30 @@ def _first(
 
 
 def _in_order(operations: Sequence[Operation]) -> tuple[Operation, ...]:
-    return tuple(sorted(operations, key=lambda each: each.called))
+    return tuple(sorted(operations, key=lambda op: op.called))
 
 
-def _others(bound: Sequence[Operation], kept: Sequence[Operation]) -> list[Operation]:
-    there = {id(each) for each in kept}
-    return [each for each in bound if id(each) not in there]
+def _others(completed: Sequence[Operation], kept: Sequence[Operation]) -> list[Operation]:
+    kept_ids = {id(each) for each in kept}
+    return [each for each in completed if id(each) not in kept_ids]
 
 
 def answer(
-    impossible: Impossible, bound: Sequence[Operation], free: Sequence[Operation], meter: Meter
+    impossible: Impossible, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
 ) -> bool | None:
-    """Whether they are impossible; None if that took too long."""
+    """Evaluate `impossible` within the step limit. Return None if a limit is reached."""
     try:
         with meter.steps(STEPS):
-            return impossible(bound, free)
+            return impossible(completed, pending)
     except RanOut:
         return None
 
 
 def helpers(
-    thing: SequentialObject, core: Sequence[Operation], there: Sequence[Operation]
+    spec: SequentialObject, core: Sequence[Operation], operations: Sequence[Operation]
 ) -> tuple[Operation, ...]:
-    """The other operations that could have helped those of a core."""
-    mine = {id(each) for each in core}
-    others = [each for each in there if id(each) not in mine]
-    useful = {
-        (each.process, each.called) for each in task(thing, core, [thing.freed(each) for each in others]).free
-    }
-    return tuple(each for each in others if (each.process, each.called) in useful)
+    """Return the operations outside `core` that could have affected it."""
+    in_core = {id(op) for op in core}
+    others = [op for op in operations if id(op) not in in_core]
+    useful = {(op.process, op.called) for op in task(spec, core, [spec.freed(op) for op in others]).pending}
+    return tuple(op for op in others if (op.process, op.called) in useful)

@@ -1,10 +1,10 @@
-"""Events as the rows of a table, as spreadsheets, data frames and databases give it: CSV with any usual separator.
+"""Parse events from a table exported by a spreadsheet, data frame or database: CSV with any common separator.
 
     process,type,f,value
     0,invoke,write,1
 
-The rule it keeps: a cell is the value that JSON has for it, and otherwise a text; an empty one is null.  What a spreadsheet has
-rounded is refused, for two values may have become one.
+A cell is parsed as JSON if possible and is otherwise a string; an empty cell is null. A number that a
+spreadsheet has rounded is rejected, because two distinct values may have become equal.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ from checker.lang.errors import CallError, Location
 
 SEPARATORS = (",", ";", "\t", "|")
 HEADER_WITHIN = 20
-"""Lines in which the header is looked for: titles may stand above it."""
+"""Number of lines to search for the header, which may be preceded by titles."""
 
 WHOLE = re.compile(r"(0|-?[1-9][0-9]{0,17})(\.0)?")
-"""A whole number, also as a data frame saves it in a column that has gaps."""
+"""Matches an integer, including the `1.0` that a data frame writes in a column with missing values."""
 
 SHORTENED = re.compile(r"-?[0-9](?:[.,]([0-9]+))?E\+([0-9]{1,4})")
-"""How spreadsheets show, and save, a number that is too long for its column: its decimals, and its exponent."""
+"""Matches a spreadsheet's scientific notation for a long number, capturing the decimals and the exponent."""
 
 NO_ROW = re.compile(r"[-+:=|\s]+|\([0-9]+ rows?\)")
-"""What Markdown and the consoles of databases draw between and below the rows."""
+"""Matches the rules and row counts that Markdown and database consoles print around rows."""
 
 NAMED = {"true": True, "false": False, "null": None, "nil": None, "none": None}
 
 
 def header(text: str) -> tuple[int, str] | None:
-    """The number of the line that names the columns, from 0, and what separates them; None if there is none."""
+    """Return the 0-based line number of the header and its separator, or None if there is no header."""
     start = text[:100_000].split("\n", HEADER_WITHIN)[:HEADER_WITHIN]
     for number, line in enumerate(start):
         for separator in SEPARATORS:
@@ -48,7 +48,7 @@ def header(text: str) -> tuple[int, str] | None:
 
 
 def table_events(text: str, name: str, first: int, separator: str) -> Iterator[Event]:
-    """The events in the rows below a header; CallError for a row that is none."""
+    """Yield an event for each row below the header. Raise CallError for an invalid row."""
     lines = StringIO(text)
     for _ in range(first):
         lines.readline()
@@ -61,7 +61,7 @@ def table_events(text: str, name: str, first: int, separator: str) -> Iterator[E
         for row in rows:
             at = Location(name, line)
             line = first + rows.line_num + 1
-            if separator == "|":  # blanks fill the columns there
+            if separator == "|":  # these tables pad their columns with spaces
                 row = [cell.strip() for cell in row]
                 row = [] if NO_ROW.fullmatch(separator.join(row)) else row
             if not any(cell.strip() for cell in row):
@@ -83,7 +83,7 @@ def table_events(text: str, name: str, first: int, separator: str) -> Iterator[E
 
 
 def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
-    """The values of a row by the names of the header."""
+    """Map the column names to a row's parsed values."""
     cells = {name: cell for name, cell in zip(names, row, strict=False) if name}
     for name, cell in cells.items():
         if name.lower() in FIELDS and name.lower() != "time" and _rounded(cell.strip()):
@@ -96,13 +96,13 @@ def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
 
 
 def _rounded(cell: str) -> bool:
-    """Whether a number has more digits before its point than are shown."""
-    found = SHORTENED.fullmatch(cell)
-    return found is not None and int(found[2]) > len(found[1] or "")
+    """True if a number in scientific notation has more integer digits than it shows."""
+    match = SHORTENED.fullmatch(cell)
+    return match is not None and int(match[2]) > len(match[1] or "")
 
 
 def _value(cell: str) -> Any:
-    """What a cell says."""
+    """Parse a cell."""
     plain = cell.strip()
     if plain.lower() in NAMED:
         return NAMED[plain.lower()]

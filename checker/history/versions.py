@@ -1,7 +1,7 @@
-"""Tracks increasing numbers that may be unknown: versions of keys, and fencing tokens.
+"""Track increasing numbers that may be unknown: key versions and fencing tokens.
 
-Where an answer is missing, or leaves the number out, it is not known.  Then a state holds the least that it can be, and
-those that it is known not to be.
+If a response is missing or omits the number, the state holds a lower bound and a set of excluded values
+instead.
 """
 
 from __future__ import annotations
@@ -14,9 +14,10 @@ from attrs import frozen
 
 @frozen(cache_hash=True)
 class Since:
-    """A number that is not known: at least so much, none of some, and less than another one.
+    """An unknown number that is at least `least`, less than `below`, and not in `without`.
 
-    All that have the same `shared` are the same number, as the versions of all that one transaction wrote.
+    Instances with the same `shared` tag denote the same number, such as the version of all writes of one
+    transaction.
     """
 
     least: int
@@ -29,19 +30,19 @@ Version = int | Since
 
 
 def may_be(version: Version, number: int) -> bool:
-    """Whether a version can be this one."""
+    """True if `version` can equal `number`."""
     if isinstance(version, int):
         return version == number
     return version.least <= number < version.below and number not in version.without
 
 
 def beyond(version: Version) -> int:
-    """The least that the next one can be."""
+    """Return the lowest possible value of the next version."""
     return lowest(version) + 1
 
 
 def lowest(version: Version) -> int:
-    """The least that a version can be."""
+    """Return the lowest possible value of a version."""
     if isinstance(version, int):
         return version
     least = version.least

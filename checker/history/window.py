@@ -1,9 +1,9 @@
-"""Finds a short suffix of a violating history that is impossible from every starting state.
+"""Find a short suffix of a violating history that is invalid from every starting state.
 
-Where few values are written again and again, an early write can always explain a late read, once it is free to take effect
-at any time; the same goes for locks, and for transfers.  So here what had returned before a moment is over and done with:
-it may have left any state, and all are tried.  What had been called before that moment and returned later, or not at all, may
-have taken effect after it.
+If a few values are written repeatedly, an early write that is made pending can explain any later read; the
+same holds for locks and transfers. Here, operations that returned before a cut-off time are instead
+considered finished, and every state that they might have left is tried. Operations in flight at the cut-off
+may take effect after it.
 """
 
 from __future__ import annotations
@@ -23,49 +23,51 @@ from checker.history.shrink import Impossible
 
 @frozen
 class Window:
-    """Operations that were called from a moment on, others that may have taken effect since, and what to ask of them."""
+    """The operations invoked from `moment` on, those that may have taken effect since, and the predicate to
+    check them.
+    """
 
-    bound: Sequence[Operation]
-    free: Sequence[Operation]
+    completed: Sequence[Operation]
+    pending: Sequence[Operation]
     impossible: Impossible
     moment: float
 
 
 def window(
-    thing: SequentialObject, bound: Sequence[Operation], free: Sequence[Operation], meter: Meter
+    spec: SequentialObject, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
 ) -> Window | None:
-    """The shortest last part that is tried and impossible, or None; RanOut if the time is over."""
-    if thing.could_hold(()) is None:
+    """Return the shortest invalid suffix among those tried, or None. Raise RanOut if time runs out."""
+    if spec.possible_states(()) is None:
         return None
-    calls = sorted((each.called for each in bound), reverse=True)
+    calls = sorted((op.called for op in completed), reverse=True)
     size = 4
     while size < len(calls):
-        found = since(thing, bound, free, calls[size - 1], meter)
-        if found.impossible(found.bound, found.free):
-            return found
+        candidate = since(spec, completed, pending, calls[size - 1], meter)
+        if candidate.impossible(candidate.completed, candidate.pending):
+            return candidate
         size *= 2
     return None
 
 
 def since(
-    thing: SequentialObject,
-    bound: Sequence[Operation],
-    free: Sequence[Operation],
+    spec: SequentialObject,
+    completed: Sequence[Operation],
+    pending: Sequence[Operation],
     moment: float,
     meter: Meter,
 ) -> Window:
-    """The part that begins at a moment."""
-    mine = [each for each in bound if each.called >= moment]
-    across = [thing.freed(each) for each in bound if each.called < moment <= each.until]
+    """Return the window that starts at `moment`."""
+    inside = [op for op in completed if op.called >= moment]
+    in_flight = [spec.freed(op) for op in completed if op.called < moment <= op.until]
 
     def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
-        states = thing.could_hold([*some, *others]) or ()
+        states = spec.possible_states([*some, *others]) or ()
         return all(_impossible_from(state, some, others) for state in states)
 
     def _impossible_from(state: State, some: Sequence[Operation], others: Sequence[Operation]) -> bool:
-        begun = copy(thing)
-        begun.start = state
-        given = task(begun, some, others)
-        return search(given, RealTime(given), meter) is None
+        restarted = copy(spec)
+        restarted.start = state
+        problem = task(restarted, some, others)
+        return search(problem, RealTime(problem), meter) is None
 
-    return Window(mine, [*free, *across], impossible, moment)
+    return Window(inside, [*pending, *in_flight], impossible, moment)

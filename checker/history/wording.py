@@ -1,7 +1,7 @@
-"""Operations in words, the same in reasons, lanes and pictures: `write 1`, `read → 1`, `put "x"=1`, `cas "x" 1 to 2`.
+"""Format operations for explanations, lanes and diagrams: `write 1`, `read → 1`, `put "x"=1`, `cas "x" 1 to 2`.
 
-The rule it keeps: a value is shown as its file writes it, JSON as JSON and EDN as EDN, and never as Python does.  The
-judge or the report selects the notation once, by `written_as`.  Of long collections the ends are shown.
+Values appear in their file's notation, JSON or EDN, and never as Python literals. The checker or the report
+selects the notation once, with `use_notation`. Long collections show only their ends.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from checker.lang.escaping import escape
 
 
 class Notation(Enum):
-    """What a file is written in."""
+    """The notation of a history file."""
 
     JSON = "json"
     EDN = "edn"
@@ -36,7 +36,7 @@ _notation: ContextVar[Notation] = ContextVar("notation", default=Notation.JSON)
 
 @contextmanager
 def written_as(notation: Notation) -> Iterator[None]:
-    """Within, values are shown in this notation."""
+    """Format values in `notation` within the enclosed block."""
     token = _notation.set(notation)
     try:
         yield
@@ -45,18 +45,18 @@ def written_as(notation: Notation) -> Iterator[None]:
 
 
 def notation_of(operations: Iterable[Operation]) -> Notation:
-    """What the values look like: only EDN has keywords and sets, and the name of a file may say it."""
-    for each in islice(operations, LOOKED_AT):
-        suffix = each.at.file.rpartition(".")[2] if each.at else ""
+    """Infer the notation from the file extension, or from keywords and sets, which only EDN has."""
+    for op in islice(operations, LOOKED_AT):
+        suffix = op.at.file.rpartition(".")[2] if op.at else ""
         if suffix in ("edn", "json", "jsonl"):
             return Notation.EDN if suffix == "edn" else Notation.JSON
-        if any(map(_only_edn, (each.key, each.value, each.result))):
+        if any(map(_only_edn, (op.key, op.value, op.result))):
             return Notation.EDN
     return Notation.JSON
 
 
 LOOKED_AT = 1000
-"""Operations that are looked at to tell what a file is written in."""
+"""Number of operations inspected to infer the notation."""
 
 
 def _only_edn(value: Any) -> bool:
@@ -71,10 +71,10 @@ KEYWORD = re.compile(r":[^\W\d][\w.*+!?$%&=<>/'-]*")
 TAG = re.compile(r"#[A-Za-z][\w./-]*")
 
 ASK = ("read", "get", "dequeue", "add-and-get", "generate")
-"""Operations whose answer is what they are for."""
+"""Operations that are invoked for their result."""
 
 ALL = 16
-"""Members of a collection that are all shown; of more, the first and the last few."""
+"""Maximum size of a collection that is shown in full. Larger ones show only their first and last members."""
 
 ENDS = 5
 
@@ -83,7 +83,7 @@ MAX_LENGTH = 500
 
 
 def text(value: Any) -> str:
-    """A value on one line, in the notation of its file. A long one is shortened."""
+    """Format a value on one line in its file's notation, abbreviating it if it is long."""
     full = _format(value)
     if len(full) <= MAX_LENGTH:
         return full
@@ -120,7 +120,7 @@ def _members(values: Sequence[Any], between: str) -> str:
 
 
 def in_order(values: Iterable[Any]) -> list[Any]:
-    """The members of a set in an order that does not change from run to run: numbers first, by their size."""
+    """Sort the members of a set deterministically, with numbers first in numeric order."""
 
     def order(value: Any) -> tuple[bool, float, str]:
         number = isinstance(value, int | float) and not isinstance(value, bool)
@@ -130,7 +130,7 @@ def in_order(values: Iterable[Any]) -> list[Any]:
 
 
 def some(values: Iterable[Any]) -> str:
-    """Values in a sentence: `1, 2 and 3`, or the first few of many."""
+    """Format values for a sentence, as in `1, 2 and 3`. A long list is truncated."""
     words = [text(value) for value in in_order(values)]
     if len(words) > ENDS:
         words = [*words[:ENDS], f"{len(words) - ENDS:,} more"]
@@ -138,14 +138,14 @@ def some(values: Iterable[Any]) -> str:
 
 
 def label(operation: Operation) -> str:
-    """What was called, and what came back."""
+    """Format an operation's invocation and response."""
     if operation.f == "txn":
         return escape(_transaction(operation))
     return escape(called(operation) + _answer(operation))
 
 
 def called(operation: Operation) -> str:
-    """What was called."""
+    """Format an operation's invocation."""
     if operation.f == "txn":
         return _transaction(evolve(operation, result=None, outcome=Outcome.OK, returned=operation.called))
     key = "" if operation.key is None else f" {text(operation.key)}"
@@ -164,7 +164,7 @@ def called(operation: Operation) -> str:
 
 
 def _transaction(operation: Operation) -> str:
-    """Its steps, each read with its answer: `txn r "x" → [1], append "y" 2`."""
+    """Format micro-operations with the results of reads: `txn r "x" → [1], append "y" 2`."""
     if isinstance(operation.value, dict):
         return _of_store(operation)
     known = isinstance(operation.result, list | tuple)
@@ -180,33 +180,33 @@ def _transaction(operation: Operation) -> str:
 
 
 def _of_store(operation: Operation) -> str:
-    """Its conditions, writes and reads: `txn if a is 1, put a=2, delete b, get c → 3`."""
+    """Format a store transaction's conditions, writes and reads: `txn if a is 1, put a=2, delete b, get c → 3`."""
     answer = operation.result if isinstance(operation.result, dict) else {}
-    failed, found = answer.get("failed", ()), answer.get("get", {})
+    failed, values = answer.get("failed", ()), answer.get("get", {})
     words = []
-    for place, each in enumerate(operation.value.get("if", ()), 1):
+    for index, each in enumerate(operation.value.get("if", ()), 1):
         facts = {
             "value": "is {}",
             "version": "has version {}",
             "exists": "exists" if each.get("exists") else "does not exist",
         }
         fact = next(facts[name].format(text(value)) for name, value in each.items() if name != "key")
-        words.append(f"if {text(each['key'])} {fact}" + (" (no)" if place in failed else ""))
+        words.append(f"if {text(each['key'])} {fact}" + (" (no)" if index in failed else ""))
     words += [f"put {text(key)}={text(value)}" for key, value in operation.value.get("put", {}).items()]
     words += [f"delete {text(key)}" for key in operation.value.get("delete", ())]
     for key in operation.value.get("get", ()):
-        words.append(f"get {text(key)}" + (f" → {text(found[key][0])}" if key in found else ""))
+        words.append(f"get {text(key)}" + (f" → {text(values[key][0])}" if key in values else ""))
     return f"{operation.said} {', '.join(words)}" + _answer(evolve(operation, result=None))
 
 
 def _answer(operation: Operation) -> str:
-    asks = operation.f in ASK
+    is_query = operation.f in ASK
     if operation.outcome is Outcome.UNKNOWN:
-        return " → ?" if asks or operation.returned is None else ""
+        return " → ?" if is_query or operation.returned is None else ""
     if operation.outcome is Outcome.FAIL:
         return " → failed"
     version = "" if operation.version is None else f" (version {operation.version})"
-    if asks or (
+    if is_query or (
         operation.result is not None and operation.result is not True and operation.result != operation.value
     ):
         return f" → {text(operation.result)}{version}"
@@ -214,5 +214,5 @@ def _answer(operation: Operation) -> str:
 
 
 def named(operation: Operation) -> str:
-    """The same in a sentence, with the calling process."""
+    """Format an operation and its process for use in a sentence."""
     return f"`{label(operation)}` of process {operation.process}"

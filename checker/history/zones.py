@@ -1,9 +1,10 @@
-"""Linearizability of a register in the time that sorting takes, where each value that was read was written once.
+"""Check linearizability of a register in O(n log n), if each value that was read was written once.
 
-A write and the reads that saw its value are neighbours in every order.  All of them come after whatever returned before
-the last of their calls, and before whatever was called after the first of their returns.  So two groups contradict each
-other if each would have to come first.  If no two do, there is an order: groups that last from a first return to a later
-call follow each other without overlap, and each of the others has a moment between them.
+A write and the reads of its value form a group that is contiguous in every linearization. The group follows
+whatever returned before its last invocation, and precedes whatever was invoked after its first return. Two
+groups conflict if each must precede the other. Without a conflict a linearization exists: the groups whose
+first return precedes their last invocation (forward zones) do not overlap, and every other group fits between
+them.
 """
 
 from __future__ import annotations
@@ -21,24 +22,24 @@ from checker.history.objects import UNDECIDED, Contradiction, Undecided
 from checker.history.operations import Operation
 
 Touched = Callable[[Operation], tuple[Hashable | None, Hashable | None]]
-"""What an operation saw and what it wrote, each in a tuple of its own; None for nothing."""
+"""Returns the value that an operation read and the value that it wrote, each as a 1-tuple or None."""
 
 
 @define
 class _Group:
-    """A write, None for what was there at the beginning, and the reads that saw it."""
+    """A write, or None for the initial value, and the reads that saw it."""
 
     write: Operation | None = None
     reads: list[Operation] = field(factory=list)
     first: Operation | None = None
-    """The first to return; None for the beginning, or if none did."""
+    """The first operation to return. None for the initial value, or if none returned."""
     last: Operation | None = None
-    """The last that was called."""
+    """The last operation to be invoked."""
     returned: float = inf
     called: float = -inf
 
     def add(self, operation: Operation, returned: float) -> None:
-        """One more; `returned` is infinite for what need not have taken effect by any moment."""
+        """Extend the zone by an operation. `returned` is infinite for a pending one."""
         if returned < self.returned:
             self.first, self.returned = operation, returned
         if operation.called > self.called:
@@ -46,73 +47,75 @@ class _Group:
 
     @property
     def shown_by(self) -> list[Operation]:
-        """The operations that say when it has to be."""
+        """The operations that delimit the group's zone."""
         return [each for each in (self.first, self.last) if each is not None]
 
 
 def arranged(
-    bound: Sequence[Operation],
-    free: Iterable[Operation],
+    completed: Sequence[Operation],
+    pending: Iterable[Operation],
     initial: Hashable,
     touched: Touched,
     meter: Meter,
 ) -> tuple[Operation, ...] | Contradiction | Undecided:
-    """An order of the bound operations, and of the free ones that they need, or why there is none."""
-    groups = _groups(bound, free, initial, touched, meter)
+    """Return a linearization of the completed operations and the pending writes that they read, or a contradiction."""
+    groups = _groups(completed, pending, initial, touched, meter)
     if not isinstance(groups, list):
         return groups
-    meter.look()
-    forward = sorted((each for each in groups if each.returned < each.called), key=attrgetter("returned"))
+    meter.check_limits()
+    forward = sorted((group for group in groups if group.returned < group.called), key=attrgetter("returned"))
     for one, other in pairwise(forward):
         if other.returned < one.called:
             return _against(one, other)
-    meter.look()
-    placed = [(each.returned, 1, each) for each in forward]
+    meter.check_limits()
+    placed = [(group.returned, 1, group) for group in forward]
     at = 0
-    for each in sorted((each for each in groups if each.returned >= each.called), key=attrgetter("called")):
-        while at < len(forward) and forward[at].called <= each.called:
+    for group in sorted(
+        (group for group in groups if group.returned >= group.called), key=attrgetter("called")
+    ):
+        while at < len(forward) and forward[at].called <= group.called:
             at += 1
-        moment = each.called
-        if at < len(forward) and forward[at].returned < moment:  # it begins in the midst of another group
-            if each.returned < forward[at].called:
-                return _against(forward[at], each)
+        moment = group.called
+        if at < len(forward) and forward[at].returned < moment:  # starts inside a forward zone
+            if group.returned < forward[at].called:
+                return _against(forward[at], group)
             moment = forward[at].called
-        placed.append((moment, 0, each))
-    meter.look()
+        placed.append((moment, 0, group))
+    meter.check_limits()
     placed.sort(key=lambda one: one[:2])
     order: list[Operation] = []
-    for _, _, each in placed:
-        order += [] if each.write is None else [each.write]
-        order += sorted(each.reads, key=attrgetter("called"))
+    for _, _, group in placed:
+        order += [] if group.write is None else [group.write]
+        order += sorted(group.reads, key=attrgetter("called"))
     return tuple(order)
 
 
-def _against(one: _Group, other: _Group) -> Contradiction:
-    found = {id(each): each for each in (*one.shown_by, *other.shown_by)}
-    return Contradiction(tuple(found.values()))
+def _against(first: _Group, second: _Group) -> Contradiction:
+    by_id = {id(each): each for each in (*first.shown_by, *second.shown_by)}
+    return Contradiction(tuple(by_id.values()))
 
 
 def _groups(
-    bound: Sequence[Operation],
-    free: Iterable[Operation],
+    completed: Sequence[Operation],
+    pending: Iterable[Operation],
     initial: Hashable,
     touched: Touched,
     meter: Meter,
 ) -> list[_Group] | Contradiction | Undecided:
-    """Each write grouped with the reads that saw it; undecided if a value that was read has several writers."""
+    """Group each write with its reads. Return UNDECIDED if a value that was read has several writers."""
     seen: list[tuple[Operation, Hashable]] = []
     written: list[tuple[Operation, Hashable, float]] = []
-    for each in bound:
-        saw, wrote = touched(each)
+    for op in completed:
+        saw, wrote = touched(op)
         if saw is not None:
-            seen.append((each, saw))
+            seen.append((op, saw))
         if wrote is not None:
-            written.append((each, wrote, each.until))
-    for each in free:
-        _, wrote = touched(each)
+            written.append((op, wrote, op.until))
+    for op in pending:
+        _, wrote = touched(op)
         if wrote is not None:
-            written.append((each, wrote, inf))
-    meter.look()
+            written.append((op, wrote, inf))
+    meter.check_limits()
     wanted = {value for _, value in seen}
     writers = Counter(value for _, value, _ in written if value in wanted)
     writers[(initial,)] += 1
@@ -122,19 +125,19 @@ def _groups(
     if (initial,) in wanted:
         groups[(initial,)] = _Group(returned=-inf)
     alone = []
-    for each, value, until in written:
-        group = _Group(each)
-        group.add(each, until)
+    for op, value, until in written:
+        group = _Group(op)
+        group.add(op, until)
         if value in wanted:
             groups[value] = group
         elif until < inf:
             alone.append(group)
-    for each, value in seen:
+    for op, value in seen:
         if value not in groups:
-            return Contradiction((each,))
+            return Contradiction((op,))
         group = groups[value]
-        if group.write is not None and each.until < group.write.called:
-            return Contradiction((each,))
-        group.reads.append(each)
-        group.add(each, each.until)
+        if group.write is not None and op.until < group.write.called:
+            return Contradiction((op,))
+        group.reads.append(op)
+        group.add(op, op.until)
     return [*groups.values(), *alone]

@@ -42,7 +42,7 @@ def test_a_key_that_is_a_number_here_and_a_text_there_is_told() -> None:
             Operation(0, "get", key="1", called=2, returned=3),
         ]
     )
-    assert found.notes == ('1 and "1" are judged as two keys: one is a number, the other a text',)
+    assert found.notes == ('1 and "1" are treated as two keys: one is a number, the other a string',)
 
 
 SILENT = {
@@ -63,7 +63,7 @@ def test_a_history_in_which_nobody_asked_says_nothing(name: str, model: str) -> 
         for place, (f, value) in enumerate(SILENT[name])
     ]
     found = judge(changes, object=name, model=model)
-    assert found.unknown == "no operation that asks was answered, so nothing was checked"
+    assert found.unknown == "no read completed, so nothing was checked"
     assert found.says_nothing
     assert found.exit_code == 3
 

@@ -60,7 +60,7 @@ def test_what_sorting_shows_is_an_order_or_a_contradiction_whatever_the_others_d
         operations = growing(seed, once=once)
         bound = [each for each in operations if each.known]
         free = [each for each in operations if each.outcome is Outcome.UNKNOWN]
-        found = Set().linearized(bound, free, Meter(Budget()))
+        found = Set().linearize(bound, free, Meter(Budget()))
         assert found is not UNDECIDED
         if isinstance(found, Contradiction):
             met["contradiction"] += 1

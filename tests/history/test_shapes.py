@@ -44,7 +44,7 @@ def test_lists_of_micro_operations_are_transactions_under_any_name(second: str, 
     assert found.object == "transactions"
     assert found.holds == ("nil" not in second)
     assert found.notes == (
-        "the values are lists of micro-operations: `read`, `write` are judged as transactions",
+        "the values are lists of micro-operations: `read`, `write` are checked as transactions",
     )
 
 
@@ -96,7 +96,7 @@ def test_another_name_for_reading_everything_is_understood(tmp_path: Path) -> No
         tmp_path, "0 invoke add 1", "0 ok add 1", "0 invoke final-read nil", "0 ok final-read #{1}"
     )
     assert (found.object, found.holds) == ("set", True)
-    assert found.notes == ("judged: `final-read` as `read`",)
+    assert found.notes == ("treated `final-read` as `read`",)
 
 
 @pytest.mark.parametrize("f", ["send", "insert", "inc", "watch", "lock"])
@@ -186,7 +186,7 @@ def test_what_is_left_in_a_queue_that_was_emptied_is_lost(tmp_path: Path) -> Non
     assert found.violation is not None
     assert found.violation.culprit is not None
     assert found.violation.culprit.said == "drain"
-    assert found.violation.why == ("2 was in it, and nobody had taken it out",)
+    assert found.violation.why == ("2 was in the queue, and had not been dequeued",)
 
 
 def test_a_value_that_may_have_come_later_does_not_explain_an_empty_queue(tmp_path: Path) -> None:
@@ -194,6 +194,6 @@ def test_a_value_that_may_have_come_later_does_not_explain_an_empty_queue(tmp_pa
     overlaps = ("0 invoke enqueue 1", "1 invoke enqueue 2", "1 ok enqueue 2", "2 invoke dequeue nil")
     found = judged(tmp_path, *overlaps, "2 ok dequeue nil", "0 ok enqueue 1")
     assert found.violation is not None
-    assert found.violation.why == ("2 was in it, and nobody had taken it out",)
+    assert found.violation.why == ("2 was in the queue, and had not been dequeued",)
     alone = ("0 invoke enqueue 1", "2 invoke dequeue nil", "2 ok dequeue nil", "0 ok enqueue 1")
     assert judged(tmp_path, *alone).holds

@@ -39,7 +39,7 @@ def test_what_is_impossible_from_any_state_is_impossible(
         free = [op for op in operations if op.outcome.value == "info"]
         for moment in (3, 6):
             part = since(thing, bound, free, moment, Meter(Budget()))
-            if part.bound and part.impossible(part.bound, part.free):
+            if part.completed and part.impossible(part.completed, part.pending):
                 met += 1
                 assert not brute.holds(name, "linearizable", operations)
     assert met > 5

@@ -41,7 +41,7 @@ def linearized(operations: list[Operation]) -> tuple[Operation, ...] | Contradic
     """What sorting finds."""
     bound = [each for each in operations if each.known]
     free = [each for each in operations if each.outcome is Outcome.UNKNOWN]
-    found = Register().linearized(bound, free, Meter(Budget()))
+    found = Register().linearize(bound, free, Meter(Budget()))
     assert found is not UNDECIDED
     return found
 

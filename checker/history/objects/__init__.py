@@ -1,7 +1,8 @@
-"""What an object does when operations come one after the other: its sequential specification.
+"""Sequential specifications: how an object behaves when operations run one at a time.
 
-An object turns an operation into a `Step`: a function from a state to the next one, or to `NO` where the object could
-not have answered like that.  States are hashable.  Nothing here knows how operations overlap.
+A specification turns an operation into a `Step`, a function that maps a state to the next state, or to `NO`
+if the object could not have given that response. States are hashable. Specifications know nothing about
+concurrency.
 """
 
 from __future__ import annotations
@@ -24,11 +25,11 @@ class _No(Enum):
 
 
 NO: Final = _No.NO
-"""In place of a state: this cannot be."""
+"""Returned instead of a state when a step is illegal."""
 
 
 class Undecided(Enum):
-    """In place of an order, or of none: it has to be searched for."""
+    """Returned by a specialised algorithm that cannot decide, so that the general search must."""
 
     UNDECIDED = "undecided"
 
@@ -38,9 +39,10 @@ UNDECIDED: Final = Undecided.UNDECIDED
 
 @frozen
 class Contradiction:
-    """In place of an order: operations that have none, whatever the others did.
+    """Operations that have no valid order, whatever the other operations did.
 
-    With `by_answers` that holds only as long as it is known what the others answered, whenever they took effect.
+    With `by_answers`, the contradiction relies on the results of the other operations, though not on their
+    timing.
     """
 
     operations: tuple[Operation, ...]
@@ -53,25 +55,28 @@ Apply = Callable[[State], State]
 
 @frozen
 class Step:
-    """What an operation does to a state.
+    """The effect of an operation on a state.
 
-    A `pure` step asks and does not change; but it may settle what was unknown of a state.  A step that leaves the very
-    same object as state has settled nothing.
+    A `pure` step is read-only, but may resolve a part of the state that was unknown. If it returns the
+    identical state object, it has resolved nothing.
     """
 
     apply: Apply
     pure: bool = False
 
 
-class Pending(Enum):
-    """How operations that may or may not take effect can be put off, which makes searches short.
+class Deferral(Enum):
+    """When the search may defer a pending operation, which keeps the search small.
 
-    Such an operation, followed by one that was possible without it, could as well have come later or never:
+    If a pending operation is followed by one that was legal without it, it could equally have come later or
+    never:
 
-    FORGETS: also where the next one is of its own kind, since what it wrote is overwritten or was not looked at.
-    COMMUTES: operations of its own kind can change places with it.
-    LASTS: only where the next one overwrites all that it wrote, or the two can change places; the object says so.
-    ORDERED: it cannot be put off, for others are sensitive to where it stands.
+    - FORGETS: always, even if the next operation is also pending, because its write is overwritten or never
+      read.
+    - COMMUTES: pending operations can be reordered among themselves.
+    - LASTS: only if the next operation overwrites all of its writes or commutes with it, as the object
+      decides.
+    - ORDERED: never, because other operations depend on its position.
     """
 
     FORGETS = "forgets"
@@ -81,105 +86,113 @@ class Pending(Enum):
 
 
 Done = Any
-"""What has been put in order, as an `Order` writes it; hashable."""
+"""The set of operations ordered so far, in a hashable encoding chosen by the `Order`."""
 
 
 class Order(Protocol):
-    """Which operations may come next.  Bound ones have to be put in order, free ones need not."""
+    """Decides which operations may come next. All completed operations must be ordered; pending ones are optional."""
 
     start: Done
     in_real_time: bool
     why: str
-    """Why one of its links has to be kept."""
+    """The explanation given for an edge from `links`."""
 
     def links(self) -> Iterable[tuple[int, int]]:
-        """Pairs of operations, free ones as `~place`, of which the first comes first; the others follow from these."""
+        """Return precedence edges whose transitive closure is the order. A pending operation is written `~index`."""
 
-    def bound(self, done: Done) -> Sequence[int]:
-        """The bound operations that may come next, those that returned first in front."""
+    def next_completed(self, done: Done) -> Sequence[int]:
+        """Return the completed operations that may come next, earliest return first."""
 
-    def free(self, done: Done, among: Sequence[int] | None = None) -> Sequence[int]:
-        """The free operations that may come next, of all or `among` some in their order; of those alike only the first."""
+    def next_pending(self, done: Done, among: Sequence[int] | None = None) -> Sequence[int]:
+        """Return the pending operations that may come next, optionally only from the sorted indices `among`.
 
-    def after(self, done: Done, place: int) -> Done:
-        """After one more bound operation."""
+        Of several equivalent operations, only the first is returned.
+        """
 
-    def after_free(self, done: Done, place: int) -> Done:
-        """After one more free operation."""
+    def after(self, done: Done, index: int) -> Done:
+        """Return `done` extended by a completed operation."""
 
-    def has(self, done: Done, place: int) -> bool:
-        """Whether a bound operation is in order."""
+    def after_pending(self, done: Done, index: int) -> Done:
+        """Return `done` extended by a pending operation."""
 
-    def has_free(self, done: Done, place: int) -> bool:
-        """Whether a free one is."""
+    def has(self, done: Done, index: int) -> bool:
+        """True if the completed operation at `index` has been ordered."""
 
-    def complete(self, done: Done) -> bool:
-        """Whether all bound operations are in order."""
+    def has_pending(self, done: Done, index: int) -> bool:
+        """True if the pending operation at `index` has been ordered."""
+
+    def is_complete(self, done: Done) -> bool:
+        """True if all completed operations have been ordered."""
 
 
 @frozen
 class Task:
-    """Operations as steps of one object."""
+    """A search problem: the completed and pending operations on one object, with their steps."""
 
     object: SequentialObject
-    bound: tuple[Operation, ...]
-    free: tuple[Operation, ...]
+    completed: tuple[Operation, ...]
+    pending: tuple[Operation, ...]
     steps: tuple[Apply, ...] = field(repr=False)
     pure: tuple[bool, ...] = field(repr=False)
-    free_steps: tuple[Apply, ...] = field(repr=False)
+    pending_steps: tuple[Apply, ...] = field(repr=False)
 
 
 class SequentialObject(ABC):
-    """An object by its sequential specification; `f` of its operations are in `operations`."""
+    """The sequential specification of an object. `operations` lists the values of `f` that it supports."""
 
     name: ClassVar[str]
     operations: ClassVar[tuple[str, ...]]
     depends_on_process: ClassVar[bool] = False
     """True if the effect of an operation depends on the process that calls it."""
-    pending: Pending = Pending.FORGETS
+    deferral: Deferral = Deferral.FORGETS
     initial: Any = None
-    """What it begins with, as JSON."""
+    """The initial value, as JSON."""
     start: State = None
-    """The state that this is."""
+    """The initial state."""
 
     @abstractmethod
     def step(self, operation: Operation) -> Step | None:
-        """What the operation does; None if nothing can be learned from it.  CallError if it means nothing."""
+        """Return the operation's step, or None if it constrains nothing. Raise CallError if it is invalid for
+        this object.
+        """
 
-    def alike(self, operation: Operation) -> Any:
-        """A key that is equal for two unanswered operations with the same effect, whichever process called them."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Return a key that is equal for pending operations with the same effect, whichever process invoked them."""
         return None
 
     def touches(self, operation: Operation) -> tuple[int | None, set[Any], set[Any]] | None:
-        """For an object whose state is one value: None, the values that it needs to find, those that it may leave."""
+        """Return the state component accessed (None for the whole state), the values read and the values written.
+
+        Return None if the object cannot be described in this way.
+        """
         return None
 
-    def could_hold(self, operations: Sequence[Operation]) -> Sequence[State] | None:
-        """States that stand for all in which it could be before these; None if that would be too many."""
+    def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
+        """Return states that represent every possible state before `operations`, or None if there are too many."""
         return None
 
     def freed(self, operation: Operation) -> Operation:
-        """The operation if it may take effect at any time after its call, or never, whatever it answered."""
+        """Return the operation as pending: it may take effect at any time after its invocation, or never."""
         return freed(operation)
 
     def overwrites(self, one: Operation, other: Operation) -> bool:
-        """Whether nothing is left of one after another one, which is possible without it."""
+        """True if `other`, which is legal without `one`, erases every effect of `one`."""
         return False
 
     def swaps(self, one: Operation, other: Operation) -> bool:
-        """Whether one could as well come after another one, which is possible without it."""
+        """True if `one` could equally come after `other`, which is legal without it."""
         return False
 
     def needs(self, operation: Operation) -> Hashable:
-        """One of the `facts` without which an operation that has no answer cannot take effect; None if there is no such fact."""
+        """Return one of the `facts` that a pending operation requires in order to take effect, or None."""
         return None
 
     def facts(self, state: State) -> Iterable[Hashable]:
-        """Each fact of a state that an operation `needs`, once."""
+        """Return, without duplicates, the facts of a state that `needs` can refer to."""
         return ()
 
     def related(self, one: Operation, other: Operation) -> bool:
-        """Whether the two are likely to be in each other's way: they see or leave the same value."""
+        """True if two operations are likely to conflict because they read or write the same value."""
         first, second = self.touches(one), self.touches(other)
         return (
             first is not None
@@ -188,50 +201,54 @@ class SequentialObject(ABC):
             and bool((first[1] | first[2]) & (second[1] | second[2]))
         )
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """Of operations that need not take effect, those that could make the others possible."""
-        return free
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Return the pending operations that could help to explain the completed ones."""
+        return pending
 
-    def linearized(
-        self, bound: Sequence[Operation], free: Sequence[Operation], meter: Meter
+    def linearize(
+        self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
-        """What a search in real time would find, for an object that needs none; or what has no order."""
+        """Return a linearization or a contradiction without searching, or UNDECIDED if the object cannot."""
         return UNDECIDED
 
-    def real_time_pruning(self, bound: Sequence[Operation], free: Sequence[Operation]) -> Pruning | None:
+    def real_time_pruning(
+        self, completed: Sequence[Operation], pending: Sequence[Operation]
+    ) -> Pruning | None:
         """Return this object's own pruning rule for a search in real-time order, or None to use the generic rule."""
         return None
 
-    def arrange(self, given: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
-        """What a search would find, for an object that knows a quicker way."""
+    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+        """Return the search's result by a faster, object-specific algorithm, or UNDECIDED if none applies."""
         return UNDECIDED
 
     def explain(
-        self, given: Task, order: Order, meter: Meter
+        self, problem: Task, order: Order, meter: Meter
     ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
-        """Why operations have no order, and those that show it, for an object that can tell."""
+        """Explain why no order exists and return the operations involved, or None if the object cannot."""
         return None
 
-    def objection(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
-        """A reason for which these cannot come in any order at all, and the operations that show it."""
+    def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
+        """Return an anomaly that rules out every order, as a message and the operations involved, or None."""
         return None
 
 
 def whole_number(operation: Operation, value: Any, what: str) -> int:
-    """A value that has to be a whole number."""
+    """Return `value`, or raise CallError if it is not an integer."""
     if type(value) is not int:
         raise refused(operation, f"has {text(value)} as {what}", "Write a whole number.")
     return value
 
 
 def nothing(operation: Operation, value: Any, what: str = "value") -> None:
-    """See that nothing stands where nothing has a meaning."""
+    """Raise CallError if `value`, which has no meaning for this operation, is not None."""
     if value is not None:
         raise refused(operation, f"has the {what} {text(value)}", "It has none.", "Leave it out.")
 
 
 def echo(operation: Operation) -> None:
-    """The answer to something that only changes: nothing, `true`, or once more what it was called with."""
+    """Raise CallError unless the result of a write is null, `true` or a copy of its argument."""
     result = operation.result
     if (
         operation.known
@@ -242,13 +259,13 @@ def echo(operation: Operation) -> None:
         raise refused(
             operation,
             f"was called with {text(operation.value)}, and gives {text(result)}",
-            "Its answer says that it took effect, and nothing else.",
+            "Its response may only acknowledge that it took effect.",
             'Repeat the value in the answer or leave it out; write `"type": "fail"` if it did not take effect.',
         )
 
 
 def unversioned(operation: Operation) -> None:
-    """See that there are no versions where they have no meaning."""
+    """Raise CallError if the operation has a version."""
     if operation.expects is not None or operation.version is not None:
         raise refused(
             operation,

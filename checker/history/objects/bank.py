@@ -1,8 +1,7 @@
-"""A bank by its sequential specification: transfers between accounts, and reads of all balances.
+"""The sequential specification of a bank: transfers between accounts, and reads of all balances.
 
-What the accounts hold at the beginning need not be known: a transfer that comes before the first read is remembered as a
-difference, and the first read settles what there was.  Unless overdrafts are allowed, a transfer that took effect
-found enough in its account, as in Jepsen's bank.
+Initial balances may be unknown: transfers before the first read are tracked as deltas, and that read resolves
+the balance. As in Jepsen's bank workload, a transfer requires sufficient funds unless overdrafts are allowed.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from attrs import frozen
 from checker.history.objects import (
     NO,
     Apply,
-    Pending,
+    Deferral,
     SequentialObject,
     State,
     Step,
@@ -30,7 +29,7 @@ from checker.history.wording import text
 
 @frozen(cache_hash=True)
 class _Unknown:
-    """An account whose first balance is not known: what was added since, and the least that it must have held."""
+    """An account with an unknown initial balance: the net change so far, and a lower bound on that balance."""
 
     added: int = 0
     least: int = 0
@@ -42,7 +41,7 @@ TRANSFER = '"value": {"from": "a", "to": "b", "amount": 5}'
 
 
 class Bank(SequentialObject):
-    """Accounts, by name; a state is the tuple of their balances."""
+    """Named accounts. A state is the tuple of their balances."""
 
     name: ClassVar[str] = "bank"
     operations: ClassVar[tuple[str, ...]] = ("transfer", "read")
@@ -57,28 +56,28 @@ class Bank(SequentialObject):
         known = {str(name): amount for name, amount in (initial or {}).items()}
         self.accounts = tuple(dict.fromkeys((*known, *accounts)))
         self.overdraft = overdraft
-        self.pending = Pending.COMMUTES if overdraft else Pending.ORDERED
+        self.deferral = Deferral.COMMUTES if overdraft else Deferral.ORDERED
         self.start: State = tuple(known.get(name, _Unknown()) for name in self.accounts)
-        self._places = {name: place for place, name in enumerate(self.accounts)}
+        self._indices = {name: index for index, name in enumerate(self.accounts)}
 
     def step(self, operation: Operation) -> Step | None:
-        """Move money, or see how much there is."""
+        """Return the step of a transfer or a read."""
         unversioned(operation)
         if operation.f == "read":
             nothing(operation, operation.value)
             if not operation.known:
                 return None
-            shown = [(self._places[name], amount) for name, amount in balances(operation).items()]
+            shown = [(self._indices[name], amount) for name, amount in balances(operation).items()]
             return Step(self._read(shown), pure=True)
         echo(operation)
         source, target, amount = transfer(operation)
-        return Step(self._transfer(self._places[source], self._places[target], amount))
+        return Step(self._transfer(self._indices[source], self._indices[target], amount))
 
     def _read(self, shown: Sequence[tuple[int, int]]) -> Apply:
         def apply(state: State) -> State:
             settled = None
-            for place, amount in shown:
-                balance = state[place]
+            for index, amount in shown:
+                balance = state[index]
                 if balance == amount:
                     continue
                 if isinstance(balance, int) or (
@@ -86,7 +85,7 @@ class Bank(SequentialObject):
                 ):
                     return NO
                 settled = settled or list(state)
-                settled[place] = amount
+                settled[index] = amount
             return state if settled is None else tuple(settled)
 
         return apply
@@ -94,60 +93,60 @@ class Bank(SequentialObject):
     def _transfer(self, source: int, target: int, amount: int) -> Apply:
         def apply(state: State) -> State:
             after = list(state)
-            for place, more in ((source, -amount), (target, amount)):
-                balance = _add(after[place], more)
+            for index, delta in ((source, -amount), (target, amount)):
+                balance = _add(after[index], delta)
                 if not self.overdraft and isinstance(balance, int) and balance < 0:
                     return NO
-                after[place] = balance
+                after[index] = balance
             return tuple(after)
 
         return apply
 
-    def could_hold(self, operations: Sequence[Operation]) -> Sequence[State] | None:
-        """Anything: the first read settles what there was."""
+    def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
+        """Return one state with all balances unknown, for the first read to resolve."""
         return [tuple(_Unknown() for _ in self.accounts)]
 
-    def alike(self, operation: Operation) -> Any:
-        """Two that move the same."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Treat transfers with the same accounts and amount as equivalent."""
         return transfer(operation)
 
-    def objection(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
-        """Transfers keep the total, so two reads of all accounts that differ in it cannot both be right."""
+    def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
+        """Detect an overdraft, or two reads of all accounts with different totals. Transfers preserve the total."""
         first: tuple[int, Operation] | None = None
-        for each in operations:
-            if each.f != "read" or not each.known or len(shown := balances(each)) < len(self.accounts):
+        for op in operations:
+            if op.f != "read" or not op.known or len(shown := balances(op)) < len(self.accounts):
                 continue
             if not self.overdraft and min(shown.values(), default=0) < 0:
-                return "an account was overdrawn, and no transfer may do that", (each,)
+                return "an account was overdrawn, and no transfer may do that", (op,)
             total = sum(shown.values())
             if first is None:
-                first = (total, each)
+                first = (total, op)
             elif total != first[0]:
                 why = f"transfers keep the total, and one read shows {first[0]} in all, another {total}"
-                return why, (first[1], each)
+                return why, (first[1], op)
         return None
 
 
-def _add(balance: Balance, more: int) -> Balance:
+def _add(balance: Balance, delta: int) -> Balance:
     if isinstance(balance, int):
-        return balance + more
-    added = balance.added + more
+        return balance + delta
+    added = balance.added + delta
     return _Unknown(added, max(balance.least, -added))
 
 
 def accounts(operations: Iterable[Operation]) -> tuple[str, ...]:
-    """The accounts that any operation names, in the order in which they turn up."""
-    found: dict[str, None] = {}
-    for each in operations:
-        if each.f == "transfer":
-            found.update(dict.fromkeys(transfer(each)[:2]))
-        elif each.known:
-            found.update(dict.fromkeys(balances(each)))
-    return tuple(found)
+    """Return the accounts that the operations mention, in order of first appearance."""
+    names: dict[str, None] = {}
+    for op in operations:
+        if op.f == "transfer":
+            names.update(dict.fromkeys(transfer(op)[:2]))
+        elif op.known:
+            names.update(dict.fromkeys(balances(op)))
+    return tuple(names)
 
 
 def balances(operation: Operation) -> dict[str, int]:
-    """What a read shows; names of accounts may be numbers or texts."""
+    """Return the balances that a read returned. Account names may be numbers or strings."""
     shown = operation.result
     if not isinstance(shown, dict) or not all(type(amount) is int for amount in shown.values()):
         raise refused(
@@ -160,16 +159,21 @@ def balances(operation: Operation) -> dict[str, int]:
 
 
 def transfer(operation: Operation) -> tuple[str, str, int]:
-    """From where, to where, and how much."""
-    given = operation.value
-    table = {_name(name): item for name, item in given.items()} if isinstance(given, dict) else {}
+    """Return the source, target and amount of a transfer."""
+    argument = operation.value
+    table = {_name(name): item for name, item in argument.items()} if isinstance(argument, dict) else {}
     if set(table) != {"from", "to", "amount"}:
         raise refused(
-            operation, f"was called with {text(given)}", "It needs two accounts and an amount.", TRANSFER
+            operation, f"was called with {text(argument)}", "It needs two accounts and an amount.", TRANSFER
         )
     amount = whole_number(operation, table["amount"], "its amount")
     if amount < 0:
-        raise refused(operation, "has an amount below zero", "It would go the other way.", TRANSFER)
+        raise refused(
+            operation,
+            "has an amount below zero",
+            "Swap the accounts to transfer in the other direction.",
+            TRANSFER,
+        )
     return _name(table["from"]), _name(table["to"]), amount
 
 

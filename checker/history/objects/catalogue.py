@@ -1,4 +1,4 @@
-"""The objects by their names, and how each of them begins."""
+"""The sequential specifications by name, and validation of their initial values."""
 
 from __future__ import annotations
 
@@ -39,13 +39,13 @@ OBJECTS: dict[str, type[SequentialObject]] = {
 }
 
 COUPLED = (Store.name,)
-"""Objects whose operations have keys, and which are judged for all keys together."""
+"""Objects whose operations have keys, but whose keys must be checked together."""
 
 
 def make(
     name: str, operations: Sequence[Operation], initial: Any, *, overdraft: bool = False
 ) -> SequentialObject:
-    """The object of a name for the operations of one key; `initial` as JSON, None for its usual beginning."""
+    """Build the named specification for one key's operations. `initial` is a JSON value, or None for the default."""
     if name == Bank.name:
         return Bank(accounts(operations), _checked(initial, _balances), overdraft=overdraft)
     if name == Transactions.name:
@@ -72,13 +72,13 @@ def make(
 
 
 def _checked(initial: Any, allowed: Callable[[Any], str | None]) -> Any:
-    """What an object begins with; CallError if it cannot."""
+    """Return `initial`, or raise CallError if the object cannot start with that value."""
     if initial is not None and (what := allowed(initial)) is not None:
         raise CallError(
             "history/initial",
             f"this object cannot begin with {text(initial)}",
             why=what,
-            instead="Leave it out for the usual beginning.",
+            instead="Omit it to use the default initial value.",
         )
     return initial
 
@@ -92,7 +92,7 @@ def _list(value: Any) -> str | None:
 
 
 def _words(value: Any) -> str | None:
-    return None if isinstance(value, str) else "It begins with a text."
+    return None if isinstance(value, str) else "Its initial value must be a string."
 
 
 def _number(value: Any) -> str | None:
@@ -113,22 +113,24 @@ def _balances(value: Any) -> str | None:
 
 
 def keyed(operations: Sequence[Operation], name: str) -> None:
-    """See that the operations have keys where the object needs them, or that all or none have one."""
-    for each in operations:
-        if name in COUPLED and (each.key is None) is not (each.f == "txn"):
+    """Raise CallError unless operations have keys where the object requires them, and otherwise all or none do."""
+    for op in operations:
+        if name in COUPLED and (op.key is None) is not (op.f == "txn"):
             raise refused(
-                each,
-                "has a key" if each.f == "txn" else "has no key",
+                op,
+                "has a key" if op.f == "txn" else "has no key",
                 "A transaction names its keys in its value, and all other operations have one key.",
             )
         if name in COUPLED:
             continue
-        if name in (Bank.name, Transactions.name) and each.key is not None:
-            raise refused(each, "has a key", "All operations belong together here.", "Leave the key out.")
-        if (each.key is None) is not (operations[0].key is None):
+        if name in (Bank.name, Transactions.name) and op.key is not None:
             raise refused(
-                each,
-                "has no key, and others have one" if each.key is None else "has a key, and others have none",
+                op, "has a key", "This object is checked as a whole, not key by key.", "Leave the key out."
+            )
+        if (op.key is None) is not (operations[0].key is None):
+            raise refused(
+                op,
+                "has no key, and others have one" if op.key is None else "has a key, and others have none",
                 "Without a key its object is unknown.",
                 'Write `"key"` for all or for none.',
             )

@@ -1,4 +1,4 @@
-"""A number to which numbers are added."""
+"""The sequential specification of a counter."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from checker.history.objects import (
     NO,
-    Pending,
+    Deferral,
     SequentialObject,
     State,
     Step,
@@ -20,17 +20,17 @@ from checker.history.operations import Operation
 
 
 class Counter(SequentialObject):
-    """A number to which numbers are added; `add-and-get` also answers with the sum."""
+    """An integer counter. `add-and-get` also returns the new value."""
 
     name: ClassVar[str] = "counter"
     operations: ClassVar[tuple[str, ...]] = ("read", "add", "add-and-get")
-    pending = Pending.COMMUTES
+    deferral = Deferral.COMMUTES
 
     def __init__(self, initial: int = 0) -> None:
         self.start: State = initial
 
     def step(self, operation: Operation) -> Step | None:
-        """Add, or look, or both."""
+        """Return the step of a `read`, `add` or `add-and-get`."""
         unversioned(operation)
         if operation.f == "read":
             nothing(operation, operation.value)
@@ -38,18 +38,20 @@ class Counter(SequentialObject):
                 return None
             number = whole_number(operation, operation.result, "its answer")
             return Step(lambda state: state if state == number else NO, pure=True)
-        more = whole_number(operation, operation.value, "what is to be added")
+        delta = whole_number(operation, operation.value, "what is to be added")
         if operation.f == "add" or not operation.known:
             if operation.f == "add":
                 echo(operation)
-            return Step(lambda state: state + more)
+            return Step(lambda state: state + delta)
         total = whole_number(operation, operation.result, "its answer")
-        return Step(lambda state: total if state + more == total else NO)
+        return Step(lambda state: total if state + delta == total else NO)
 
-    def alike(self, operation: Operation) -> Any:
-        """Two that add the same."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Treat additions of the same amount as equivalent."""
         return operation.value
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """Those that change anything."""
-        return [each for each in free if each.value != 0]
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Return the pending operations that change the counter."""
+        return [op for op in pending if op.value != 0]

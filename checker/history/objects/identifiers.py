@@ -1,6 +1,6 @@
-"""Identifiers that a service gives out, each of them once: what a test of unique identifiers asks for.
+"""The sequential specification of a unique-ID generator.
 
-No order is better than another one, so no search is needed.
+All orders are equivalent, so no search is needed.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from checker.history.objects import (
     NO,
     Contradiction,
-    Pending,
+    Deferral,
     SequentialObject,
     State,
     Step,
@@ -28,46 +28,46 @@ if TYPE_CHECKING:
 
 
 class Identifiers(SequentialObject):
-    """`generate` answers with something that was never given out before."""
+    """A generator whose `generate` never returns the same identifier twice."""
 
     name: ClassVar[str] = "unique-ids"
     operations: ClassVar[tuple[str, ...]] = ("generate",)
-    pending = Pending.COMMUTES
+    deferral = Deferral.COMMUTES
 
     def __init__(self, initial: Iterable[Any] = ()) -> None:
         self.start: State = frozenset(map(same, initial))
         self.initial = initial
 
     def step(self, operation: Operation) -> Step | None:
-        """Give one out."""
+        """Return the step that issues the operation's identifier."""
         unversioned(operation)
         nothing(operation, operation.value)
         if not operation.known:
             return None
         if operation.result is None:
             raise refused(operation, "gives nothing", "Its answer must be an identifier.", '"value": 17')
-        one = same(operation.result)
-        return Step(lambda state: NO if one in state else state | {one})
+        identifier = same(operation.result)
+        return Step(lambda state: NO if identifier in state else state | {identifier})
 
     def related(self, one: Operation, other: Operation) -> bool:
-        """Whether they gave out the same."""
+        """True if both operations returned the same identifier."""
         return same(one.result) == same(other.result)
 
-    def linearized(
-        self, bound: Sequence[Operation], free: Sequence[Operation], meter: Meter
+    def linearize(
+        self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
-        """In the order of their calls, if no two gave out the same."""
-        twice = self._twice(sorted(bound, key=lambda each: each.until))
-        return Contradiction(twice) if twice else tuple(sorted(bound, key=lambda each: each.called))
+        """Return the operations in invocation order, unless an identifier is duplicated."""
+        twice = self._twice(sorted(completed, key=lambda op: op.until))
+        return Contradiction(twice) if twice else tuple(sorted(completed, key=lambda op: op.called))
 
-    def arrange(self, given: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
-        """The same for any order, for each of them lets calls stand as they came."""
-        found = self.linearized(given.bound, given.free, meter)
-        return found if isinstance(found, tuple) else None
+    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+        """Use the linearization, because invocation order satisfies every `Order`."""
+        linearization = self.linearize(problem.completed, problem.pending, meter)
+        return linearization if isinstance(linearization, tuple) else None
 
-    def objection(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
-        """Something was given out twice."""
-        twice = self._twice([each for each in operations if each.known])
+    def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
+        """Detect a duplicate identifier."""
+        twice = self._twice([op for op in operations if op.known])
         if not twice:
             return None
         if len(twice) == 1:
@@ -75,12 +75,12 @@ class Identifiers(SequentialObject):
         return f"{text(twice[0].result)} was given out twice, the second time by {named(twice[1])}", twice
 
     def _twice(self, operations: Iterable[Operation]) -> tuple[Operation, ...]:
-        """The first two that gave out the same, or one that gave out what had been given out at the beginning."""
+        """Return the first two operations with the same identifier, or one that reissued an initial identifier."""
         first: dict[Hashable, Operation] = {}
-        for each in operations:
-            value = same(each.result)
+        for op in operations:
+            value = same(op.result)
             if value in self.start:
-                return (each,)
-            if (before := first.setdefault(value, each)) is not each:
-                return before, each
+                return (op,)
+            if (before := first.setdefault(value, op)) is not op:
+                return before, op
         return ()

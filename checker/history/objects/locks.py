@@ -1,4 +1,4 @@
-"""A lock that one process holds at a time, with or without fencing tokens."""
+"""The sequential specification of a mutex, with optional fencing tokens."""
 
 from __future__ import annotations
 
@@ -22,8 +22,8 @@ from checker.history.versions import Since, beyond, may_be
 class Lock(SequentialObject):
     """A lock that one process holds at a time.
 
-    `acquire` may answer with a fencing token, a number that grows from holder to holder.  `release` with the token
-    as its value frees the lock that was held with that token.  So an expired lease is a `release` by another process.
+    `acquire` may return a fencing token, which increases with each holder. A `release` whose value is a token
+    releases the lock held under that token, so an expired lease is a `release` by another process.
     """
 
     name: ClassVar[str] = "lock"
@@ -34,7 +34,7 @@ class Lock(SequentialObject):
         self.start: State = (None, Since(-1))
 
     def step(self, operation: Operation) -> Step | None:
-        """Take the lock if it is free, or free it."""
+        """Return the step of an `acquire` or `release`."""
         unversioned(operation)
         if operation.f == "release":
             return self._release(operation)
@@ -55,33 +55,33 @@ class Lock(SequentialObject):
         token = whole_number(operation, operation.value, "its fencing token")
         return Step(lambda state: (None, token) if state[0] and may_be(state[1], token) else NO)
 
-    def could_hold(self, operations: Sequence[Operation]) -> Sequence[State] | None:
-        """Nobody, any of these processes, or somebody else."""
-        holders = dict.fromkeys([*(each.process for each in operations), "somebody else"])
+    def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
+        """Return the states in which the lock is free, or held by one of these processes or by any other."""
+        holders = dict.fromkeys([*(op.process for op in operations), "somebody else"])
         return [(None, Since(-1)), *((("held", holder), Since(-1)) for holder in holders)]
 
-    def alike(self, operation: Operation) -> Any:
-        """Whose lock it is counts, unless a token says it."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Distinguish operations by process, unless a token identifies the holder."""
         return operation.f, operation.value, None if operation.value is not None else operation.process
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """Those that take a lock which somebody frees, or free one which somebody took.
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Return the pending acquires that a completed release needs, and the releases of locks that may be held.
 
-        To take it and to free it again helps nobody, unless somebody found it taken.
+        An acquire followed by its release explains nothing, unless another acquire found the lock held.
         """
-        if any(each.f == "acquire" and each.result is False for each in bound):
-            return free
-        by_token = any(each.f == "release" and each.value is not None for each in bound)
-        freeing = {each.process for each in bound if each.f == "release"}
-        takes = {
-            each.process for each in free if each.f == "acquire" and (by_token or each.process in freeing)
-        }
-        holders = takes | {each.process for each in bound if each.f == "acquire"}
+        if any(op.f == "acquire" and op.result is False for op in completed):
+            return pending
+        by_token = any(op.f == "release" and op.value is not None for op in completed)
+        freeing = {op.process for op in completed if op.f == "release"}
+        takes = {op.process for op in pending if op.f == "acquire" and (by_token or op.process in freeing)}
+        holders = takes | {op.process for op in completed if op.f == "acquire"}
         if self.start[0] is not None:
             holders.add(self.start[0][1])
         return [
-            each
-            for each in free
-            if each.process in (takes if each.f == "acquire" else holders)
-            or (each.f == "release" and each.value is not None)
+            op
+            for op in pending
+            if op.process in (takes if op.f == "acquire" else holders)
+            or (op.f == "release" and op.value is not None)
         ]

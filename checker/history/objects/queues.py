@@ -1,4 +1,4 @@
-"""A queue: what is put in first comes out first."""
+"""The sequential specification of a FIFO queue."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from attrs import evolve
 from checker.history.objects import (
     NO,
     Contradiction,
-    Pending,
+    Deferral,
     SequentialObject,
     State,
     Step,
@@ -30,22 +30,25 @@ if TYPE_CHECKING:
 
 
 class Queue(SequentialObject):
-    """First in, first out; `dequeue` answers with null where the queue is empty."""
+    """A FIFO queue. `dequeue` returns null if the queue is empty."""
 
     name: ClassVar[str] = "queue"
     operations: ClassVar[tuple[str, ...]] = ("enqueue", "dequeue", "drain")
-    pending = Pending.ORDERED
+    deferral = Deferral.ORDERED
 
     def __init__(self, initial: Sequence[Any] = ()) -> None:
         self.start: State = tuple(map(same, initial))
 
     def step(self, operation: Operation) -> Step | None:
-        """At the end, or from the front."""
+        """Return the step of an `enqueue` or `dequeue`."""
         unversioned(operation)
         if operation.f == "enqueue":
             if operation.value is None:
                 raise refused(
-                    operation, "puts nothing in", "From an empty queue comes null.", "Give it a value."
+                    operation,
+                    "puts nothing in",
+                    "A dequeue uses null to report an empty queue.",
+                    "Give it a value.",
                 )
             echo(operation)
             last = (same(operation.value),)
@@ -58,68 +61,78 @@ class Queue(SequentialObject):
         first = same(operation.result)
         return Step(lambda state: state[1:] if state and state[0] == first else NO)
 
-    def linearized(
-        self, bound: Sequence[Operation], free: Sequence[Operation], meter: Meter
+    def linearize(
+        self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
-        """What two operations show needs no search."""
-        return overtaken(bound, free, self.start)
+        """Detect, without a search, the FIFO violations that involve only two operations."""
+        return overtaken(completed, pending, self.start)
 
-    def real_time_pruning(self, bound: Sequence[Operation], free: Sequence[Operation]) -> QueuePruning | None:
+    def real_time_pruning(
+        self, completed: Sequence[Operation], pending: Sequence[Operation]
+    ) -> QueuePruning | None:
         """Prune premature enqueues. The rule assumes that the queue starts empty."""
-        return None if self.start else QueuePruning(bound, free)
+        return None if self.start else QueuePruning(completed, pending)
 
     def freed(self, operation: Operation) -> Operation:
-        """What came out is still known: operations of other values can be left out, and a queue would still be one."""
-        nothing = operation.f == "dequeue" and operation.known and operation.result is None
-        return evolve(operation, outcome=Outcome.FAIL if nothing else Outcome.UNKNOWN)
+        """Make an operation pending but keep its dequeued value.
 
-    def alike(self, operation: Operation) -> Any:
-        """Two that take one out, or put the same in."""
+        This is sound because removing all operations on a value from a valid queue history leaves a valid
+        one.
+        """
+        was_empty = operation.f == "dequeue" and operation.known and operation.result is None
+        return evolve(operation, outcome=Outcome.FAIL if was_empty else Outcome.UNKNOWN)
+
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Treat operations with the same name, argument and result as equivalent."""
         return operation.f, same(operation.value), same(operation.result)
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """Not those that put in what nobody is known to have taken out: it can only be in the way.
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Drop pending enqueues whose value was never seen dequeued, and dequeues of values never enqueued.
 
-        Nor those that take out what was not put in.
+        Such an enqueue could only block other values.
         """
-        out = {same(each.result) for each in bound if each.f == "dequeue"}
-        there = out.union(self.start, (same(each.value) for each in bound if each.f == "enqueue"))
+        dequeued = {same(op.result) for op in completed if op.f == "dequeue"}
+        values = dequeued.union(self.start, (same(op.value) for op in completed if op.f == "enqueue"))
         return [
-            each
-            for each in free
-            if each.outcome is not Outcome.FAIL
+            op
+            for op in pending
+            if op.outcome is not Outcome.FAIL
             and (
-                same(each.value) in out
-                if each.f == "enqueue"
-                else each.result is None or same(each.result) in there
+                same(op.value) in dequeued
+                if op.f == "enqueue"
+                else op.result is None or same(op.result) in values
             )
         ]
 
-    def objection(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
-        """Something came out more often than it was put in."""
-        there = list(operations)
+    def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
+        """Detect a value that was dequeued more often than it was enqueued."""
+        history = list(operations)
         left: Tally[Any] = Tally(self.start)
-        left.update(same(each.value) for each in there if each.f == "enqueue")
-        for each in there:
-            if each.f == "dequeue" and each.known and each.result is not None:
-                value = same(each.result)
+        left.update(same(op.value) for op in history if op.f == "enqueue")
+        for op in history:
+            if op.f == "dequeue" and op.known and op.result is not None:
+                value = same(op.result)
                 left[value] -= 1
                 if left[value] < 0:
-                    return _too_often(each, there, self.start.count(value))
+                    return _too_often(op, history, self.start.count(value))
         return None
 
 
-def _too_often(last: Operation, there: list[Operation], first: int) -> tuple[str, tuple[Operation, ...]]:
-    """`first` is how often the value was there at the beginning."""
+def _too_often(
+    last: Operation, history: list[Operation], initial_count: int
+) -> tuple[str, tuple[Operation, ...]]:
+    """Describe a value that was dequeued too often. `initial_count` is its count in the initial queue."""
     value = same(last.result)
     involved = [
-        each
-        for each in there
-        if (each.f == "enqueue" and same(each.value) == value)
-        or (each.f == "dequeue" and each.known and same(each.result) == value)
+        op
+        for op in history
+        if (op.f == "enqueue" and same(op.value) == value)
+        or (op.f == "dequeue" and op.known and same(op.result) == value)
     ]
-    into = first + sum(each.f == "enqueue" for each in involved)
-    if into == 0:
-        return f"nobody put {text(last.result)} in", (last,)
-    times = "once" if into == 1 else f"{into} times"
-    return f"{text(last.result)} was in it {times}, and came out more often", tuple(involved)
+    enqueued = initial_count + sum(op.f == "enqueue" for op in involved)
+    if enqueued == 0:
+        return f"{text(last.result)} was never enqueued", (last,)
+    times = "once" if enqueued == 1 else f"{enqueued} times"
+    return f"{text(last.result)} was enqueued {times}, but dequeued more often", tuple(involved)

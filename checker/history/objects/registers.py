@@ -1,6 +1,6 @@
-"""Objects that hold one value for each key: `register`, `cas-register` and `kv`, the last with versions.
+"""Sequential specifications with one value per key: `register`, `cas-register` and `kv`, which may have versions.
 
-A version is a number that grows with every write of its key, by one or by more; a key that is not there has version 0.
+A version increases by at least one with every write to its key. An absent key has version 0.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ from checker.history.zones import arranged
 READS, WRITES = ("read", "get"), ("write", "put", "delete")
 
 OTHER = ("other",)
-"""A value that nobody in the history has to find."""
+"""Represents any value that no operation in the history reads."""
 
 
 class Cell(SequentialObject):
-    """One value, which is written as a whole."""
+    """A single value that each write replaces entirely."""
 
     versioned = False
 
@@ -46,7 +46,7 @@ class Cell(SequentialObject):
         self.start: State = same(initial)
 
     def step(self, operation: Operation) -> Step | None:
-        """A read, a write, or a compare-and-swap."""
+        """Return the step of a read, a write or a compare-and-swap."""
         if self.name != "kv":
             unversioned(operation)
         if operation.f in READS:
@@ -59,59 +59,61 @@ class Cell(SequentialObject):
             return _swap(operation)
         return _write(operation)
 
-    def alike(self, operation: Operation) -> Any:
-        """Two that write the same on the same condition."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Treat writes of the same value under the same condition as equivalent."""
         return operation.f, same(operation.value), operation.expects
 
     def touches(self, operation: Operation) -> tuple[int | None, set[Any], set[Any]] | None:
-        """What it sees and what it writes; nothing is said where versions are part of the state."""
+        """Return the values read and written, or None if the state includes versions."""
         if self.versioned:
             return None
         return None, set() if denied(operation) else seen(operation), written(operation)
 
-    def linearized(
-        self, bound: Sequence[Operation], free: Sequence[Operation], meter: Meter
+    def linearize(
+        self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
-        """Where it is only read and written, sorting decides."""
-        if self.versioned or any(each.f == "cas" or each.expects is not None for each in chain(bound, free)):
+        """Decide a history of plain reads and writes by sorting."""
+        if self.versioned or any(op.f == "cas" or op.expects is not None for op in chain(completed, pending)):
             return UNDECIDED
-        return arranged(bound, free, self.start, _read_or_written, meter)
+        return arranged(completed, pending, self.start, _read_or_written, meter)
 
-    def could_hold(self, operations: Sequence[Operation]) -> Sequence[State] | None:
-        """Each value that one of them needs to find, or another one."""
+    def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
+        """Return each value that the operations read, plus one that represents all others."""
         return [*{OTHER}.union(*map(seen, operations))]
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """Those that write what somebody saw, or what one of these needs to see."""
-        if any(map(denied, bound)):
-            return free  # what was refused may have been so for any other value
-        wanted = {value for each in bound for value in seen(each)}
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Return the pending writes whose value is read by a completed operation, or by another such write."""
+        if any(map(denied, completed)):
+            return pending  # any other value could explain a failed condition
+        wanted = {value for each in completed for value in seen(each)}
         chosen: set[int] = set()
         grown = True
         while grown:
             grown = False
-            for place, each in enumerate(free):
-                if place not in chosen and written(each) & wanted:
-                    chosen.add(place)
+            for index, each in enumerate(pending):
+                if index not in chosen and written(each) & wanted:
+                    chosen.add(index)
                     wanted |= seen(each)
                     grown = True
-        return [free[place] for place in sorted(chosen)]
+        return [pending[index] for index in sorted(chosen)]
 
-    def objection(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
-        """A value that was seen, and that nobody wrote."""
-        there = list(operations)
-        # Those that were refused count as well: a refused write may have taken effect.
-        everything = {same(self.initial)}.union(*(may_write(each) for each in there))
-        for each in there:
-            if each.known and not denied(each) and not seen(each) <= everything:
-                value = each.value[0] if each.f == "cas" else each.result
-                why = f"nobody wrote {text(value)}, and it was not there at the beginning, which is {text(self.initial)}"
-                return why, (each,)
+    def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
+        """Detect a read of a value that was never written."""
+        history = list(operations)
+        # Include rejected writes, because they may have taken effect.
+        everything = {same(self.initial)}.union(*(may_write(op) for op in history))
+        for op in history:
+            if op.known and not denied(op) and not seen(op) <= everything:
+                value = op.value[0] if op.f == "cas" else op.result
+                why = f"nobody wrote {text(value)}, and the initial value is {text(self.initial)}"
+                return why, (op,)
         return None
 
 
 class Register(Cell):
-    """A value that is read and written."""
+    """A read/write register."""
 
     name: ClassVar[str] = "register"
     operations: ClassVar[tuple[str, ...]] = ("read", "write")
@@ -125,14 +127,14 @@ class CasRegister(Cell):
 
 
 class KeyValue(Cell):
-    """One key of a key-value store; a key that is not there holds null."""
+    """One key of a key-value store. An absent key holds null."""
 
     name: ClassVar[str] = "kv"
     operations: ClassVar[tuple[str, ...]] = ("get", "put", "cas", "delete")
 
 
 class VersionedKeyValue(KeyValue):
-    """The same where some operation names a version: a state is a value and its version."""
+    """One key of a store whose operations mention versions. A state is a value and its version."""
 
     versioned = True
 
@@ -141,49 +143,51 @@ class VersionedKeyValue(KeyValue):
         self.start = (same(initial), 0 if initial is None else Since(1))
 
     def step(self, operation: Operation) -> Step | None:
-        """The step of the value, and what it says of the version."""
+        """Return the step on the value, extended with the constraints on its version."""
         plain = super().step(operation)
         if plain is None:
             return None
         return Step(_with_versions(operation, plain), plain.pure)
 
-    def could_hold(self, operations: Sequence[Operation]) -> Sequence[State] | None:
-        """The same values, with any version."""
-        values = {None, *(super().could_hold(operations) or ())}
+    def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
+        """Return the possible values, each with an unknown version."""
+        values = {None, *(super().possible_states(operations) or ())}
         return [(value, Since(int(value is not None))) for value in values]
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """All: a write that nobody saw can explain why a version was not there."""
-        return free
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Keep all pending operations: an unobserved write can still explain a version mismatch."""
+        return pending
 
 
 def _read_or_written(operation: Operation) -> tuple[Hashable | None, Hashable | None]:
-    """The value that it saw, and the one that it wrote, where there are no conditions."""
+    """Return the value that an unconditional operation read and the value that it wrote."""
     if operation.f in READS:
         return ((same(operation.result),) if operation.known else None), None
     return None, (same(operation.value),)
 
 
 def denied(operation: Operation) -> bool:
-    """Whether it changed nothing, since another value or version was there; a write of `false` may say `false` as well."""
+    """True if a conditional write failed its condition. An unconditional write of `false` may also return `false`."""
     conditional = operation.f == "cas" or operation.expects is not None
     return operation.known and operation.result is False and conditional
 
 
 def seen(operation: Operation) -> set[Any]:
-    """The values that an operation needs to find."""
+    """Return the values that an operation must observe."""
     if operation.f in READS:
         return {same(operation.result)} if operation.known else set()
     return {same(operation.value[0])} if operation.f == "cas" else set()
 
 
 def written(operation: Operation) -> set[Any]:
-    """The values that it left, if it took effect."""
+    """Return the values that an operation writes if it takes effect."""
     return set() if denied(operation) else may_write(operation)
 
 
 def may_write(operation: Operation) -> set[Any]:
-    """The same, whatever it answered."""
+    """Return the values that an operation tries to write, whatever its result."""
     if operation.f in READS:
         return set()
     return {same(operation.value[1] if operation.f == "cas" else operation.value)}
@@ -204,9 +208,9 @@ def _write(operation: Operation) -> Step:
                 operation,
                 "writes `false` on a condition, and answers `false`",
                 "That may say that it took effect, or that it did not.",
-                "Answer with `true` if it did; judge other values otherwise.",
+                "Return `true` if it took effect, or write a value other than `false`.",
             )
-        return Step(lambda state: state, pure=True)  # the version was another one
+        return Step(lambda state: state, pure=True)  # version mismatch
     echo(operation)
     return Step(lambda state: value)
 
@@ -235,7 +239,7 @@ def _swap(operation: Operation) -> Step:
 
 
 def _with_versions(operation: Operation, plain: Step) -> Apply:
-    """A step of values as one of values with versions."""
+    """Lift a step on values to a step on (value, version) pairs."""
     change = _Answer(operation.version, operation.expects)
     if plain.pure and operation.f in WRITES:
         return _refused_for_version(operation.expects or 0, change)
@@ -250,33 +254,33 @@ def _with_versions(operation: Operation, plain: Step) -> Apply:
             after = change.seen
         elif value is None and new is None:
             after = change.still_nothing
-        then = after(value, version)
-        if then is NO:
+        new_version = after(value, version)
+        if new_version is NO:
             return NO
-        return state if then is version and new is value else (new, then)
+        return state if new_version is version and new is value else (new, new_version)
 
     return apply
 
 
 @frozen
 class _Answer:
-    """What an operation says of versions: the one that came back, and the one that was demanded."""
+    """The version that an operation returned, and the version that it expected."""
 
     given: int | None
     expects: int | None
 
     def seen(self, value: Any, version: Version) -> Any:
-        """The version after a read: known, if the read says it."""
+        """Return the version after a read, which resolves it if the read returned one."""
         if self.given is None:
             return version
         if value is None and self.given == 0:
-            return version  # a key that is not there may be said to have none
+            return version  # an absent key may be reported as version 0
         if not may_be(version, self.given):
             return NO
         return version if version == self.given else self.given
 
     def written(self, value: Any, version: Version) -> Any:
-        """The version after a write, if the one that it demands was there."""
+        """Return the version after a write, or NO if the expected version does not match."""
         if self.expects == 0 and value is not None:
             return NO
         if self.expects:
@@ -286,7 +290,7 @@ class _Answer:
         return self._at_least(beyond(version))
 
     def still_nothing(self, value: Any, version: Version) -> Any:
-        """The version of a key that was not there, and still is not: some stores count that as a write."""
+        """Return the version after deleting an absent key, which some stores count as a write."""
         return NO if self.expects else self._at_least(lowest(version))
 
     def _at_least(self, least: int) -> Any:
@@ -295,22 +299,22 @@ class _Answer:
         return self.given if self.given >= least else NO
 
 
-def _refused_for_version(demanded: int, answer: _Answer) -> Apply:
-    """A write that did not take effect, because the key had another version, which the answer may tell."""
+def _refused_for_version(expected: int, answer: _Answer) -> Apply:
+    """Return the step of a write rejected for a version mismatch. Its response may give the actual version."""
 
     def apply(state: State) -> State:
         value, version = state
-        there = version
+        actual = version
         if value is None:
-            if demanded == 0:
+            if expected == 0:
                 return NO
-        elif demanded and may_be(version, demanded):
+        elif expected and may_be(version, expected):
             if isinstance(version, int):
                 return NO
-            there = evolve(version, without=version.without | {demanded})
-        then = answer.seen(value, there)
-        if then is NO:
+            actual = evolve(version, without=version.without | {expected})
+        resolved = answer.seen(value, actual)
+        if resolved is NO:
             return NO
-        return state if then is version else (value, then)
+        return state if resolved is version else (value, resolved)
 
     return apply

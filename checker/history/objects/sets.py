@@ -1,9 +1,8 @@
-"""Sets: values are added, and a read answers with all that are there.
+"""The sequential specification of a set, whose reads return all members.
 
-Where nothing is taken out, a search is not needed.  Of two reads one has all that the other has, so they come in the order
-of what they have, and each value has its place between two of them: before the first read that has it, and after the last
-that has not.  That order is forced.  So there is one exactly if nothing has to come earlier because of real time, or of
-the order of its process.
+A grow-only set needs no search. Its reads are totally ordered by inclusion, and each value must be added
+between the last read that lacks it and the first that contains it. This order is forced, so the history is
+valid if and only if it does not conflict with real-time or process order.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from checker.history.objects import (
     NO,
     UNDECIDED,
     Contradiction,
-    Pending,
+    Deferral,
     SequentialObject,
     State,
     Step,
@@ -42,7 +41,7 @@ Members = frozenset[Hashable]
 
 
 class Set(SequentialObject):
-    """Values that are there or not; a read answers with all of them, in any order."""
+    """A set with `add`, `remove`, and a `read` that returns all members in any order."""
 
     name: ClassVar[str] = "set"
     operations: ClassVar[tuple[str, ...]] = ("read", "add", "remove")
@@ -50,123 +49,125 @@ class Set(SequentialObject):
     def __init__(self, operations: Iterable[Operation] = (), initial: Iterable[Any] = ()) -> None:
         self.start: State = frozenset(map(same, initial))
         self.initial = initial
-        self.grows = all(each.f != "remove" for each in operations)
-        self.pending = Pending.COMMUTES if self.grows else Pending.ORDERED
+        self.grows = all(op.f != "remove" for op in operations)
+        self.deferral = Deferral.COMMUTES if self.grows else Deferral.ORDERED
         self._known: dict[int, tuple[Any, Members]] = {}
 
     def members(self, read: Operation) -> Members:
-        """What a read has found; worked out once for each answer, for there may be many with thousands of members."""
+        """Return the members that a read saw. They are cached, because many reads may have thousands each."""
         result = read.result
-        known = self._known.get(id(result))
-        if known is None:
-            known = self._known[id(result)] = (result, _members(read))
-        return known[1]
+        cached = self._known.get(id(result))
+        if cached is None:
+            cached = self._known[id(result)] = (result, _members(read))
+        return cached[1]
 
     def step(self, operation: Operation) -> Step | None:
-        """Put a value in, take one out, or see what is there."""
+        """Return the step of an `add`, `remove` or `read`."""
         unversioned(operation)
         if operation.f == "read":
             nothing(operation, operation.value or None)
             if not operation.known:
                 return None
-            there = self.members(operation)
-            return Step(lambda state: state if state == there else NO, pure=True)
+            observed = self.members(operation)
+            return Step(lambda state: state if state == observed else NO, pure=True)
         echo(operation)
         value = same(operation.value)
         if operation.f == "add":
             return Step(lambda state: state if value in state else state | {value})
         return Step(lambda state: state - {value} if value in state else state)
 
-    def alike(self, operation: Operation) -> Any:
-        """Two that put in, or take out, the same."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Treat adds, or removes, of the same value as equivalent."""
         return operation.f, same(operation.value)
 
     def related(self, one: Operation, other: Operation) -> bool:
-        """Whether one of them put in or took out what makes a difference to the other."""
+        """True for two reads with different results, a read and an update, or two updates of the same type."""
         if one.f == other.f == "read":
             return self.members(one) != self.members(other)
         return one.f == other.f or "read" in (one.f, other.f)
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """Those that put in what somebody found, or take out what somebody missed."""
-        answers = [self.members(each) for each in bound if each.f == "read"]
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Return the pending adds of values that some read saw, and removes of values that some read missed."""
+        answers = [self.members(op) for op in completed if op.f == "read"]
         found: Members = frozenset().union(*answers)
         always: Members = frozenset.intersection(*answers) if answers else frozenset()
         return [
-            each
-            for each in free
-            if (same(each.value) in found if each.f == "add" else same(each.value) not in always)
+            op
+            for op in pending
+            if (same(op.value) in found if op.f == "add" else same(op.value) not in always)
         ]
 
-    def linearized(
-        self, bound: Sequence[Operation], free: Sequence[Operation], meter: Meter
+    def linearize(
+        self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
-        """Where nothing is taken out, the reads say the order."""
+        """Derive the linearization of a grow-only set from its reads."""
         if not self.grows:
             return UNDECIDED
-        growth = Growth.of(self, bound, free)
+        growth = Growth.of(self, completed, pending)
         if isinstance(growth, Contradiction):
-            return self._plainer(growth, bound)
-        meter.look()
+            return self._plainer(growth, completed)
+        meter.check_limits()
         reached: Reached = {}
-        return growth.placed(_in_real_time([*bound, *growth.needed(free)], reached), reached)
+        return growth.placed(_in_real_time([*completed, *growth.needed(pending)], reached), reached)
 
-    def _plainer(self, found: Contradiction, bound: Sequence[Operation]) -> Contradiction:
-        """Of two reads that miss something of each other, the one that misses what had been added before its call."""
-        if len(found.operations) == 2:
-            one, other = found.operations
+    def _plainer(self, contradiction: Contradiction, completed: Sequence[Operation]) -> Contradiction:
+        """Simplify two incomparable reads to an add and a later read that misses it, if possible."""
+        if len(contradiction.operations) == 2:
+            one, other = contradiction.operations
             for read, beside in ((one, other), (other, one)):
                 lacks = self.members(beside) - self.members(read)
-                adds = (each for each in bound if each.f == "add" and each.until < read.called)
-                if add := next((each for each in adds if same(each.value) in lacks), None):
+                adds = (op for op in completed if op.f == "add" and op.until < read.called)
+                if add := next((op for op in adds if same(op.value) in lacks), None):
                     return Contradiction((add, read))
-        return found
+        return contradiction
 
-    def arrange(self, given: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
-        """The same for any order."""
+    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+        """Derive the order of a grow-only set from its reads, under any `Order`."""
         if not self.grows:
             return UNDECIDED
-        growth = Growth.of(self, given.bound, given.free)
+        growth = Growth.of(self, problem.completed, problem.pending)
         if isinstance(growth, Contradiction):
             return None
         before: defaultdict[int, list[int]] = defaultdict(list)
         for one, other in order.links():
             before[other].append(one)
-        meter.look()
-        needed = {id(each) for each in growth.needed(given.free)}
-        there = [(place, each) for place, each in enumerate(given.bound)]
-        there += [(~place, each) for place, each in enumerate(given.free) if id(each) in needed]
-        there.sort(key=lambda one: one[1].called)
-        found = growth.placed(((place, each, before[place]) for place, each in there), {})
-        return None if isinstance(found, Contradiction) else found
+        meter.check_limits()
+        needed = {id(each) for each in growth.needed(problem.pending)}
+        entries = [(index, each) for index, each in enumerate(problem.completed)]
+        entries += [(~index, each) for index, each in enumerate(problem.pending) if id(each) in needed]
+        entries.sort(key=lambda one: one[1].called)
+        result = growth.placed(((index, each, before[index]) for index, each in entries), {})
+        return None if isinstance(result, Contradiction) else result
 
-    def objection(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
-        """Something was found that nobody put in; or, where nothing is taken out, two reads that miss something of each other."""
-        there = list(operations)
-        added = self.start.union(same(each.value) for each in there if each.f == "add")
-        reads = [each for each in there if each.f == "read" and each.known]
-        for each in reads:
-            if strange := self.members(each) - added:
-                return f"nobody added {some(as_answered(each, strange))}", (each,)
+    def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
+        """Detect a read of a value that was never added, or two incomparable reads of a grow-only set."""
+        history = list(operations)
+        added = self.start.union(same(op.value) for op in history if op.f == "add")
+        reads = [op for op in history if op.f == "read" and op.known]
+        for op in reads:
+            if unexpected := self.members(op) - added:
+                return f"nobody added {some(as_answered(op, unexpected))}", (op,)
         if not self.grows:
             return None
-        for one, other in pairwise(sorted(reads, key=lambda each: len(self.members(each)))):
+        for one, other in pairwise(sorted(reads, key=lambda op: len(self.members(op)))):
             if missed := self.members(one) - self.members(other):
                 return _apart(one, other, missed, self.members(other) - self.members(one)), (one, other)
         return None
 
 
 def _apart(one: Operation, other: Operation, first: Members, second: Members) -> str:
-    """What two reads say against each other."""
-    here, there = some(as_answered(one, first)), some(as_answered(other, second))
+    """Describe two reads that each contain a value that the other lacks."""
+    only_first, only_second = some(as_answered(one, first)), some(as_answered(other, second))
     return (
-        f"a read of process {one.process} found {here} and not {there}, and one of process {other.process} found {there} "
-        f"and not {here}: nothing is ever taken out, so neither can have come first"
+        f"a read of process {one.process} found {only_first} and not {only_second}, and one of process {other.process} found {only_second} "
+        f"and not {only_first}: nothing is ever taken out, so neither can have come first"
     )
 
 
 def _members(read: Operation) -> Members:
-    """The members that an answer lists; nothing is a set that is empty."""
+    """Return the members in a read's result. A null result is the empty set."""
     result = read.result
     if result is None:
         return frozenset()
@@ -183,108 +184,111 @@ def _members(read: Operation) -> Members:
 
 
 def as_answered(read: Operation, members: Members) -> list[Any]:
-    """Some members as the answer has them."""
+    """Return `members` in the form in which the read returned them."""
     return list({same(each): each for each in read.result or () if same(each) in members}.values())
 
 
 Link = tuple[Any, Operation, Iterable[Any]]
-"""An operation, by what others call it, and those that have to come before it."""
+"""An operation's identifier, the operation, and the identifiers of its predecessors."""
 
 Reached = dict[Any, tuple[int, Operation]]
-"""For each operation how far the set had grown at least when it took effect, and the operation that shows this."""
+"""For each operation, the lowest possible rank at which it took effect, and the operation that proves this."""
 
 
 @frozen
 class Growth:
-    """The order in which reads saw a set grow.  Values have even places in it, reads odd ones."""
+    """The order in which reads saw a set grow. Values have even ranks and reads have odd ranks."""
 
-    thing: Set
+    spec: Set
     places: Mapping[Hashable, int]
-    """For each value that was found its place."""
+    """The rank of each value that was read."""
     reads: Sequence[Operation]
-    """For each number of a place one read."""
+    """One read for each odd rank."""
     sizes: Sequence[int]
-    """How many members each of them has."""
+    """The number of members in each of `reads`."""
 
     @classmethod
-    def of(cls, thing: Set, bound: Sequence[Operation], free: Sequence[Operation]) -> Growth | Contradiction:
-        """What the answers say, or those that contradict each other."""
-        added = thing.start.union(same(each.value) for each in (*bound, *free) if each.f == "add")
-        answers = [(thing.members(each), each) for each in bound if each.f == "read"]
-        for there, each in answers:
-            if not thing.start <= there <= added:
-                return Contradiction((each,))
-        answers.sort(key=lambda one: len(one[0]))
-        places: dict[Hashable, int] = dict.fromkeys(thing.start, -2)
+    def of(
+        cls, spec: Set, completed: Sequence[Operation], pending: Sequence[Operation]
+    ) -> Growth | Contradiction:
+        """Derive the growth order from the reads, or return the reads that contradict each other."""
+        added = spec.start.union(same(op.value) for op in (*completed, *pending) if op.f == "add")
+        answers = [(spec.members(op), op) for op in completed if op.f == "read"]
+        for observed, op in answers:
+            if not spec.start <= observed <= added:
+                return Contradiction((op,))
+        answers.sort(key=lambda entry: len(entry[0]))
+        ranks: dict[Hashable, int] = dict.fromkeys(spec.start, -2)
         reads: list[Operation] = []
         sizes: list[int] = []
-        before, last = thing.start, None
-        for there, each in answers:
-            if last is not None and not before <= there:
-                return Contradiction((last, each))
-            if last is None or len(there) > len(before):
-                places.update(dict.fromkeys(there - before, 2 * len(reads)))
-                reads.append(each)
-                sizes.append(len(there))
-            before, last = there, each
-        return cls(thing, places, reads, sizes)
+        before, last = spec.start, None
+        for observed, op in answers:
+            if last is not None and not before <= observed:
+                return Contradiction((last, op))
+            if last is None or len(observed) > len(before):
+                ranks.update(dict.fromkeys(observed - before, 2 * len(reads)))
+                reads.append(op)
+                sizes.append(len(observed))
+            before, last = observed, op
+        return cls(spec, ranks, reads, sizes)
 
-    def needed(self, free: Iterable[Operation]) -> list[Operation]:
-        """Of operations that need not take effect, those whose value was found."""
-        return [each for each in free if each.f == "add" and same(each.value) in self.places]
+    def needed(self, pending: Iterable[Operation]) -> list[Operation]:
+        """Return the pending adds whose value was read."""
+        return [op for op in pending if op.f == "add" and same(op.value) in self.places]
 
     def _place(self, operation: Operation) -> int:
         if operation.f == "add":
             return self.places.get(same(operation.value), 2 * len(self.reads))
-        return 2 * bisect_left(self.sizes, len(self.thing.members(operation))) + 1
+        return 2 * bisect_left(self.sizes, len(self.spec.members(operation))) + 1
 
-    def placed(self, there: Iterable[Link], reached: Reached) -> tuple[Operation, ...] | Contradiction:
-        """All operations in order, each as early as it can be; `there` has those that come first in front.
+    def placed(self, links: Iterable[Link], reached: Reached) -> tuple[Operation, ...] | Contradiction:
+        """Order all operations, each as early as possible. `links` must list predecessors first.
 
-        A value that is there already can be added again, so only one of its adds has to be in its place.
+        Adding a value again has no effect, so only one add of each value needs to be at that value's rank.
         """
         order: list[tuple[int, float, Operation]] = []
         late: dict[Hashable, tuple[Operation, Operation]] = {}
         in_time: set[Hashable] = set()
-        for name, each, before in there:
-            own = self._place(each)
-            place, witness = max(
-                [(own, each), *(reached[one] for one in before)], key=lambda one: (one[0], one[1] is each)
+        for name, op, before in links:
+            own = self._place(op)
+            rank, witness = max(
+                [(own, op), *(reached[item] for item in before)],
+                key=lambda item: (item[0], item[1] is op),
             )
-            if place > own and each.f == "read":
-                return Contradiction((witness, each))
-            if each.f == "add":
-                value = same(each.value)
-                if place == own:
+            if rank > own and op.f == "read":
+                return Contradiction((witness, op))
+            if op.f == "add":
+                value = same(op.value)
+                if rank == own:
                     in_time.add(value)
                 elif value not in late:
-                    late[value] = (each, witness)
-            reached[name] = (place, witness)
-            order.append((place, each.called, each))
-        for value, (each, witness) in late.items():
-            if value not in in_time and value not in self.thing.start:
-                return self._too_late(each, witness)
-        return tuple(each for _, _, each in sorted(order, key=lambda one: one[:2]))
+                    late[value] = (op, witness)
+            reached[name] = (rank, witness)
+            order.append((rank, op.called, op))
+        for value, (op, witness) in late.items():
+            if value not in in_time and value not in self.spec.start:
+                return self._too_late(op, witness)
+        return tuple(op for _, _, op in sorted(order, key=lambda item: item[:2]))
 
     def _too_late(self, add: Operation, witness: Operation) -> Contradiction:
-        """A value was added after something that came before it was there: who says so, and who found the value without that."""
+        """Return the operations showing that an add was forced to come after the first read of its value."""
         if witness.f == "read":
             return Contradiction((witness,))
         return Contradiction((witness, self.reads[self._place(add) // 2]))
 
 
 def _in_real_time(operations: Iterable[Operation], reached: Reached) -> Iterator[Link]:
-    """Each operation, and of those that returned before its call the one that had reached most: that says it all.
+    """Yield each operation with its highest-ranked real-time predecessor, which subsumes the others.
 
-    `reached` is filled in while this goes on.
+    The caller fills in `reached` during the iteration.
     """
     running: list[tuple[float, int]] = []
-    most: int | None = None
-    for name, each in enumerate(sorted(operations, key=lambda each: each.called)):
-        while running and running[0][0] < each.called:
-            one = heappop(running)[1]
-            if most is None or reached[one][0] > reached[most][0]:
-                most = one
-        yield name, each, () if most is None else (most,)
-        if each.until < inf:
-            heappush(running, (each.until, name))
+    highest: int | None = None
+    for name, op in enumerate(sorted(operations, key=lambda op: op.called)):
+        while running and running[0][0] < op.called:
+            finished = heappop(running)[1]
+            if highest is None or reached[finished][0] > reached[highest][0]:
+                highest = finished
+        yield name, op, () if highest is None else (highest,)
+        if op.until < inf:
+            heappush(running, (op.until, name))

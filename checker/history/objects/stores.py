@@ -1,13 +1,13 @@
-"""A key-value store whose transactions compare, write and read several keys at one moment.
+"""The sequential specification of a key-value store with atomic multi-key transactions.
 
-The operations of one key are those of `kv`, with versions.  A transaction is `txn`, and says what it does under four names, each of
-which may be left out:
+Single-key operations are those of `kv`, with versions. The value of a `txn` has four optional sections:
 
     {"if": [{"key": "a", "value": 1}, {"key": "b", "version": 3}, {"key": "c", "exists": false}],
      "put": {"a": 2}, "delete": ["b"], "get": ["c"]}
 
-Its answer has in `get` the value and the version of each key that it read, before its writes.  If conditions do not hold, nothing is written,
-and `failed` has their places, from 1 on.  All that it writes has one version, which is that of the answer.
+In the response, `get` holds the value and version of each key read, as of before the writes. If any condition
+is false, nothing is written and `failed` lists the 1-based positions of the false conditions. All writes of a
+transaction share the version in its response.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from checker.history.objects import NO, Apply, Pending, SequentialObject, State, Step
+from checker.history.objects import NO, Apply, Deferral, SequentialObject, State, Step
 from checker.history.objects.registers import READS, VersionedKeyValue, denied
 from checker.history.operations import Operation, Outcome, at_first, refused, same
 from checker.history.versions import Since, Version, lowest, may_be
@@ -32,7 +32,7 @@ Found = tuple[Any, int | None]
 
 @frozen
 class Answer:
-    """What a transaction answered: the conditions that did not hold, and what it read."""
+    """A transaction's response: the conditions that failed and the values read."""
 
     failed: frozenset[int]
     found: Mapping[Hashable, Found]
@@ -40,41 +40,41 @@ class Answer:
 
 @frozen
 class Keys:
-    """The keys of an operation: those that it writes, and those on which it depends."""
+    """The write set and read set of an operation."""
 
     written: frozenset[Hashable]
     seen: frozenset[Hashable]
 
 
 class Store(SequentialObject):
-    """All keys of a store together; a state has the value and the version of each."""
+    """A multi-key store. A state holds the value and version of every key."""
 
     name: ClassVar[str] = "store"
     operations: ClassVar[tuple[str, ...]] = ("get", "put", "cas", "delete", "txn")
-    pending = Pending.LASTS
+    deferral = Deferral.LASTS
 
     def __init__(self, operations: Iterable[Operation], initial: Mapping[str, Any] | None = None) -> None:
         keys = {
             same(key): key
-            for each in operations
-            for key in (_keys_of(each, each.value) if each.f == "txn" else [each.key])
+            for op in operations
+            for key in (_keys_of(op, op.value) if op.f == "txn" else [op.key])
         }
         self.initial = initial
-        self._places = {key: place for place, key in enumerate(keys)}
+        self._indices = {key: index for index, key in enumerate(keys)}
         objects = [VersionedKeyValue(at_first(initial or {}, key)) for key in keys.values()]
-        self.start: State = tuple(each.start for each in objects)
+        self.start: State = tuple(op.start for op in objects)
         self._one = VersionedKeyValue()
 
     def step(self, operation: Operation) -> Step | None:
-        """The steps for all of its keys, at one moment."""
+        """Return one atomic step over all of the operation's keys."""
         if operation.f != "txn":
             step = self._one.step(operation)
             if step is None:
                 return None
-            place, asked = self._places[same(operation.key)], []
+            index, guards = self._indices[same(operation.key)], []
             if operation.expects and not step.pure:
-                asked = [Part(place, _has_version(operation.expects), asks=True)]
-            return Step(_together([*asked, Part(place, step.apply, step.pure)], None), step.pure)
+                guards = [Part(index, _has_version(operation.expects), read_only=True)]
+            return Step(_together([*guards, Part(index, step.apply, step.pure)], None), step.pure)
         answer = _answered(operation)
         steps = [*self._conditions(operation, answer), *self._reads(operation, answer)]
         writes = [] if answer and answer.failed else [*self._writes(operation)]
@@ -84,17 +84,17 @@ class Store(SequentialObject):
         return Step(_together([*steps, *writes], name), pure=not writes)
 
     def _at(self, key: Any, operation: Operation, f: str, **fields: Any) -> Part:
-        """One operation of a key, as a part of a transaction."""
+        """Build the part of a transaction that performs the single-key operation `f`."""
         bare = evolve(operation, f=f, key=key, value=None, result=None, version=None)
         known = evolve(bare, **fields)
         step = self._one.step(known)
         assert step is not None, "it is known"
-        return Part(self._places[same(key)], step.apply, step.pure)
+        return Part(self._indices[same(key)], step.apply, step.pure)
 
     def _conditions(self, operation: Operation, answer: Answer | None) -> Iterator[Part]:
         certain = evolve(operation, outcome=Outcome.OK, returned=operation.called)
-        for place, condition in enumerate(operation.value.get("if", ()), 1):
-            key, holds = condition["key"], answer is None or place not in answer.failed
+        for index, condition in enumerate(operation.value.get("if", ()), 1):
+            key, holds = condition["key"], answer is None or index not in answer.failed
             if "value" in condition:
                 wanted = condition["value"]
                 yield (
@@ -105,7 +105,7 @@ class Store(SequentialObject):
                 continue
             version = condition.get("version")
             if version and holds:
-                yield Part(self._places[same(key)], _has_version(version), asks=True)
+                yield Part(self._indices[same(key)], _has_version(version), read_only=True)
             elif version:
                 yield self._at(key, certain, "put", value=True, expects=version, result=False)
             elif (version == 0 or condition.get("exists") is False) is holds:
@@ -125,37 +125,37 @@ class Store(SequentialObject):
         for key in operation.value.get("delete", ()):
             yield self._at(key, operation, "delete", version=version)
 
-    def alike(self, operation: Operation) -> Any:
-        """Two that do the same to the same keys."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Treat operations with the same effect on the same keys as equivalent."""
         return operation.f, same(operation.key), same(operation.value), operation.expects
 
     def overwrites(self, one: Operation, other: Operation) -> bool:
-        """Whether the other one writes all keys that one wrote."""
+        """True if `other` writes every key that `one` writes."""
         return keys_of(one).written <= keys_of(other).written
 
     def swaps(self, one: Operation, other: Operation) -> bool:
-        """Whether the other one leaves alone what one writes and depends on."""
+        """True if `other` writes no key that `one` reads or writes."""
         first = keys_of(one)
         return not (first.written | first.seen) & keys_of(other).written
 
     def needs(self, operation: Operation) -> Hashable:
-        """A compare-and-swap needs its key with the old value."""
+        """Return the key and expected value of a compare-and-swap."""
         if operation.f != "cas" or denied(operation):
             return None
-        return self._places[same(operation.key)], same(operation.value[0])
+        return self._indices[same(operation.key)], same(operation.value[0])
 
     def facts(self, state: State) -> Iterable[Hashable]:
-        """Each key with its value."""
-        return ((place, value) for place, (value, _) in enumerate(state))
+        """Return each key's index with its value."""
+        return ((index, value) for index, (value, _) in enumerate(state))
 
     def related(self, one: Operation, other: Operation) -> bool:
-        """Whether they have a key in common."""
+        """True if the operations share a key."""
         first, second = keys_of(one), keys_of(other)
         return bool((first.written | first.seen) & (second.written | second.seen))
 
 
 def keys_of(operation: Operation) -> Keys:
-    """The keys that an operation writes, if it takes effect, and those on which it depends."""
+    """Return the keys that an operation writes if it takes effect, and the keys that it reads."""
     if operation.f != "txn":
         own, nothing = frozenset({same(operation.key)}), frozenset[Hashable]()
         if operation.f in READS or denied(operation):
@@ -170,68 +170,68 @@ def keys_of(operation: Operation) -> Keys:
 
 @frozen
 class Part:
-    """What an operation does to one key; `asks` if it leaves the value as it is."""
+    """The effect of an operation on one key. `read_only` is true if it leaves the value unchanged."""
 
-    place: int
+    index: int
     apply: Apply
-    asks: bool
+    read_only: bool
 
 
 def _together(parts: Sequence[Part], name: Hashable) -> Apply:
-    """Parts one after the other, of which each has to be possible.  What they write has one version, also if that is not known."""
-    written = [part.place for part in parts if not part.asks]
+    """Compose parts into one atomic step. Their writes share a version, even if it is unknown."""
+    written = [part.index for part in parts if not part.read_only]
 
     def apply(state: State) -> State:
         cells = list(state)
         for part in parts:
-            old = cells[part.place]
+            old = cells[part.index]
             new = part.apply(old)
             if new is NO:
                 return NO
-            cells[part.place] = new
-            if new is not old and not _learn(cells, old[1], new[1], asks=part.asks):
+            cells[part.index] = new
+            if new is not old and not _learn(cells, old[1], new[1], read_only=part.read_only):
                 return NO
-        versions = [cells[place][1] for place in written]
+        versions = [cells[index][1] for index in written]
         if len(versions) > 1 and all(isinstance(version, Since) for version in versions):
             shared = Since(max(map(lowest, versions)), shared=name)
-            for place in written:
-                cells[place] = cells[place][0], shared
+            for index in written:
+                cells[index] = cells[index][0], shared
         after = tuple(cells)
         return state if all(map(is_, after, state)) else after
 
     return apply
 
 
-def _learn(cells: list[Any], old: Version, new: Version, *, asks: bool) -> bool:
-    """Tell other keys what is now known of a version that they share; False if that cannot be."""
+def _learn(cells: list[Any], old: Version, new: Version, *, read_only: bool) -> bool:
+    """Propagate new information about a shared version to the other keys. Return False on a contradiction."""
     if not isinstance(old, Since) or old.shared is None or old == new:
         return True
-    if not asks:  # a later version
+    if not read_only:  # a later version
         if not isinstance(new, int):
             return True
         new = evolve(old, below=min(old.below, new))
         if lowest(new) >= new.below:
             return False
-    for place, (value, version) in enumerate(cells):
+    for index, (value, version) in enumerate(cells):
         if version == old:
-            cells[place] = value, new
+            cells[index] = value, new
     return True
 
 
 def _has_version(version: int) -> Apply:
-    """A key that exists, with this version."""
+    """Return a step that requires the key to exist with this version."""
 
     def apply(state: State) -> State:
-        value, there = state
-        if value is None or not may_be(there, version):
+        value, current = state
+        if value is None or not may_be(current, version):
             return NO
-        return state if there == version else (value, version)
+        return state if current == version else (value, version)
 
     return apply
 
 
 def _keys_of(operation: Operation, value: Any) -> list[Any]:
-    """All keys of a transaction; CallError if it is none."""
+    """Return all keys of a transaction. Raise CallError if it is malformed."""
 
     def wrong(what: str) -> Exception:
         return refused(operation, what, "A transaction says what it does to which keys.", FORM)
@@ -243,7 +243,7 @@ def _keys_of(operation: Operation, value: Any) -> list[Any]:
     if not isinstance(puts, dict) or not all(isinstance(each, list | tuple) for each in lists):
         raise wrong("has a list where an object belongs, or an object where a list does")
     if None in puts.values():
-        raise wrong("puts null, which stands for a key that is not there")
+        raise wrong("puts null, which represents an absent key")
     for each in conditions:
         named = {*each} - {"key"} if isinstance(each, dict) and "key" in each else set()
         version, exists = (each.get("version", 0), each.get("exists", True)) if named else (0, True)
@@ -258,28 +258,32 @@ def _keys_of(operation: Operation, value: Any) -> list[Any]:
 
 
 def _answered(operation: Operation) -> Answer | None:
-    """What a transaction answered; None if that is not known.  CallError if it is an answer to something else."""
+    """Parse a transaction's response, or return None if it is pending. Raise CallError if it does not match
+    the request.
+    """
     if not operation.known:
         return None
-    given = operation.result if operation.result not in (None, True) else {}
+    response = operation.result if operation.result not in (None, True) else {}
     reads, conditions = operation.value.get("get", ()), operation.value.get("if", ())
     failed: Any
-    found: Any
-    failed, found = (
-        (given.get("failed", []), given.get("get", {})) if isinstance(given, dict) else (None, None)
+    values: Any
+    failed, values = (
+        (response.get("failed", []), response.get("get", {})) if isinstance(response, dict) else (None, None)
     )
     fits = (
         isinstance(failed, list | tuple)
-        and isinstance(found, dict)
-        and all(type(place) is int and 0 < place <= len(conditions) for place in failed)
-        and {*found} == {*reads}
-        and all(isinstance(each, list | tuple) and len(each) == 2 for each in found.values())
+        and isinstance(values, dict)
+        and all(type(index) is int and 0 < index <= len(conditions) for index in failed)
+        and {*values} == {*reads}
+        and all(isinstance(each, list | tuple) and len(each) == 2 for each in values.values())
     )
     if not fits:
         raise refused(
             operation,
             f"answers {text(operation.result)}",
-            "It has the places of the conditions that did not hold, and the value and version of each key that was read.",
+            "The response must list the positions of the conditions that did not hold, and the value and version of each key that was read.",
             '"value": {"failed": [1], "get": {"c": ["x", 7]}}',
         )
-    return Answer(frozenset(failed), {same(key): (value, version) for key, (value, version) in found.items()})
+    return Answer(
+        frozenset(failed), {same(key): (value, version) for key, (value, version) in values.items()}
+    )

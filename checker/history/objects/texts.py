@@ -1,4 +1,4 @@
-"""A text that is written as a whole, or made longer."""
+"""The sequential specification of a string with `get`, `put` and `append`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 
 from checker.history.objects import (
     NO,
-    Pending,
+    Deferral,
     SequentialObject,
     State,
     Step,
@@ -21,50 +21,52 @@ from checker.history.wording import text
 
 
 class Text(SequentialObject):
-    """A text that is written as a whole, or made longer: what keys hold in the store of MIT's course on distributed systems."""
+    """A string that can be replaced or appended to, like a value in the store of MIT's distributed systems course."""
 
     name: ClassVar[str] = "text"
     operations: ClassVar[tuple[str, ...]] = ("get", "put", "append")
-    pending = Pending.ORDERED
+    deferral = Deferral.ORDERED
 
     def __init__(self, initial: str = "") -> None:
         self.start: State = initial
 
     def step(self, operation: Operation) -> Step | None:
-        """A read, a write, or something added at the end."""
+        """Return the step of a `get`, `put` or `append`."""
         unversioned(operation)
         if operation.f == "get":
             nothing(operation, operation.value)
             if not operation.known:
                 return None
-            there = _text(operation, operation.result or "", "its answer")
-            return Step(lambda state: state if state == there else NO, pure=True)
+            observed = _text(operation, operation.result or "", "its answer")
+            return Step(lambda state: state if state == observed else NO, pure=True)
         new = _text(operation, operation.value, "its value")
         echo(operation)
         return Step((lambda state: new) if operation.f == "put" else (lambda state: state + new))
 
-    def real_time_pruning(self, bound: Sequence[Operation], free: Sequence[Operation]) -> TextPruning:
+    def real_time_pruning(self, completed: Sequence[Operation], pending: Sequence[Operation]) -> TextPruning:
         """Prune writes that contradict a later read."""
-        return TextPruning(self.start, bound, free)
+        return TextPruning(self.start, completed, pending)
 
-    def alike(self, operation: Operation) -> Any:
-        """Two that write the same."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Treat writes with the same name and value as equivalent."""
         return operation.f, operation.value
 
     def related(self, one: Operation, other: Operation) -> bool:
-        """Two that read texts of which one is the beginning of the other."""
+        """True for two reads of which one is a prefix of the other."""
         if one.f != "get" or other.f != "get":
             return False
         first, second = one.result or "", other.result or ""
         return bool(first and second) and (first.startswith(second) or second.startswith(first))
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """Those of which something was read."""
-        answers = [each.result or "" for each in bound if each.f == "get" and each.known]
-        return [each for each in free if any(each.value in answer for answer in answers)]
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Return the pending writes whose value occurs in some read."""
+        answers = [op.result or "" for op in completed if op.f == "get" and op.known]
+        return [op for op in pending if any(op.value in answer for answer in answers)]
 
 
 def _text(operation: Operation, value: Any, what: str) -> str:
     if not isinstance(value, str):
-        raise refused(operation, f"has {text(value)} as {what}", "Write a text.")
+        raise refused(operation, f"has {text(value)} as {what}", "Write a string.")
     return value

@@ -1,7 +1,8 @@
-"""Transactions that read, write and append under several keys at once, as Jepsen and Elle record them.
+"""The sequential specification of multi-key transactions, in the format of Jepsen and Elle.
 
-One operation is `txn`, and its value a list of steps: `["r", key, null]`, `["w", key, value]`, `["append", key, value]`.  Its
-answer is the same list, with what was read.  A key holds a value, or a list to which values are appended.
+The value of a `txn` is a list of micro-operations: `["r", key, null]`, `["w", key, value]` or `["append",
+key, value]`. Its response is the same list with the reads filled in. A key holds either a register or an
+append-only list.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from attrs import frozen
 
 from checker.history.dependencies import Touch, arrange, explain
-from checker.history.objects import NO, Pending, SequentialObject, State, Step, unversioned
+from checker.history.objects import NO, Deferral, SequentialObject, State, Step, unversioned
 from checker.history.operations import Operation, at_first, refused, same
 from checker.history.wording import text
 
@@ -25,7 +26,7 @@ FORM = '"value": [["r", "x", null], ["append", "y", 1]]'
 
 @frozen
 class Access:
-    """One step of a transaction; `result` is what was read, if `answered`."""
+    """One micro-operation. For a read with `answered` set, `value` is the result."""
 
     f: str
     key: Hashable
@@ -34,23 +35,23 @@ class Access:
 
 
 class Transactions(SequentialObject):
-    """Values and lists by their keys; each operation reads and changes several of them at one moment."""
+    """Registers and lists by key. Each transaction accesses several of them atomically."""
 
     name: ClassVar[str] = "transactions"
     operations: ClassVar[tuple[str, ...]] = ("txn",)
-    pending = Pending.ORDERED
+    deferral = Deferral.ORDERED
 
     def __init__(self, operations: Iterable[Operation], initial: Mapping[str, Any] | None = None) -> None:
         self.lists: set[Hashable] = set()
         written: dict[Hashable, Operation] = {}
-        places: dict[Hashable, Any] = {}
-        for each in operations:
-            for f, key, _ in _steps(each, each.value):
-                places[same(key)] = key
+        indices: dict[Hashable, Any] = {}
+        for op in operations:
+            for f, key, _ in _steps(op, op.value):
+                indices[same(key)] = key
                 if f == "append":
                     self.lists.add(same(key))
                 elif f == "w":
-                    written[same(key)] = each
+                    written[same(key)] = op
         for key in self.lists & set(written):
             raise refused(
                 written[key],
@@ -58,27 +59,31 @@ class Transactions(SequentialObject):
                 "A key holds a value or a list.",
                 "Give lists keys of their own.",
             )
-        self._places = {key: place for place, key in enumerate(places)}
+        self._indices = {key: index for index, key in enumerate(indices)}
         self.start: State = tuple(
-            self._value(place, at_first(initial or {}, key)) for place, key in places.items()
+            self._value(index, at_first(initial or {}, key)) for index, key in indices.items()
         )
         self.initial = initial
 
     def first(self, key: Hashable) -> Hashable:
-        """What a key begins with."""
-        return self.start[self._places[key]]  # type: ignore[no-any-return]
+        """Return the initial value of a key."""
+        return self.start[self._indices[key]]  # type: ignore[no-any-return]
 
     def _value(self, key: Hashable, value: Any) -> Any:
-        """A value as it stands in a state: of a list, a tuple."""
+        """Convert a value to its representation in a state, in which a list is a tuple."""
         return tuple(map(same, value or ())) if key in self.lists else same(value)
 
     def accesses(self, operation: Operation) -> list[Access]:
-        """The steps of a transaction, with what it read; CallError if its answer is one to something else."""
+        """Return a transaction's micro-operations with their results. Raise CallError if the response does
+        not match.
+        """
         called = _steps(operation, operation.value)
         result = operation.result if operation.known else None
         if result is None or result is True:
             if operation.known and any(f == "r" for f, _, _ in called):
-                raise refused(operation, "does not say what it read", "That is what is judged.", FORM)
+                raise refused(
+                    operation, "does not say what it read", "The check needs the values that were read.", FORM
+                )
             return [Access(f, same(key), same(value)) for f, key, value in called]
         answered = _steps(operation, result)
         if [step[:2] for step in called] != [step[:2] for step in answered] or any(
@@ -103,104 +108,109 @@ class Transactions(SequentialObject):
                 "Such a read must answer with a list.",
             )
         if key not in self.lists and value == []:
-            value = None  # nobody appended anything, and what is empty may be written either way
+            value = None  # the key has no appends, and an empty list may be written as [] or null
         return Access(f, key, self._value(key, value), answered=True)
 
     def touched(self, operation: Operation) -> dict[Hashable, Touch] | None:
-        """What the transaction did to each key; None if it contradicts itself."""
-        found: dict[Hashable, Touch] = {}
+        """Return the transaction's reads and writes by key, or None if it is internally inconsistent."""
+        by_key: dict[Hashable, Touch] = {}
         for each in self.accesses(operation):
-            before = found.get(each.key, Touch())
+            before = by_key.get(each.key, Touch())
             if each.f != "r":
-                found[each.key] = Touch(before.saw, before.found, (*before.wrote, each.value))
+                by_key[each.key] = Touch(before.saw, before.found, (*before.wrote, each.value))
             elif each.answered:
                 after = self._seen(each, before)
                 if after is None:
                     return None
-                found[each.key] = after
-        return found
+                by_key[each.key] = after
+        return by_key
 
     def _seen(self, read: Access, before: Touch) -> Touch | None:
-        """What a read adds to what is known; None if it cannot be."""
-        there: Any = read.value
+        """Merge a read into the transaction's earlier accesses to its key. Return None if they are inconsistent."""
+        observed: Any = read.value
         if read.key in self.lists:
-            mine = len(before.wrote)
-            if there[len(there) - mine :] != before.wrote or len(there) < mine:
+            own_writes = len(before.wrote)
+            if observed[len(observed) - own_writes :] != before.wrote or len(observed) < own_writes:
                 return None
-            there = there[: len(there) - mine]
+            observed = observed[: len(observed) - own_writes]
         elif before.wrote:
-            return before if there == before.wrote[-1] else None
+            return before if observed == before.wrote[-1] else None
         if before.saw:
-            return before if there == before.found else None
-        return Touch(True, there, before.wrote)
+            return before if observed == before.found else None
+        return Touch(True, observed, before.wrote)
 
     def step(self, operation: Operation) -> Step | None:
-        """All steps, one after the other."""
+        """Return one atomic step that applies the micro-operations in order."""
         unversioned(operation)
         accesses = self.accesses(operation)
-        places = [self._places[each.key] for each in accesses]
+        indices = [self._indices[each.key] for each in accesses]
 
         def apply(state: State) -> State:
             after = list(state)
-            for each, place in zip(accesses, places, strict=True):
+            for each, index in zip(accesses, indices, strict=True):
                 if each.f == "append":
-                    after[place] = (*after[place], each.value)
+                    after[index] = (*after[index], each.value)
                 elif each.f == "w":
-                    after[place] = each.value
-                elif each.answered and after[place] != each.value:
+                    after[index] = each.value
+                elif each.answered and after[index] != each.value:
                     return NO
             return state if pure else tuple(after)
 
         pure = all(each.f == "r" for each in accesses)
         return Step(apply, pure)
 
-    def alike(self, operation: Operation) -> Any:
-        """Two with the same steps."""
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Treat transactions with the same micro-operations as equivalent."""
         return same(operation.value)
 
     def related(self, one: Operation, other: Operation) -> bool:
-        """Whether they have a key in common."""
+        """True if the transactions share a key."""
         return bool(
             {same(key) for _, key, _ in _steps(one, one.value)}
             & {same(key) for _, key, _ in _steps(other, other.value)}
         )
 
-    def helpful(self, free: Sequence[Operation], bound: Sequence[Operation]) -> Sequence[Operation]:
-        """Those that wrote something that others read."""
+    def relevant_pending(
+        self, pending: Sequence[Operation], completed: Sequence[Operation]
+    ) -> Sequence[Operation]:
+        """Return the pending transactions that wrote a value that a completed one read."""
         read: set[tuple[Hashable, Hashable]] = set()
-        for each in bound:
-            for access in self.accesses(each):
+        for op in completed:
+            for access in self.accesses(op):
                 if access.answered:
-                    there: Any = access.value
-                    values = there if access.key in self.lists else (there,)
+                    observed: Any = access.value
+                    values = observed if access.key in self.lists else (observed,)
                     read.update((access.key, value) for value in values)
         return [
-            each
-            for each in free
-            if any(f != "r" and (same(key), same(value)) in read for f, key, value in each.value)
+            op
+            for op in pending
+            if any(f != "r" and (same(key), same(value)) in read for f, key, value in op.value)
         ]
 
-    def arrange(self, given: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
-        """By the dependencies between transactions, where no value was written twice."""
-        return arrange(self, given, order, meter)
+    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+        """Order the transactions by their dependency graph, provided that no value was written twice."""
+        return arrange(self, problem, order, meter)
 
     def explain(
-        self, given: Task, order: Order, meter: Meter
+        self, problem: Task, order: Order, meter: Meter
     ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
-        """By transactions that would have to come before themselves."""
-        return explain(self, given, order, meter)
+        """Explain a violation by a dependency cycle or an impossible read."""
+        return explain(self, problem, order, meter)
 
 
 def _steps(operation: Operation, value: Any) -> list[tuple[str, Any, Any]]:
-    """The steps of a transaction; CallError if that is not what the value is."""
-    found = []
+    """Parse a list of micro-operations. Raise CallError if it is malformed."""
+    steps = []
     for step in value if isinstance(value, list | tuple) else [None]:
         if not isinstance(step, list | tuple) or len(step) != 3 or not isinstance(step[0], str):
             raise refused(
-                operation, f"has the value {text(value)}", "It is a list of steps of three parts.", FORM
+                operation,
+                f"has the value {text(value)}",
+                "It must be a list of three-element micro-operations.",
+                FORM,
             )
         f = step[0].removeprefix(":")
         if f not in ("r", "w", "append"):
             raise refused(operation, f"has a step `{f}`", "There are `r`, `w` and `append`.", FORM)
-        found.append((f, step[1], step[2]))
-    return found
+        steps.append((f, step[1], step[2]))
+    return steps

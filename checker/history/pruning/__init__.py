@@ -11,8 +11,8 @@ class Pruning(Protocol):
     useful: bool
     """False if the rule does not apply to this history; its methods are then not called."""
 
-    def missed(self, order: Any, done: Any, place: int, state: Any, new: Any) -> bool:
-        """True if taking the completed operation at index `place`, from `state` to `new`, is a dead end."""
+    def is_dead_end(self, order: Any, done: Any, index: int, state: Any, new: Any) -> bool:
+        """True if taking the completed operation at index `index`, from `state` to `new`, is a dead end."""
 
-    def missed_free(self, order: Any, done: Any, place: int, state: Any, new: Any) -> bool:
-        """True if taking the pending operation at index `place`, from `state` to `new`, is a dead end."""
+    def is_dead_end_pending(self, order: Any, done: Any, index: int, state: Any, new: Any) -> bool:
+        """True if taking the pending operation at index `index`, from `state` to `new`, is a dead end."""

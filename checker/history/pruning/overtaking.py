@@ -1,8 +1,9 @@
-"""Detects two FIFO violations of a queue without a search; two operations are enough to show each violation.
+"""Detect, without a search, two FIFO violations that each involve only two operations.
 
-A value was put in, and nobody can have taken it out yet; but somebody found the queue empty, or took out what was put in later.
-Those are two of the four patterns by which Henzinger, Sezgin and Vafeiadis (CONCUR 2013) describe all such queues; `objection` of
-a queue knows the other ones.  Where neither is found, a search has to decide.
+In both, a value is enqueued and cannot have been dequeued yet, but a dequeue finds the queue empty or returns
+a value enqueued later. These are two of the four patterns with which Henzinger, Sezgin and Vafeiadis (CONCUR
+2013) characterise queue violations; `Queue.find_anomaly` covers the others. If neither is found, a search
+must decide.
 """
 
 from __future__ import annotations
@@ -18,55 +19,55 @@ from checker.history.operations import Operation, same
 
 
 def overtaken(
-    bound: Sequence[Operation], free: Sequence[Operation], start: Iterable[Hashable]
+    completed: Sequence[Operation], pending: Sequence[Operation], start: Iterable[Hashable]
 ) -> Contradiction | Undecided:
-    """An enqueue, and a dequeue that missed its value although the value must have been in the queue."""
-    into = Counter([*start, *(same(each.value) for each in chain(bound, free) if each.f == "enqueue")])
+    """Find an enqueue and a dequeue that skipped its value, although that value must have been in the queue."""
+    enqueued = Counter([*start, *(same(op.value) for op in chain(completed, pending) if op.f == "enqueue")])
     taken: dict[Hashable, float] = {}
-    anything = inf
-    for each in chain(bound, free):
-        if each.f == "dequeue" and each.result is not None:
-            value = same(each.result)
-            taken[value] = min(taken.get(value, inf), each.called)
-        elif each.f == "dequeue" and not each.known:
-            anything = min(anything, each.called)
-    later = _Later(_witnesses(bound, free, into))
-    for each in bound:
-        if each.f != "enqueue" or into[value := same(each.value)] > 1:
+    first_unknown = inf
+    for op in chain(completed, pending):
+        if op.f == "dequeue" and op.result is not None:
+            value = same(op.result)
+            taken[value] = min(taken.get(value, inf), op.called)
+        elif op.f == "dequeue" and not op.known:
+            first_unknown = min(first_unknown, op.called)
+    later = _Later(_witnesses(completed, pending, enqueued))
+    for op in completed:
+        if op.f != "enqueue" or enqueued[value := same(op.value)] > 1:
             continue
-        witness = later.first(each.until)
-        if witness is not None and witness.until < min(anything, taken.get(value, inf)):
-            return Contradiction((each, witness), by_answers=True)
+        witness = later.first(op.until)
+        if witness is not None and witness.until < min(first_unknown, taken.get(value, inf)):
+            return Contradiction((op, witness), by_answers=True)
     return UNDECIDED
 
 
 def _witnesses(
-    bound: Sequence[Operation], free: Sequence[Operation], into: Counter[Hashable]
+    completed: Sequence[Operation], pending: Sequence[Operation], enqueued: Counter[Hashable]
 ) -> list[tuple[float, Operation]]:
-    """Dequeues, each with a moment: the call of its value's enqueue, or its own call if it found the queue empty."""
-    called = {same(each.value): each.called for each in chain(bound, free) if each.f == "enqueue"}
-    found = []
-    for each in bound:
-        if each.f == "dequeue" and each.result is None:
-            found.append((each.called, each))
-        elif each.f == "dequeue" and into[value := same(each.result)] == 1 and value in called:
-            found.append((called[value], each))
-    return found
+    """Pair each dequeue with the invocation time of its value's enqueue, or its own if it found the queue empty."""
+    called = {same(op.value): op.called for op in chain(completed, pending) if op.f == "enqueue"}
+    witnesses = []
+    for op in completed:
+        if op.f == "dequeue" and op.result is None:
+            witnesses.append((op.called, op))
+        elif op.f == "dequeue" and enqueued[value := same(op.result)] == 1 and value in called:
+            witnesses.append((called[value], op))
+    return witnesses
 
 
 class _Later:
-    """Operations by moments; asked for the first to return of those that belong to a later one."""
+    """An index of timestamped operations, for finding the earliest return among those after a given time."""
 
-    def __init__(self, there: Iterable[tuple[float, Operation]]) -> None:
-        ordered = sorted(there, key=lambda one: one[0])
+    def __init__(self, entries: Iterable[tuple[float, Operation]]) -> None:
+        ordered = sorted(entries, key=lambda entry: entry[0])
         self._moments = [moment for moment, _ in ordered]
         self._first: list[Operation] = []
-        for _, each in reversed(ordered):
-            last = self._first[-1] if self._first else each
-            self._first.append(each if each.until < last.until else last)
+        for _, op in reversed(ordered):
+            last = self._first[-1] if self._first else op
+            self._first.append(op if op.until < last.until else last)
         self._first.reverse()
 
     def first(self, moment: float) -> Operation | None:
-        """The first to return of those after this moment; None if there is none."""
-        place = bisect_right(self._moments, moment)
-        return self._first[place] if place < len(self._first) else None
+        """Return the earliest-returning operation with a timestamp after `moment`, or None."""
+        index = bisect_right(self._moments, moment)
+        return self._first[index] if index < len(self._first) else None

@@ -1,6 +1,6 @@
-"""Prunes an order that enqueues a value too soon: a value that must be dequeued before it is not yet enqueued.
+"""Prune an order that enqueues a value too early, ahead of a value that must be dequeued before it.
 
-That holds in real time alone, and where every value is put in once.
+The rule applies only under real-time order, and only if every value is enqueued once.
 """
 
 from __future__ import annotations
@@ -15,61 +15,61 @@ from checker.history.operations import Operation, same
 
 
 class QueuePruning:
-    """When each value comes out: the later it may go in."""
+    """Constrains the order of enqueues by the times at which their values are dequeued."""
 
-    def __init__(self, bound: Sequence[Operation], free: Sequence[Operation]) -> None:
-        into = Counter(same(each.value) for each in (*bound, *free) if each.f == "enqueue")
-        out = {same(each.result): each for each in bound if each.f == "dequeue" and each.result is not None}
-        taken = min((each.called for each in free if each.f == "dequeue"), default=inf)
+    def __init__(self, completed: Sequence[Operation], pending: Sequence[Operation]) -> None:
+        into = Counter(same(op.value) for op in (*completed, *pending) if op.f == "enqueue")
+        out = {same(op.result): op for op in completed if op.f == "dequeue" and op.result is not None}
+        taken = min((op.called for op in pending if op.f == "dequeue"), default=inf)
         self.useful = max(into.values(), default=0) == 1
-        # From when on a value may come out: never, if nobody took it, and nobody can have.
-        self._from = [taken] * len(bound)
-        self._from_free = [
-            dequeue.called if each.f == "enqueue" and (dequeue := out.get(same(each.value))) else -inf
-            for each in free
+        # The earliest time at which each value can be dequeued; infinite if no dequeue can have taken it.
+        self._from = [taken] * len(completed)
+        self._from_pending = [
+            dequeue.called if op.f == "enqueue" and (dequeue := out.get(same(op.value))) else -inf
+            for op in pending
         ]
-        self._free_deadlines = [
-            (dequeue.until, place)
-            for place, each in enumerate(free)
-            if each.f == "enqueue" and (dequeue := out.get(same(each.value)))
+        self._pending_deadlines = [
+            (dequeue.until, index)
+            for index, op in enumerate(pending)
+            if op.f == "enqueue" and (dequeue := out.get(same(op.value)))
         ]
         deadlines: list[tuple[float, int]] = []
-        for place, each in enumerate(bound):
-            if each.f == "enqueue" and same(each.value) in out:
-                dequeue = out[same(each.value)]
-                self._from[place] = dequeue.called
-                deadlines.append((dequeue.until, place))
-            elif each.f == "dequeue":
-                self._from[place] = -inf
-                if each.result is None:  # it was empty, so what comes out later went in later
-                    deadlines.append((each.until, place))
+        for index, op in enumerate(completed):
+            if op.f == "enqueue" and same(op.value) in out:
+                dequeue = out[same(op.value)]
+                self._from[index] = dequeue.called
+                deadlines.append((dequeue.until, index))
+            elif op.f == "dequeue":
+                self._from[index] = -inf
+                if op.result is None:  # empty queue: values dequeued later were enqueued later
+                    deadlines.append((op.until, index))
         self._deadlines = sorted(deadlines)
-        self._skip = self._all_before(len(bound))
+        self._skip = self._all_before(len(completed))
 
     def _all_before(self, count: int) -> list[int]:
-        """For each place how many deadlines in front belong to operations before it."""
+        """For each index, count the leading deadlines that belong to earlier operations."""
         skip, at = [], 0
-        for place in range(count + 1):
-            while at < len(self._deadlines) and self._deadlines[at][1] < place:
+        for index in range(count + 1):
+            while at < len(self._deadlines) and self._deadlines[at][1] < index:
                 at += 1
             skip.append(at)
         return skip
 
-    def missed(self, order: Any, done: Any, place: int, state: State, new: State) -> bool:
-        """Whether something that is not in order yet has to be over before this value comes out."""
-        return self._early(order, done, self._from[place], place, -1)
+    def is_dead_end(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
+        """True if an unordered operation must finish before this operation's value can be dequeued."""
+        return self._early(order, done, self._from[index], index, -1)
 
-    def missed_free(self, order: Any, done: Any, place: int, state: State, new: State) -> bool:
-        """The same for a free operation."""
-        return self._early(order, done, self._from_free[place], -1, place)
+    def is_dead_end_pending(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
+        """True if an unordered operation must finish before this pending operation's value can be dequeued."""
+        return self._early(order, done, self._from_pending[index], -1, index)
 
-    def _early(self, order: Any, done: Any, begins: float, place: int, free_place: int) -> bool:
-        for until, other in self._free_deadlines:
-            if until < begins and other != free_place and not order.has_free(done, other):
+    def _early(self, order: Any, done: Any, begins: float, index: int, pending_index: int) -> bool:
+        for until, other in self._pending_deadlines:
+            if until < begins and other != pending_index and not order.has_pending(done, other):
                 return True
         for until, other in self._deadlines[self._skip[done[0]] :]:
             if until >= begins:
                 return False
-            if other != place and not order.has(done, other):
+            if other != index and not order.has(done, other):
                 return True
         return False

@@ -1,7 +1,7 @@
-"""Prunes an order that overwrites a value which a later operation must see and no remaining operation writes.
+"""Prune an order that overwrites a value that a later operation must read and no remaining operation writes.
 
-That is what makes long histories of registers short work: a write that is put in order too early is noticed at once, and
-not when the read comes that misses the value.
+This makes long register histories fast to check: a write that is ordered too early is detected immediately,
+rather than at the read that misses the value.
 """
 
 from __future__ import annotations
@@ -16,52 +16,54 @@ from checker.history.objects import State
 from checker.history.operations import Operation
 
 Place = tuple[int | None, Hashable]
-"""A part of a state, None for all of it, and a value there."""
+"""A state component (None for the whole state) and a value of that component."""
 
 
 @frozen
 class _Value:
-    """The operations that must see a value, and the bound and free operations that may write it."""
+    """The operations that must read a value, and the completed and pending operations that may write it."""
 
     needed: list[int] = field(factory=list)
     written: list[int] = field(factory=list)
-    written_free: list[int] = field(factory=list)
+    written_pending: list[int] = field(factory=list)
 
 
 class RegisterPruning:
-    """The values of a task, with the operations that need and write each; for objects that define `touches`."""
+    """Indexes the readers and writers of each value, for objects that define `touches`."""
 
-    def __init__(self, thing: Any, bound: tuple[Operation, ...], free: tuple[Operation, ...]) -> None:
+    def __init__(self, spec: Any, completed: tuple[Operation, ...], pending: tuple[Operation, ...]) -> None:
         self._values: defaultdict[Place, _Value] = defaultdict(_Value)
         self._parts: list[int | None] = []
-        touched = [thing.touches(each) for each in bound]
-        free_touched = [thing.touches(each) for each in free]
-        self.useful = bool(touched) and None not in (*touched, *free_touched)
+        touched = [spec.touches(each) for each in completed]
+        pending_touched = [spec.touches(each) for each in pending]
+        self.useful = bool(touched) and None not in (*touched, *pending_touched)
         if not self.useful:
             return
-        for place, (part, needs, gives) in enumerate(touched):
+        for index, (part, needs, writes) in enumerate(touched):
             self._parts.append(part)
             for value in needs:
-                self._values[part, value].needed.append(place)
-            for value in gives:
-                self._values[part, value].written.append(place)
-        for place, (part, _, gives) in enumerate(free_touched):
-            for value in gives:
-                self._values[part, value].written_free.append(place)
+                self._values[part, value].needed.append(index)
+            for value in writes:
+                self._values[part, value].written.append(index)
+        for index, (part, _, writes) in enumerate(pending_touched):
+            for value in writes:
+                self._values[part, value].written_pending.append(index)
 
-    def missed_free(self, order: Any, done: Any, place: int, state: State, new: State) -> bool:
-        """Free operations are taken just before one that needs them, so they end no chance too soon."""
+    def is_dead_end_pending(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
+        """Return False: a pending operation is only taken just before one that needs it, so it is never too early."""
         return False
 
-    def missed(self, order: Any, done: Any, place: int, state: State, new: State) -> bool:
-        """Whether a bound operation, taken now, ends the last chance to see the value that was there."""
-        part = self._parts[place]
+    def is_dead_end(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
+        """True if taking this completed operation now overwrites a value that must still be read and cannot
+        be rewritten.
+        """
+        part = self._parts[index]
         value = state if part is None else state[part]
         if value == (new if part is None else new[part]):
             return False
-        there = self._values.get((part, value))
-        if there is None or all(one == place or order.has(done, one) for one in there.needed):
+        users = self._values.get((part, value))
+        if users is None or all(other == index or order.has(done, other) for other in users.needed):
             return False
-        return all(one != place and order.has(done, one) for one in there.written) and all(
-            order.has_free(done, one) for one in there.written_free
+        return all(other != index and order.has(done, other) for other in users.written) and all(
+            order.has_pending(done, other) for other in users.written_pending
         )

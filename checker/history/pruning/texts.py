@@ -1,7 +1,8 @@
-"""Prunes an order in which a later read of the text cannot return its value.
+"""Prune an order in which a later read of a string cannot return its value.
 
-Where each value was written once, and an answer can be cut into values in one way only, it says what each of these writes left: all
-of the answer up to there.  And what begins such an answer must not be lost before it is read, for it does not come back.
+If each value is written once and a read splits into written values in only one way, the read determines the
+string after each of those writes. A prefix of such a read must not be overwritten before the read, because it
+cannot be restored.
 """
 
 from __future__ import annotations
@@ -16,39 +17,41 @@ from checker.history.operations import Operation
 
 
 class TextPruning:
-    """What answers say of the writes of a text."""
+    """Constrains the writes to a string by the values that were read."""
 
-    def __init__(self, initial: str, bound: Sequence[Operation], free: Sequence[Operation]) -> None:
-        self._answers = [(place, each.result or "") for place, each in enumerate(bound) if each.f == "get"]
+    def __init__(self, initial: str, completed: Sequence[Operation], pending: Sequence[Operation]) -> None:
+        self._answers = [(index, op.result or "") for index, op in enumerate(completed) if op.f == "get"]
         self.useful = bool(self._answers)
-        writes = [each.value for each in (*bound, *free) if each.f != "get"]
+        writes = [op.value for op in (*completed, *pending) if op.f != "get"]
         written = Counter([*writes, initial] if initial else writes)
         self._clear: list[tuple[int, str, frozenset[int]]] = []
         """The answers whose writes are unambiguous, and where each write ended."""
         self._left: dict[str, set[str]] = {}
-        """For each value in them the text that it was the end of; two of them cannot be."""
-        for place, text in self._answers:
+        """For each value in those reads, the strings that its write must have produced. More than one is a
+        contradiction.
+        """
+        for index, text in self._answers:
             values = parts(text, written)
             if "" in written or values is None or any(written[value] > 1 for value in values):
                 continue
             ends = [*accumulate(map(len, values))]
-            self._clear.append((place, text, frozenset(ends or [0])))
+            self._clear.append((index, text, frozenset(ends or [0])))
             for value, end in zip(values, ends, strict=True):
                 self._left.setdefault(value, set()).add(text[:end])
-        self._bound = [self._after(each) for each in bound]
-        self._free = [self._after(each) for each in free]
+        self._completed = [self._after(op) for op in completed]
+        self._pending = [self._after(op) for op in pending]
 
     def _after(self, operation: Operation) -> set[str] | None:
         return None if operation.f == "get" else self._left.get(operation.value)
 
-    def missed(self, order: Any, done: Any, place: int, state: State, new: State) -> bool:
-        """Whether a write, taken now, leaves something else than was read, or takes away what is still to be read."""
-        return self._wrong(order, done, self._bound[place], state, new)
+    def is_dead_end(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
+        """True if taking this write now contradicts a read, or destroys a prefix that must still be read."""
+        return self._wrong(order, done, self._completed[index], state, new)
 
-    def missed_free(self, order: Any, done: Any, place: int, state: State, new: State) -> bool:
-        """The same for one that need not have taken effect; it is not worth trying if nobody can read it."""
-        return self._wrong(order, done, self._free[place], state, new) or not any(
-            text.startswith(new) for one, text in self._answers if not order.has(done, one)
+    def is_dead_end_pending(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
+        """True if this pending write is a dead end, or if no remaining read can observe it."""
+        return self._wrong(order, done, self._pending[index], state, new) or not any(
+            text.startswith(new) for read, text in self._answers if not order.has(done, read)
         )
 
     def _wrong(self, order: Any, done: Any, left: set[str] | None, state: str, new: str) -> bool:
@@ -58,13 +61,13 @@ class TextPruning:
             len(state) in ends
             and not (len(new) in ends and text.startswith(new))
             and text.startswith(state)
-            and not order.has(done, one)
-            for one, text, ends in self._clear
+            and not order.has(done, read)
+            for read, text, ends in self._clear
         )
 
 
 def parts(text: str, values: Collection[str]) -> list[str] | None:
-    """The values that a text is made of; None if it can be cut into such values in no way, or in several."""
+    """Split `text` into `values`. Return None unless there is exactly one way to do so."""
     lengths = sorted({len(value) for value in values} - {0})
     cuts = {0: 1}
     last: dict[int, int] = {}
@@ -81,8 +84,8 @@ def parts(text: str, values: Collection[str]) -> list[str] | None:
                 last[end] = start
     if cuts.get(len(text)) != 1:
         return None
-    found, end = [], len(text)
+    pieces, end = [], len(text)
     while end:
-        found.append(text[last[end] : end])
+        pieces.append(text[last[end] : end])
         end = last[end]
-    return found[::-1]
+    return pieces[::-1]
