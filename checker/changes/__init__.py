@@ -1,1 +1,1 @@
-"""What a change to a protocol does: two versions compared, nodes of both in one cluster, and conditions left out."""
+"""Analyse changes to a model: compare two versions, check rolling upgrades, and run mutation testing."""

@@ -9,9 +9,9 @@ A baseline is a TOML file:
     instead = "False"
     reason = "A vote that comes after the decision changes nothing."
 
-`instead` may be left out: then each change of that text is accepted.
+If `instead` is omitted, every mutation of that text is accepted.
 
-Reasons may hold with some constants only. Then the file says with which a spec is searched, unless the call names others:
+A reason may hold only for certain constants. The file then pins them, unless the caller passes others:
 
     [constants]
     two-phase-commit = { rms = 2 }
@@ -35,7 +35,7 @@ KNOWN = (*NEEDED, "instead")
 
 @frozen
 class Accepted:
-    """An entry of a baseline."""
+    """A baseline entry: a surviving mutant and the reason for accepting it."""
 
     spec: str
     method: str
@@ -47,86 +47,86 @@ class Accepted:
         change = "" if self.instead is None else f" → `{self.instead}`"
         return f"{self.method}: `{self.text}`{change}"
 
-    def is_about(self, one: Tried) -> bool:
-        """Whether this is the entry of a mutant."""
-        same = (self.method, self.text) == (one.method, one.text)
-        return same and self.instead in (None, one.instead)
+    def is_about(self, mutant: Tried) -> bool:
+        """True if this entry matches the mutant."""
+        same = (self.method, self.text) == (mutant.method, mutant.text)
+        return same and self.instead in (None, mutant.instead)
 
 
 def read_baseline(file: Path, spec: str) -> list[Accepted]:
-    """The entries about a spec.  Raises CallError for a file that is no baseline."""
+    """Return the entries for a spec. Raise CallError if the file is not a valid baseline."""
     return [
-        one
-        for one in (_entry(file, number, one) for number, one in enumerate(_read(file)[0], 1))
-        if one.spec == spec
+        entry
+        for entry in (_entry(file, number, entry) for number, entry in enumerate(_read(file)[0], 1))
+        if entry.spec == spec
     ]
 
 
 def constants_reviewed(file: Path, spec: str) -> tuple[str, ...]:
-    """The constants that the reasons for a spec are about, each NAME=VALUE; none where they are about the defaults.
+    """Return the constants that the baseline pins for a spec, each as NAME=VALUE; empty for the defaults.
 
-    Raises CallError for a file that is no baseline.
+    Raises CallError if the file is not a valid baseline.
     """
     own = _read(file)[1].get(spec, {})
     if not isinstance(own, dict):
-        raise _unreadable(file, f"the constants of `{spec}` are no table such as {{ nodes = 3 }}")
+        raise _unreadable(file, f"the constants of `{spec}` are not a table such as {{ nodes = 3 }}")
     return tuple(f"{name}={value}" for name, value in own.items())
 
 
 def _read(file: Path) -> tuple[list[Any], dict[str, Any]]:
-    """What a file accepts, and the constants of each spec."""
+    """Return a baseline's raw entries and its constants by spec."""
     try:
-        found = read_toml(file)
+        document = read_toml(file)
     except (OSError, ValueError) as error:
         raise _unreadable(file, f"{getattr(error, 'strerror', None) or error}") from error
-    accepted, constants = found.get("accepted", []), found.get("constants", {})
-    known = isinstance(accepted, list) and isinstance(constants, dict)
-    if not known or found.keys() - {"accepted", "constants"}:
-        raise _unreadable(file, "it has more, or other things, than [[accepted]] entries and [constants]")
+    accepted, constants = document.get("accepted", []), document.get("constants", {})
+    is_well_formed = isinstance(accepted, list) and isinstance(constants, dict)
+    if not is_well_formed or document.keys() - {"accepted", "constants"}:
+        raise _unreadable(file, "it must contain only [[accepted]] entries and a [constants] table")
     return accepted, constants
 
 
 def _entry(file: Path, number: int, entry: Any) -> Accepted:
-    given = entry if isinstance(entry, dict) else {}
-    missing = [name for name in NEEDED if not isinstance(given.get(name), str) or not given[name].strip()]
+    table = entry if isinstance(entry, dict) else {}
+    missing = [name for name in NEEDED if not isinstance(table.get(name), str) or not table[name].strip()]
     if missing:
         raise _unreadable(file, f"entry {number} has no text for `{missing[0]}`")
-    unknown = sorted(given.keys() - {*KNOWN})
+    unknown = sorted(table.keys() - {*KNOWN})
     if unknown:
         raise _unreadable(file, f"entry {number} has an unknown key `{unknown[0]}`")
-    return Accepted(**given)
+    return Accepted(**table)
 
 
 def _unreadable(file: Path, what: str) -> CallError:
     return CallError(
         "call/no-baseline",
         f"`{file}` is not a baseline: {what}",
-        instead="Write [[accepted]] entries, each with " + ", ".join(NEEDED) + ", and perhaps `instead`.",
+        instead="Write [[accepted]] entries, each with " + ", ".join(NEEDED) + ", and optionally `instead`.",
         at=Location(str(file), 1),
     )
 
 
 def with_reasons(tried: Iterable[Tried], accepted: Sequence[Accepted]) -> list[Tried]:
-    """The mutants, those that survive with the reason that a baseline gives."""
+    """Attach the baseline's reason to each surviving or undecided mutant that it accepts."""
     return [
-        evolve(one, accepted=next((entry.reason for entry in accepted if entry.is_about(one)), None))
-        if one.fate in (*SURVIVES, "undecided")
-        else one
-        for one in tried
+        evolve(mutant, accepted=next((entry.reason for entry in accepted if entry.is_about(mutant)), None))
+        if mutant.fate in (*SURVIVES, "undecided")
+        else mutant
+        for mutant in tried
     ]
 
 
 def stale(tried: Sequence[Tried], accepted: Sequence[Accepted]) -> list[str]:
-    """The entries that accept nothing: what they are about is gone, or is noticed."""
-    found = []
+    """Describe the entries that accept nothing, because their mutant no longer exists or is now killed."""
+    messages = []
     for entry in accepted:
-        about = [one for one in tried if entry.is_about(one)]
-        if not about:
-            found.append(f"{entry}: there is no such mutant")
-        elif all(one.accepted is None for one in about):
-            found.append(f"{entry}: it is {about[0].fate}" + _by(about[0]))
-    return found
+        matching = [mutant for mutant in tried if entry.is_about(mutant)]
+        if not matching:
+            messages.append(f"{entry}: there is no such mutant")
+        elif all(mutant.accepted is None for mutant in matching):
+            messages.append(f"{entry}: it is {matching[0].fate}" + _by(matching[0]))
+    return messages
 
 
-def _by(one: Tried) -> str:
-    return f" by {', '.join(one.by)}" if one.by else ""
+def _by(mutant: Tried) -> str:
+    return f" by {', '.join(mutant.by)}" if mutant.by else ""

@@ -1,7 +1,7 @@
-"""Finds steps that only one version of a model has, by checking a refinement whose mapping is the identity.
+"""Find the steps that only one version of a model has, by checking a refinement with the identity mapping.
 
-The search goes through the states of one version. Its first step that the other version lacks ends a shortest run, all
-of whose steps before that one both versions have.
+The search explores one version. The first step that the other version lacks ends a shortest trace, all of
+whose earlier steps are common to both.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ MAPPING = "same_state"
 
 
 CONVERTED = "in_other_classes"
-"""What a mapping calls between states that are made of other classes."""
+"""The name of the function that the mapping calls to convert a state to the other version's classes."""
 
 
 def same_shape(one: Any, other: Any) -> bool:
-    """Whether two types differ in nothing but which classes they name: these have the same names and fields."""
+    """True if two types are equal except for the identity of their classes, which have the same names and fields."""
     if isinstance(one, type) and isinstance(other, type):
         members = [list(getattr(each, "__members__", ())) for each in (one, other)]
         return one is other or (one.__name__ == other.__name__ and members[0] == members[1])
@@ -44,7 +44,7 @@ def same_shape(one: Any, other: Any) -> bool:
 
 
 def same_state(model: Any, state: Any) -> Any:
-    """The mapping from a version to another: their states are the same."""
+    """Map a state to itself: the refinement mapping between two versions."""
     return state
 
 
@@ -55,18 +55,19 @@ def within(
     constants: Mapping[str, str] | None = None,
     state: RecordType | None = None,
 ) -> type[Any]:
-    """A version of a model, with the property `same_state`: each of its steps is one of the other version.
+    """Derive a model with the property `same_state`, which asserts that each of its steps is a step of `other`.
 
-    `constants` are those that have other values there, as expressions.  `state` is the type of a state there, where it
-    has the same shape and is made of other classes: only CPython can take a state from one to the other.
+    `constants` gives, as expressions, the constants whose values differ in `other`. `state` is the state type
+    of `other` if it has the same shape but different classes; only the Python engine can convert between
+    them.
     """
-    there = declared.state if state is None else state
-    names = {CONVERTED: lambda value: decode(encode(value, declared.state), there)}
-    like = FunctionType(same_state.__code__, {**same_state.__globals__, **names}, MAPPING)
-    set_annotations(like, {"state": declared.state.cls, "return": there.cls})
-    like.__doc__ = f"Each step is one that {other.__name__} has too."
-    setattr(like, ROLE, Role("refines", other, tuple((constants or {}).items())))
-    result = "state" if there == declared.state else f"{CONVERTED}(state)"
+    other_state = declared.state if state is None else state
+    names = {CONVERTED: lambda value: decode(encode(value, declared.state), other_state)}
+    mapping = FunctionType(same_state.__code__, {**same_state.__globals__, **names}, MAPPING)
+    set_annotations(mapping, {"state": declared.state.cls, "return": other_state.cls})
+    mapping.__doc__ = f"Each step is one that {other.__name__} has too."
+    setattr(mapping, ROLE, Role("refines", other, tuple((constants or {}).items())))
+    result = "state" if other_state == declared.state else f"{CONVERTED}(state)"
     node = ast.parse(f"def {MAPPING}(model, state):\n    return {result}").body[0]
     assert isinstance(node, ast.FunctionDef)
-    return derived(cls, cls.__name__, [Draft(node, like)])
+    return derived(cls, cls.__name__, [Draft(node, mapping)])

@@ -1,4 +1,4 @@
-"""Which methods differ between two versions of a model."""
+"""Find the methods that differ between two versions of a model."""
 
 from __future__ import annotations
 
@@ -19,26 +19,26 @@ from checker.result.difference import ChangedMethod
 
 
 def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:
-    """The methods that steps are made of and that say something else, in the order of the new version."""
-    here, there = _by_name(old), _by_name(new)
+    """Return the step methods that were added, changed or removed, in the order of the new version."""
+    old_methods, new_methods = _by_name(old), _by_name(new)
     marks = _marks(old), _marks(new)
-    found = []
-    for name, method in there.items():
-        before = here.get(name) or find_method(old, name)
+    changes = []
+    for name, method in new_methods.items():
+        before = old_methods.get(name) or find_method(old, name)
         if before is None:
-            found.append(ChangedMethod(name, source.at_function(method.function), "added"))
+            changes.append(ChangedMethod(name, source.at_function(method.function), "added"))
         elif not same.values([before.function, marks[0].get(name)], [method.function, marks[1].get(name)]):
-            found.append(ChangedMethod(name, source.at_function(method.function)))
-    found += [
+            changes.append(ChangedMethod(name, source.at_function(method.function)))
+    changes += [
         ChangedMethod(name, source.at_function(method.function), "removed")
-        for name, method in here.items()
-        if name not in there and ((now := find_method(new, name)) is None or not now.is_of_language)
+        for name, method in old_methods.items()
+        if name not in new_methods and ((now := find_method(new, name)) is None or not now.is_of_language)
     ]
-    return tuple(found)
+    return tuple(changes)
 
 
 def _marks(cls: type[Any]) -> dict[str, Any]:
-    """The role of each marked method, and the types that its parameters range over."""
+    """Return each marked method's role and the types that its parameters range over."""
     marks = {}
     for name, (function, role) in marked_methods(cls).items():
         code, hints = function.__code__, function_hints(function)
@@ -48,54 +48,54 @@ def _marks(cls: type[Any]) -> dict[str, Any]:
 
 
 def _by_name(cls: type[Any]) -> dict[str, Method]:
-    """The methods of a version by name; where `super()` leads to another one of that name, the first counts."""
-    found: dict[str, Method] = {}
+    """Index a version's step methods by name. An override takes precedence over the method that `super()` reaches."""
+    methods: dict[str, Method] = {}
     for method in steps_of(cls):
-        found.setdefault(method.name, method)
-    return found
+        methods.setdefault(method.name, method)
+    return methods
 
 
 def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
-    """Whether a method, or anything that it leads to, is another one in the two versions.
+    """True if a method, or any method that it reaches, differs between the versions.
 
-    One that hands the model on may lead to anything.
+    A method that lets the model escape may reach any method.
     """
     if old is new:
         return False
     if any(map(hands_model_on, methods_reached(new, [name]))):
         return True
-    here, there = (
-        {(one.name, one.owner.__name__): one.function for one in methods_reached(cls, [name])}
+    old_functions, new_functions = (
+        {(method.name, method.owner.__name__): method.function for method in methods_reached(cls, [name])}
         for cls in (old, new)
     )
-    return here.keys() != there.keys() or not all(
-        same.functions(function, there[key]) for key, function in here.items()
+    return old_functions.keys() != new_functions.keys() or not all(
+        same.functions(function, new_functions[key]) for key, function in old_functions.items()
     )
 
 
 def changed_records(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:
-    """The methods of records and enumerations that say something else, as `Entry.is_newer`."""
-    here, there = (vars(sys.modules[cls.__module__]) for cls in (old, new))
-    found: list[ChangedMethod] = []
-    for name, cls in there.items():
-        before = here.get(name)
+    """Return the changed methods of records and enumerations, with names such as `Entry.is_newer`."""
+    old_globals, new_globals = (vars(sys.modules[cls.__module__]) for cls in (old, new))
+    changes: list[ChangedMethod] = []
+    for name, cls in new_globals.items():
+        before = old_globals.get(name)
         if not (_holds_values(cls) and _holds_values(before)) or same.classes(before, cls):
             continue
-        mine, theirs = dict(functions_in(before)), dict(functions_in(cls))
-        for method, function in theirs.items():
-            if method not in mine or not same.functions(mine[method], function):
-                where: Literal["changed", "added"] = "changed" if method in mine else "added"
-                found.append(ChangedMethod(f"{name}.{method}", source.at_function(function), where))
-        found += [
+        old_methods, new_methods = dict(functions_in(before)), dict(functions_in(cls))
+        for method, function in new_methods.items():
+            if method not in old_methods or not same.functions(old_methods[method], function):
+                where: Literal["changed", "added"] = "changed" if method in old_methods else "added"
+                changes.append(ChangedMethod(f"{name}.{method}", source.at_function(function), where))
+        changes += [
             ChangedMethod(f"{name}.{method}", source.at_function(function), "removed")
-            for method, function in mine.items()
-            if method not in theirs
+            for method, function in old_methods.items()
+            if method not in new_methods
         ]
-    return tuple(found)
+    return tuple(changes)
 
 
 def _holds_values(cls: Any) -> TypeGuard[type[Any]]:
-    """Whether something is a class whose members states are made of."""
+    """True for a record or enumeration class, whose instances can be part of a state."""
     return (
         isinstance(cls, type) and not issubclass(cls, Universe) and (attrs.has(cls) or issubclass(cls, Enum))
     )

@@ -1,4 +1,4 @@
-"""Which lines of a file have changed since a revision of its git repository."""
+"""Find the lines of a file that have changed since a git revision."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ _HUNK = re.compile(r"^@@ -\S+ \+(\d+)(?:,(\d+))? @@", re.M)
 
 
 def changed_lines(files: Iterable[str], revision: str) -> dict[str, set[int]]:
-    """The lines of each file that a revision lacks, or has otherwise.
+    """Return the numbers of the added or modified lines of each file. All lines of an untracked file count.
 
-    All lines of a file that git does not know.  Raises CallError where there is no such revision.
+    Raises CallError if the revision does not exist.
     """
     return {file: _changed(Path(file).resolve(), revision) for file in dict.fromkeys(files)}
 
@@ -26,12 +26,12 @@ def _changed(file: Path, revision: str) -> set[int]:
     if commit is None:
         raise CallError(
             "call/unknown-revision",
-            f"`{revision}` is no revision of a git repository around {file}",
+            f"`{revision}` is not a revision of a git repository that contains {file}",
             instead="Name a commit, a branch or a tag, as in --since main.",
         )
     if git(file.parent, "ls-files", "--error-unmatch", "--", file.name).returncode != 0:
         return set(range(1, len(file.read_bytes().splitlines()) + 1))
-    plain = ("-U0", "--no-color", "--no-ext-diff", "--no-textconv")
-    said = git(file.parent, "diff", *plain, commit, "--", file.name).stdout.decode(errors="replace")
-    hunks = ((int(one[1]), int(one[2] or 1)) for one in _HUNK.finditer(said))
+    options = ("-U0", "--no-color", "--no-ext-diff", "--no-textconv")
+    diff = git(file.parent, "diff", *options, commit, "--", file.name).stdout.decode(errors="replace")
+    hunks = ((int(hunk[1]), int(hunk[2] or 1)) for hunk in _HUNK.finditer(diff))
     return {line for start, number in hunks for line in range(start, start + number)}

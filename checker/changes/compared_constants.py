@@ -1,4 +1,4 @@
-"""The constants of two versions that are compared: which version has each, and which only bound a search."""
+"""Reconcile the constants of two versions: which version has each, and which are only search bounds."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from checker.library.constants import name_in
 
 
 def concerning(assignments: Sequence[str], cls: type[Any], other: type[Any]) -> list[str]:
-    """The assignments that a version reads: all but those of constants that only the other one has."""
+    """Return the assignments that apply to `cls`, omitting constants that only `other` has."""
     elsewhere = names_of_constants(other) - names_of_constants(cls)
     return [text for text in assignments if name_in(text) not in elsewhere]
 
@@ -24,32 +24,34 @@ def concerning(assignments: Sequence[str], cls: type[Any], other: type[Any]) -> 
 def given_to_one(
     assignments: Sequence[str], old: type[Any], new: type[Any]
 ) -> tuple[tuple[str, Literal["old", "new"]], ...]:
-    """The constants among some assignments that one version lacks, each with the version that has it."""
-    names, here, there = (
+    """Return the assigned constants that only one version has, each with that version."""
+    names, old_names, new_names = (
         dict.fromkeys(map(name_in, assignments)),
         names_of_constants(old),
         names_of_constants(new),
     )
     return tuple(
-        (name, "old" if name in here else "new") for name in names if (name in here) != (name in there)
+        (name, "old" if name in old_names else "new")
+        for name in names
+        if (name in old_names) != (name in new_names)
     )
 
 
 def with_bounds(
     own: Model[Any], like: Model[Any], free: Collection[str], raised: Mapping[str, Any]
 ) -> Model[Any]:
-    """A version with its own constants, and the `free` bounds of the other one: those are no part of a protocol."""
+    """Return `own` with the `free` bounds of the other version, since search bounds are not part of a protocol."""
     fields = names_of_constants(type(own))
-    known = constants_of(like)
+    values = constants_of(like)
     other = [name for name in differing(own, like) if name in free]
-    shared = {name: known[name] for name in bounds_among(own, other)}
-    shared |= {name: value for name, value in raised.items() if name in fields and value != known.get(name)}
+    shared = {name: values[name] for name in bounds_among(own, other)}
+    shared |= {name: value for name, value in raised.items() if name in fields and value != values.get(name)}
     changed: Model[Any] = attrs.evolve(own, **shared)  # type: ignore[misc]
     return changed
 
 
 def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:
-    """The constants by which less is searched in the new version: smaller sorts and bounds, and stronger assumptions."""
+    """Return the constants that shrink the new version's search: smaller sorts or bounds, or stronger assumptions."""
     before, after = constants_of(old), differing(old, new)
     assumptions = relaxed_constants(type(old))
     sizes = {name for _, name, _ in marks_of_constants(type(old), SizeOf)} | {*bounds_among(old, after)}
@@ -66,14 +68,14 @@ def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:
 
 
 def differing(model: Model[Any], other: Model[Any]) -> dict[str, Any]:
-    """The constants of another version that have other values there."""
-    known = constants_of(model)
-    return {name: value for name, value in constants_of(other).items() if known.get(name, value) != value}
+    """Return the constants of `other` whose values differ from those in `model`."""
+    values = constants_of(model)
+    return {name: value for name, value in constants_of(other).items() if values.get(name, value) != value}
 
 
 def other_constants(old: Model[Any], new: Model[Any]) -> tuple[tuple[str, Any, Any], ...]:
-    """The constants that have other values in the old version, bounds aside, with both values."""
-    here, there = constants_of(old), constants_of(new)
+    """Return the constants that differ between the versions, each with its old and new value."""
+    before, after = constants_of(old), constants_of(new)
     return tuple(
-        (name, here[name], there[name]) for name in here if name in there and here[name] != there[name]
+        (name, before[name], after[name]) for name in before if name in after and before[name] != after[name]
     )

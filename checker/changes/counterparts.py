@@ -18,13 +18,15 @@ Counterparts = Mapping[type[Any], type[Any]]
 
 
 def classes_in(state: RecordType) -> list[type[Any]]:
-    """The records, enumerations and sorts that a state consists of."""
+    """Return the records, enumerations and sorts that make up a state."""
     parts = all_parts(state)
-    return list(dict.fromkeys(one.cls for one in parts if isinstance(one, RecordType | EnumType | SortType)))
+    return list(
+        dict.fromkeys(part.cls for part in parts if isinstance(part, RecordType | EnumType | SortType))
+    )
 
 
 def pair_classes(old: RecordType, new: RecordType) -> Counterparts:
-    """Pair classes that have the same name, or of which the new one extends the old one; and the states themselves."""
+    """Pair the state classes, and each new class with the old class that it shares a name with or extends."""
     before = classes_in(old)
     by_name = {cls.__name__: cls for cls in before}
     pairs = {}
@@ -37,9 +39,9 @@ def pair_classes(old: RecordType, new: RecordType) -> Counterparts:
 
 
 def translate(value: Any, counterparts: Counterparts) -> Any:
-    """A value of the new version in the classes of the old one, without fields that these lack.
+    """Convert a value of the new version to the old version's classes, dropping fields that they lack.
 
-    Raises if the old version has no such value.
+    Raises an exception if the old version has no such value.
     """
     kind = type(value)
     old = counterparts.get(kind, kind)
@@ -51,7 +53,10 @@ def translate(value: Any, counterparts: Counterparts) -> Any:
         return old(number_of(value))
     if attrs.has(kind):
         return old(
-            **{one.alias: translate(getattr(value, one.name), counterparts) for one in attrs.fields(old)}
+            **{
+                field.alias: translate(getattr(value, field.name), counterparts)
+                for field in attrs.fields(old)
+            }
         )
     if kind is Bag:
         return Bag(translate(item, counterparts) for item in value.elements())
@@ -64,13 +69,13 @@ def translate(value: Any, counterparts: Counterparts) -> Any:
 
 
 def narrowed_fields(old: RecordType, new: RecordType) -> list[str]:
-    """The fields of the state in which some bound is tighter in the new version."""
+    """Return the state fields that have a tighter bound in the new version."""
     before = dict(_bounds(old, ()))
     return list(dict.fromkeys(path[0] for path, bound in _bounds(new, ()) if bound < before.get(path, -inf)))
 
 
 def _bounds(kind: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], float]]:
-    """Each bound in a type with its position; a larger number allows more values."""
+    """Yield each bound in a type with its path. A larger number allows more values."""
     if isinstance(kind, IntType):
         yield (*path, "low"), inf if kind.low is None else -kind.low
     for name in ("high", "limit", "capacity", "max_count"):

@@ -27,7 +27,7 @@ Carriers = dict[str, set[str]]
 
 @frozen
 class Discovery:
-    """The files of one tree that are specs, or may be."""
+    """The files of one tree that are, or may be, specs."""
 
     specs: set[str]
     """The files that define a model, derive from one, build one with a factory, or configure or re-export an imported one."""
@@ -49,30 +49,30 @@ def discover(root: Path, files: Iterable[str]) -> Discovery:
     classes = {node.name for source in sources.values() for node in source.classes}
     models = {name for source in sources.values() for name in source.root_models(classes)}
     factories: set[str] = set()
-    found: set[str] = set()
+    specs: set[str] = set()
     while True:
         size = len(models), len(factories)
         for file, source in sources.items():
             if source.extend(models, factories) and not source.needs_package:
-                found.add(file)
+                specs.add(file)
         if size == (len(models), len(factories)):
             break
     carriers = _carriers(sources, models, factories)
-    modules = {Path(file).stem for file in found}
+    modules = {Path(file).stem for file in specs}
     reexports = {file: source.reexports(models, modules) for file, source in sources.items()}
     # A module that a spec imports is compared as a part of that spec.
-    imported = {f".{name}" for file in found for name in sources[file].imported_modules()}
+    imported = {f".{name}" for file in specs for name in sources[file].imported_modules()}
     uncertain = {}
     for file, source in sources.items():
-        if file in found or source.needs_package or Path(file).stem.startswith(("test_", "conftest")):
+        if file in specs or source.needs_package or Path(file).stem.startswith(("test_", "conftest")):
             continue
         if reexports[file] and source.only_imports:
-            found.add(file)
+            specs.add(file)
         elif (reexports[file] or source.may_bind_model(models, carriers)) and not (
             f"/{file}".removesuffix(".py").replace("/", ".").endswith(tuple(imported))
         ):
             uncertain[file] = _mentioned(file, sources, by_name)
-    return Discovery(found, uncertain, reexports)
+    return Discovery(specs, uncertain, reexports)
 
 
 def _carriers(sources: Mapping[str, _Source], models: Set[str], factories: Set[str]) -> Carriers:
@@ -90,7 +90,7 @@ def _carriers(sources: Mapping[str, _Source], models: Set[str], factories: Set[s
 
 
 def _mentioned(file: str, sources: Mapping[str, _Source], by_name: Mapping[str, set[str]]) -> set[str]:
-    """A file and those that it names in an import or a string, transitively."""
+    """Return a file and, transitively, the files that it names in an import or a string."""
     reached, pending = set(), {file}
     while pending:
         reached.add(current := pending.pop())
@@ -102,7 +102,7 @@ def _mentioned(file: str, sources: Mapping[str, _Source], by_name: Mapping[str, 
 
 
 class _Source:
-    """The imports and definitions of one file; none if it is not valid Python."""
+    """The imports and definitions of one file. Both are empty if it is not valid Python."""
 
     def __init__(self, file: Path) -> None:
         try:
@@ -253,22 +253,22 @@ class _Source:
         for function in self.functions:
             if any(self._builds(node, own, factories) for node in ast.walk(function)):
                 factories.add(function.name)
-        found = any(node in own for node in self.statements)
+        yields_model = any(node in own for node in self.statements)
         imports_model = any(name in models for _, name in self.imports.values())
         for node in self.statements:
             if isinstance(node, ast.Assign | ast.AnnAssign | ast.AugAssign):
                 targets = node.targets if isinstance(node, ast.Assign) else [node.target]
                 if any(isinstance(target, ast.Attribute | ast.Subscript) for target in targets):
-                    found |= imports_model
+                    yields_model |= imports_model
                 elif (
                     isinstance(node.value, ast.Name | ast.Attribute) and self._names([node.value]) & models
                 ) or (isinstance(node.value, ast.Call) and self._creates(node.value, models, factories)):
                     models.update(self._names(targets))
-                    found = True
+                    yields_model = True
             elif isinstance(node, ast.Call):
-                found |= self._creates(node, models, factories)
-                found |= "setattr" in self._names([node.func]) and imports_model
-        return found
+                yields_model |= self._creates(node, models, factories)
+                yields_model |= "setattr" in self._names([node.func]) and imports_model
+        return yields_model
 
     def _builds(self, node: ast.AST, own: Set[ast.ClassDef], factories: Set[str]) -> bool:
         if isinstance(node, ast.Return) and isinstance(node.value, ast.Call):

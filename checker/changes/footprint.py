@@ -44,28 +44,28 @@ _NAME_ACTIONS = (taken, enabled, weakly_fair, strongly_fair)
 
 @define
 class Footprint:
-    """What one marked method can read."""
+    """The attributes that one marked method can read."""
 
     methods: list[Method] = field(factory=list)
     """The method itself and the methods of the model that it reaches, callers first."""
     values: dict[str, Any] = field(factory=dict)
     """Constants and class attributes of the model."""
     sizes: dict[str, int] = field(factory=dict)
-    """The sorts that it enumerates with `every`."""
+    """The sizes of the sorts that the method enumerates with `every`."""
     of_state: dict[tuple[type[Any], str], Any] = field(factory=dict)
     """Methods and class attributes of the classes of the state."""
     attributes: set[str] = field(factory=set)
-    """The names of all attributes that it reads of anything but the model; among them are fields of the state."""
+    """The names of all attributes read from objects other than the model, including fields of the state."""
     enumerates: bool = False
-    """True if it uses `every` on a type that is no sort, whose bounds may depend on any constant."""
+    """True if the method calls `every` on a type other than a sort, whose bounds may depend on any constant."""
     incomplete: bool = False
-    """True if it passes the model on, or reads attributes by computed names."""
+    """True if the method lets the model escape, or reads attributes by computed names."""
     hidden_inputs: bool = False
-    """True if it imports or looks up globals when it runs: then it may even get those of the other version."""
+    """True if the method imports or looks up globals at run time, and so may see those of the other version."""
 
 
 def footprint(declaration: Declaration, name: str) -> Footprint:
-    """The footprint of a marked method."""
+    """Compute the footprint of a marked method."""
     return _Collector(declaration).collect(name)
 
 
@@ -138,7 +138,7 @@ class _Collector(Walker):
                 self.result.incomplete |= parents.get(parent) not in targets
 
     def refer(self, caller: Method, node: ast.Attribute, target: Method, parent: ast.AST) -> None:
-        """Record the mention of a method."""
+        """Record a reference to a method."""
         call = parent if isinstance(parent, ast.Call) else None
         if target.owner is Universe and call is not None and call.func is node and len(call.args) == 1:
             sizes = sort_sizes(self.cls, self.constants)

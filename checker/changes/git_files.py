@@ -1,6 +1,6 @@
-"""The files of a git revision, checked out into a temporary folder.
+"""Check out the files of a git revision into a temporary folder.
 
-Git itself is asked, without a shell. Nothing is written into the repository.
+Git is run directly, without a shell, and nothing is written to the repository.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from checker.lang.errors import CallError, Location
 from checker.lang.spec_files import Owner, is_within, owner_of
 
 _kept: list[tempfile.TemporaryDirectory[str]] = []
-"""The folders of this process; they go when it ends."""
+"""This process's checkout folders, which are deleted when it exits."""
 
 
 @frozen
@@ -68,39 +68,41 @@ def _relative(path: Path, root: Path) -> Path | None:
 
 
 def repository_of(folder: Path) -> Path | None:
-    """The root of the repository in which a folder lies; None where there is none, or no git."""
+    """Return the root of the repository that contains `folder`, or None if there is none or git is missing."""
     try:
-        done = git(folder, "rev-parse", "--show-toplevel")
+        process = git(folder, "rev-parse", "--show-toplevel")
     except OSError:
         return None
-    return Path(done.stdout.decode().strip()).resolve() if done.returncode == 0 else None
+    return Path(process.stdout.decode().strip()).resolve() if process.returncode == 0 else None
 
 
 def commit_of(repository: Path, revision: str) -> str | None:
-    """The commit that a revision means; None where it means none."""
+    """Resolve a revision to a commit, or return None if it does not exist."""
     if revision.startswith("-"):
         return None  # git would take it for an option
-    done = git(repository, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}")
-    return done.stdout.decode().strip() if done.returncode == 0 else None
+    process = git(
+        repository, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}"
+    )
+    return process.stdout.decode().strip() if process.returncode == 0 else None
 
 
 def near_revisions(repository: Path, text: str) -> str:
-    """Advice for a mistyped revision: branches and tags with a name like that; empty where there are none."""
+    """Suggest branches and tags that resemble a mistyped revision. Return an empty string if there are none."""
     listed = git(
         repository, "for-each-ref", "--format=%(refname:short)", "refs/heads", "refs/tags", "refs/remotes"
     )
-    known = listed.stdout.decode(errors="replace").split()
-    near = get_close_matches(text, known, n=3)
-    return f"Did you mean {' or '.join(f'`{one}`' for one in near)}?" if near else ""
+    refs = listed.stdout.decode(errors="replace").split()
+    near = get_close_matches(text, refs, n=3)
+    return f"Did you mean {' or '.join(f'`{ref}`' for ref in near)}?" if near else ""
 
 
 def snapshot_of(repository: Path, revision: str, at: Location | None = None) -> Snapshot:
-    """A checkout of a revision, which lasts until the process ends.  Raises CallError if there is no such revision."""
+    """Check out a revision for the lifetime of the process. Raise CallError if it does not exist."""
     commit = commit_of(repository, revision)
     if commit is None:
         raise CallError(
             "call/unknown-revision",
-            f"`{revision}` is no revision of the git repository {repository}",
+            f"`{revision}` is not a revision of the git repository {repository}",
             instead=near_revisions(repository, revision)
             or "Give a commit, a branch or a tag, as `git log` shows them: HEAD~1, main, v1.2.",
             at=at,
@@ -110,27 +112,27 @@ def snapshot_of(repository: Path, revision: str, at: Location | None = None) -> 
 
 @lru_cache(maxsize=16)
 def _check_out(repository: Path, commit: str, name: str) -> Snapshot:
-    """Git writes the files through an index of their own, so that links, modes and filters are as in a checkout."""
+    """Check out a commit through a separate index, so that links, modes and filters behave as in a normal checkout."""
     kept = tempfile.TemporaryDirectory(prefix="quorate-")
     _kept.append(kept)
     folder = Path(kept.name).resolve() / name
     folder.mkdir()
     index = {"GIT_INDEX_FILE": f"{folder}.index"}
-    plain = ["-c", "core.splitIndex=false", "-c", "core.sparseCheckout=false", "-c", "core.fsmonitor=false"]
-    plain += ["-c", f"core.hooksPath={os.devnull}"]
+    options = ["-c", "core.splitIndex=false", "-c", "core.sparseCheckout=false", "-c", "core.fsmonitor=false"]
+    options += ["-c", f"core.hooksPath={os.devnull}"]
     for command in (
         ("read-tree", "--no-recurse-submodules", commit),
         ("checkout-index", "--all", f"--prefix={folder}{os.sep}"),
         ("ls-files", "--stage", "-z"),
     ):
-        done = git(repository, *plain, *command, environment=index)
-        if done.returncode != 0:
+        process = git(repository, *options, *command, environment=index)
+        if process.returncode != 0:
             raise CallError(
                 "call/unreadable-revision",
-                f"git cannot read the files of `{name}`: {done.stderr.decode(errors='replace').strip()}",
+                f"git cannot read the files of `{name}`: {process.stderr.decode(errors='replace').strip()}",
                 instead="Fetch the whole history: `git fetch --unshallow`.",
             )
-    modes = {line.partition("\t")[2]: line[:6] for line in _names(done.stdout)}
+    modes = {line.partition("\t")[2]: line[:6] for line in _names(process.stdout)}
     submodules = tuple(file for file, mode in modes.items() if mode == "160000")
     snapshot = Snapshot(repository, commit, folder, tuple(modes), submodules)
     for file in modes:
@@ -140,7 +142,7 @@ def _check_out(repository: Path, commit: str, name: str) -> Snapshot:
 
 
 def _retarget(snapshot: Snapshot, file: str) -> None:
-    """Keep a link that is absolute, or that leaves the tree, pointing at what it meant in the repository."""
+    """Repoint a link that is absolute or leaves the tree, so that it keeps the meaning it had in the repository."""
     link = snapshot.folder / file
     target = os.readlink(link)
     if not is_within(os.path.normpath(link.parent / target), str(snapshot.folder)):
@@ -154,11 +156,11 @@ def working_files(repository: Path) -> list[str]:
 
 
 def ignored_files(repository: Path, files: Sequence[str]) -> list[str]:
-    """The files among these that git ignores; all of them if git cannot tell."""
+    """Return those of `files` that git ignores, or all of them if git fails."""
     if not files:
         return []
-    done = git(repository, "check-ignore", "-z", "--stdin", given=os.fsencode("\0".join(files)))
-    return _names(done.stdout) if done.returncode in (0, 1) else list(files)
+    process = git(repository, "check-ignore", "-z", "--stdin", given=os.fsencode("\0".join(files)))
+    return _names(process.stdout) if process.returncode in (0, 1) else list(files)
 
 
 def _names(output: bytes) -> list[str]:
@@ -166,15 +168,15 @@ def _names(output: bytes) -> list[str]:
 
 
 def changed_files(repository: Path, revision: str) -> list[str]:
-    """The Python files that the working tree has and that differ from a revision, new ones too."""
-    done = git(repository, "diff", "--name-only", "--diff-filter=d", "-z", revision, "--", "*.py")
+    """Return the Python files of the working tree that are new or modified since a revision."""
+    modified = git(repository, "diff", "--name-only", "--diff-filter=d", "-z", revision, "--", "*.py")
     new = git(repository, "ls-files", "--others", "--exclude-standard", "-z", "--", "*.py")
-    names = (done.stdout + new.stdout).decode().split("\0")
+    names = (modified.stdout + new.stdout).decode().split("\0")
     return sorted({name for name in names if name})
 
 
 def deleted_files(repository: Path, revision: str) -> list[str]:
-    """The Python files of a revision that the working tree lacks."""
+    """Return the Python files that were deleted since a revision."""
     gone = git(
         repository, "diff", "--name-only", "--no-renames", "--diff-filter=D", "-z", revision, "--", "*.py"
     )

@@ -31,7 +31,7 @@ class InheritedSteps:
         self.old_marks = lru_cache(maxsize=16)(self._old_marks)
 
     def inherited(self, fair: Fair[Any]) -> tuple[Pattern, ...]:
-        """The steps of added actions that an old assumption covers."""
+        """Return patterns for the steps of added actions that an old fairness assumption covers."""
         bit = 1 << self.letters.mark(fair.steps)
 
         def is_old_step(before: State, after: State) -> bool:
@@ -40,7 +40,7 @@ class InheritedSteps:
         return tuple(Pattern(name, where=is_old_step) for name in self.added)
 
     def own(self, fair: Fair[Any]) -> Fair[Any]:
-        """A new assumption, restricted to the steps that the old version does not have."""
+        """Restrict a new fairness assumption to the steps that the old version lacks."""
         bit = 1 << self.new_letters.mark(fair.steps)
 
         def restrict(pattern: Pattern) -> Pattern:

@@ -1,7 +1,7 @@
-"""Many mutants in one model, so that one library of compiled code serves for all of them.
+"""Combine many mutants into one model (a mutant schema), so that they share one compiled library.
 
-Each changed expression asks which mutant runs, by the constant `running_mutant`: 0 is the original.  Generated code
-reads that constant from a variable when it runs.
+Each mutated expression branches on the constant `running_mutant`, where 0 selects the original. Generated
+code reads that constant at run time.
 """
 
 from __future__ import annotations
@@ -24,27 +24,27 @@ from checker.lang.declarations import declare
 from checker.lang.errors import QuorateError
 
 NARROWS = ("isinstance(", "is None", "is not None", "None in", "in (None")
-"""Conditions that tell the compiler the type of what comes after: it cannot see through a choice between mutants."""
+"""Fragments of conditions that narrow a type. The compiler cannot narrow through a branch on the running mutant."""
 
 
 def joined(cls: type[Any], mutants: Mapping[int, Mutant]) -> type[Any]:
-    """A model that is the mutant whose number its constant `running_mutant` has."""
+    """Build a model that behaves as the mutant selected by its constant `running_mutant`."""
     groups: dict[tuple[Method, Place], dict[int, Mutant]] = defaultdict(dict)
-    for number, one in mutants.items():
-        if one.place is not None:
-            groups[one.method, one.place][number] = one
+    for number, mutant in mutants.items():
+        if mutant.place is not None:
+            groups[mutant.method, mutant.place][number] = mutant
     together = [
         evolve(next(iter(group.values())), rewrite=_choice(_first_parameter(method), group))
         for (method, _), group in groups.items()
     ]
     limits = Annotated[int, Between(0, max(mutants, default=0))]
-    made = mutated(cls, together, {RUNNING: (limits, 0)})
+    schema = mutated(cls, together, {RUNNING: (limits, 0)})
     lost = {
-        field_of(one): f"self.{RUNNING} == {number}"
-        for number, one in mutants.items()
-        if one.operator == NOT_PERSISTED
+        field_of(mutant): f"self.{RUNNING} == {number}"
+        for number, mutant in mutants.items()
+        if mutant.operator == NOT_PERSISTED
     }
-    return forgetting(made, lost) if lost else made
+    return forgetting(schema, lost) if lost else schema
 
 
 def _first_parameter(method: Method) -> str:
@@ -53,17 +53,17 @@ def _first_parameter(method: Method) -> str:
     return (*node.args.posonlyargs, *node.args.args)[0].arg
 
 
-def _choice(me: str, group: Mapping[int, Mutant]) -> Rewrite:
-    """An expression that asks which mutant runs."""
+def _choice(self_name: str, group: Mapping[int, Mutant]) -> Rewrite:
+    """Return a rewrite that makes an expression branch on the running mutant."""
 
     def rewrite(node: ast.expr) -> ast.expr:
-        found = node
-        for number, one in group.items():
-            assert one.rewrite is not None
-            running = ast.Attribute(ast.Name(me, ast.Load()), RUNNING, ast.Load())
+        expression = node
+        for number, mutant in group.items():
+            assert mutant.rewrite is not None
+            running = ast.Attribute(ast.Name(self_name, ast.Load()), RUNNING, ast.Load())
             test = ast.Compare(running, [ast.Eq()], [ast.Constant(number)])
-            found = ast.IfExp(test, one.rewrite(deepcopy(node)), found)
-        return found
+            expression = ast.IfExp(test, mutant.rewrite(deepcopy(node)), expression)
+        return expression
 
     return rewrite
 
@@ -71,29 +71,29 @@ def _choice(me: str, group: Mapping[int, Mutant]) -> Rewrite:
 def joinable(
     cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]
 ) -> dict[int, Mutant]:
-    """Those of some mutants that can be compiled together; the others need a library each."""
-    plain = {number: one for number, one in mutants.items() if not _narrows(one.text)}
+    """Return the mutants that can be compiled together. Each of the others needs its own library."""
+    plain = {number: mutant for number, mutant in mutants.items() if not _narrows(mutant.text)}
     return _compilable(cls, plain, constants) if _compiles(cls, {}, constants) else {}
 
 
 def _narrows(condition: str) -> bool:
-    """Whether a condition may tell a type; one about all members of something tells that of no name outside."""
+    """True if a condition may narrow a type. One inside `all` or `any` cannot narrow a name outside it."""
     return not condition.startswith(("all(", "any(")) and any(word in condition for word in NARROWS)
 
 
 def _compilable(
     cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]
 ) -> dict[int, Mutant]:
-    """The mutants without those that do not compile, which are found by halves."""
+    """Drop the mutants that do not compile, finding them by bisection."""
     if _compiles(cls, mutants, constants):
         return dict(mutants)
     numbers = list(mutants)
     if len(numbers) == 1:
         return {}
     halves = numbers[: len(numbers) // 2], numbers[len(numbers) // 2 :]
-    found = [_compilable(cls, {one: mutants[one] for one in half}, constants) for half in halves]
-    together = found[0] | found[1]
-    return together if _compiles(cls, together, constants) else max(found, key=len)
+    subsets = [_compilable(cls, {number: mutants[number] for number in half}, constants) for half in halves]
+    together = subsets[0] | subsets[1]
+    return together if _compiles(cls, together, constants) else max(subsets, key=len)
 
 
 def _compiles(cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]) -> bool:

@@ -1,11 +1,11 @@
-"""Which changes to a model are judged elsewhere: in another model that runs the same methods.
+"""Assign each mutant of a shared method to one model, so that it is not tested repeatedly.
 
-A derived model is judged by the code that it adds to its base.  A method that several models run is judged in
-one of them: in a model of the file that defines the method, or else in the one from which the others derive, or else in
-the first that the library lists.
+A derived model is tested on the code that it adds to its base. A method that several models run is tested in
+a model of the file that defines it, or else in their common base, or else in the first of them that the
+library lists.
 
-The rule it keeps: each change is judged in some model.  For each file the models stand in one order, and a change is
-left out only in a model that stands after another one that has the same change.
+Invariant: every mutant is tested in some model. The models of each file are totally ordered, and a model
+skips a mutant only if an earlier model has the same one.
 """
 
 from __future__ import annotations
@@ -30,54 +30,54 @@ from checker.result.mutation import Elsewhere
 def judges(
     cls: type[Any], changes: Sequence[Mutant], changes_of: Callable[[type[Any]], Sequence[Mutant]]
 ) -> dict[Mutant, type[Any]]:
-    """Those of a model's changes that another model judges, each with that model."""
-    found: dict[Mutant, type[Any]] = {}
+    """Map each of a model's mutants that another model tests to that model."""
+    owners: dict[Mutant, type[Any]] = {}
     if all(one.method.owner is cls for one in changes):
-        return found
-    known = _models(cls)
+        return owners
+    models = _models(cls)
     for file in dict.fromkeys(one.at.file for one in changes if one.at is not None):
-        left = {one for one in changes if one.at is not None and one.at.file == file}
-        first = [one for one in known if _file(one) == file]
-        for other in takewhile(lambda one: one is not cls, dict.fromkeys([*first, *known])):
-            if any(module.__file__ == file for module in modules_of(other)) and _runs(other, left):
-                same = left.intersection(changes_of(other))
-                found |= dict.fromkeys(same, other)
-                left -= same
-    return found
+        remaining = {one for one in changes if one.at is not None and one.at.file == file}
+        first = [one for one in models if _file(one) == file]
+        for other in takewhile(lambda one: one is not cls, dict.fromkeys([*first, *models])):
+            if any(module.__file__ == file for module in modules_of(other)) and _runs(other, remaining):
+                same = remaining.intersection(changes_of(other))
+                owners |= dict.fromkeys(same, other)
+                remaining -= same
+    return owners
 
 
 def _runs(cls: type[Any], changes: Collection[Mutant]) -> bool:
-    """Whether a model has some of the changed methods; to list all its changes takes longer."""
+    """True if a model runs any of the mutated methods. This is cheaper than listing all of its mutants."""
     own = {*methods_reached(cls, [*HANDLERS, *marked_methods(cls)])}
-    return any(one.method in own or one.method.is_of_language for one in changes)
+    return any(mutant.method in own or mutant.method.is_of_language for mutant in changes)
 
 
 def _models(cls: type[Any]) -> list[type[Any]]:
-    """All models that may judge what a model runs, itself included; what others derive from comes first."""
-    known = [entry.cls for entry in library()[0] if not entry.broken]
-    more = [one for one in (*_bases(cls), cls) if one not in known]
-    return sorted([*known, *more], key=lambda one: len(_bases(one)))
+    """Return all models that may test the methods of `cls`, including itself, with bases first."""
+    models = [entry.cls for entry in library()[0] if not entry.broken]
+    more = [model for model in (*_bases(cls), cls) if model not in models]
+    return sorted([*models, *more], key=lambda model: len(_bases(model)))
 
 
 def _bases(cls: type[Any]) -> list[type[Any]]:
-    """The correct models that a model derives from."""
-    return [one for one in cls.__mro__[1:] if is_concrete(one) and not is_broken(one)]
+    """Return the concrete bases of a model, except deliberately broken ones."""
+    return [base for base in cls.__mro__[1:] if is_concrete(base) and not is_broken(base)]
 
 
 def _file(cls: type[Any]) -> str | None:
     return getattr(sys.modules.get(cls.__module__), "__file__", None)
 
 
-def told_by_spec(left_out: Mapping[Mutant, type[Any]]) -> tuple[Elsewhere, ...]:
-    """How many methods are judged in which specs."""
+def told_by_spec(skipped: Mapping[Mutant, type[Any]]) -> tuple[Elsewhere, ...]:
+    """Count the skipped methods by the spec that tests them."""
     methods: dict[str, set[tuple[type[Any], str]]] = {}
-    for one, judge in left_out.items():
-        methods.setdefault(spec_of(judge), set()).add((one.method.owner, one.method.name))
+    for mutant, owner in skipped.items():
+        methods.setdefault(spec_of(owner), set()).add((mutant.method.owner, mutant.method.name))
     return tuple(Elsewhere(spec, len(names)) for spec, names in sorted(methods.items()))
 
 
 def spec_of(cls: type[Any]) -> str:
-    """What the command line calls a model: its id in the library, or its file and its name."""
+    """Return a model's command-line name: its library id, or its file and class name."""
     file = _file(cls)
     if file is None or Path(file).resolve().is_relative_to(SPECS.resolve()):
         return identify(cls)

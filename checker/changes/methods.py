@@ -1,7 +1,7 @@
-"""Which methods of a model call which: those that its steps are made of, as the class of the model finds them.
+"""The call graph of a model's methods, resolved against the model's class.
 
-`self.merge(...)`, `super().merge(...)` and `Raft.merge(self, ...)` are calls.  A method stands here with the class that
-owns it, for `super()` leads to one that an override hides.
+`self.merge(...)`, `super().merge(...)` and `Raft.merge(self, ...)` all count as calls. Each method is paired
+with its defining class, because `super()` can reach a method that an override hides.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from checker.lang.protocol import HANDLERS, NodeProtocol
 from checker.lang.wrappers import inside
 
 PROPERTIES = ("always", "sometimes", "lemma", "temporal", "refines")
-"""The marks of methods that say something of a model, and take no part in its steps."""
+"""The roles of methods that state properties of a model and play no part in its steps."""
 
 
 @frozen
@@ -30,28 +30,28 @@ class Method:
 
     name: str
     owner: type[Any]
-    function: Any  # a FunctionType, which type checkers take for a method of this class
+    function: Any  # a FunctionType; with that annotation, type checkers would treat it as a bound method
 
     @property
     def node(self) -> ast.FunctionDef | None:
-        """Its definition; None where there is no source."""
-        found = source.function_node(self.function)
-        return None if found is None else found[1]
+        """The method's syntax tree, or None if its source is unavailable."""
+        definition = source.function_node(self.function)
+        return None if definition is None else definition[1]
 
     @property
     def is_of_language(self) -> bool:
-        """Whether the language defines it, and no spec."""
+        """True if the method is defined by Quorate's modelling language rather than by a spec."""
         return self.owner.__module__.startswith("checker.lang.")
 
 
 def mangled(name: str, owner: str) -> str:
-    """The name that Python gives to `self.__name` in the body of a class."""
+    """Apply Python's name mangling to `self.__name` in the class `owner`."""
     private = name.startswith("__") and not name.endswith("__")
     return f"_{owner.lstrip('_')}{name}" if private else name
 
 
 def find_method(cls: type[Any], name: str, after: type[Any] | None = None) -> Method | None:
-    """The method that a class runs under a name; with `after`, the one that `super()` finds from there."""
+    """Resolve a method name in `cls`. With `after`, resolve it as `super()` would in that class."""
     order = cls.__mro__
     if after is not None:
         order = order[order.index(after) + 1 :]
@@ -63,19 +63,19 @@ def find_method(cls: type[Any], name: str, after: type[Any] | None = None) -> Me
 
 
 def calls_in(cls: type[Any], method: Method) -> Iterator[tuple[ast.AST, Method]]:
-    """The places in a method that name another method of the model, each with the method that a class finds there."""
+    """Yield each reference in `method` to a method of the model, with its target as resolved in `cls`."""
     node, me = method.node, name_of_model(method)
     if node is None or me is None:
         return
     for inner in ast.walk(node):
         if isinstance(inner, ast.Attribute):
-            found = _named(cls, method, inner, me)
-            if found is not None:
-                yield inner, found
+            target = _named(cls, method, inner, me)
+            if target is not None:
+                yield inner, target
 
 
 def name_of_model(method: Method) -> str | None:
-    """What a method calls the model: mostly `self`; None for a static method."""
+    """Return the name of a method's `self` parameter, or None for a static method."""
     node = method.node
     if node is None or isinstance(vars(method.owner).get(method.name), staticmethod):
         return None
@@ -84,24 +84,24 @@ def name_of_model(method: Method) -> str | None:
 
 
 def hands_model_on(method: Method) -> bool:
-    """Whether a method gives the model itself to something else, which may then call any of its methods.
+    """True if a method lets the model escape to other code, which could then call any of its methods.
 
-    Those of the language do so too, and call none that a spec defines.
+    The language's own methods are exempt, because they never call a method that a spec defines in this way.
     """
     node, me = method.node, name_of_model(method)
     if node is None or me is None or method.is_of_language:
         return False
     inner = list(ast.walk(node))
-    plain = {id(one.value) for one in inner if isinstance(one, ast.Attribute)}
+    plain = {id(child.value) for child in inner if isinstance(child, ast.Attribute)}
     of_bases = {
         id(at) for at, _ in calls_in(method.owner, method) if not ast.unparse(at).startswith(f"{me}.")
     }
     plain |= {
-        id(one.args[0])
-        for one in inner
-        if isinstance(one, ast.Call) and one.args and id(one.func) in of_bases
+        id(child.args[0])
+        for child in inner
+        if isinstance(child, ast.Call) and child.args and id(child.func) in of_bases
     }
-    return any(isinstance(one, ast.Name) and one.id == me and id(one) not in plain for one in inner)
+    return any(isinstance(child, ast.Name) and child.id == me and id(child) not in plain for child in inner)
 
 
 def _named(cls: type[Any], method: Method, node: ast.Attribute, me: str) -> Method | None:
@@ -118,33 +118,33 @@ def _named(cls: type[Any], method: Method, node: ast.Attribute, me: str) -> Meth
 
 
 def _before(cls: type[Any], owner: type[Any]) -> type[Any] | None:
-    """The class after which a search for an attribute of `owner` begins: `Raft.merge` may be that of a base."""
-    place = cls.__mro__.index(owner)
-    return cls.__mro__[place - 1] if place else None
+    """Return the class that precedes `owner` in the MRO, so that `Raft.merge` also resolves to an inherited method."""
+    index = cls.__mro__.index(owner)
+    return cls.__mro__[index - 1] if index else None
 
 
 def methods_reached(cls: type[Any], names: Iterable[str], without: Collection[str] = ()) -> list[Method]:
-    """The methods of these names and all that they lead to, callers first; nothing that only those `without` lead to."""
-    waiting = [found for name in names if (found := find_method(cls, name)) is not None]
-    known = dict.fromkeys(waiting)
-    while waiting:
-        method = waiting.pop(0)
-        domains = [find_method(cls, one.__name__) for one in domains_of(method.function)]
-        for found in (*(target for _, target in calls_in(cls, method)), *domains):
-            if found is not None and found not in known and found.name not in without:
-                known[found] = None
-                waiting.append(found)
-    return list(known)
+    """Return the named methods and all that they reach, callers first, without passing through those in `without`."""
+    queue = [callee for name in names if (callee := find_method(cls, name)) is not None]
+    reached = dict.fromkeys(queue)
+    while queue:
+        method = queue.pop(0)
+        domains = [find_method(cls, domain.__name__) for domain in domains_of(method.function)]
+        for callee in (*(target for _, target in calls_in(cls, method)), *domains):
+            if callee is not None and callee not in reached and callee.name not in without:
+                reached[callee] = None
+                queue.append(callee)
+    return list(reached)
 
 
 def is_protocol(cls: type[Any]) -> bool:
-    """Whether a model puts nodes that run one protocol into an environment."""
+    """True if a model consists of nodes that run one protocol in an environment."""
     return issubclass(cls, NodeProtocol)
 
 
 def steps_of(cls: type[Any]) -> list[Method]:
-    """The methods that decide which steps a model takes, without those of the language."""
+    """Return the methods that determine a model's steps, excluding the language's own."""
     marked = [name for name, (_, role) in marked_methods(cls).items() if role.kind not in PROPERTIES]
     handlers = list(HANDLERS) if is_protocol(cls) else []
-    found = methods_reached(cls, [*handlers, *marked])
-    return [one for one in found if not one.is_of_language]
+    reached = methods_reached(cls, [*handlers, *marked])
+    return [method for method in reached if not method.is_of_language]

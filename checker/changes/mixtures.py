@@ -1,7 +1,7 @@
-"""A cluster in which some nodes run one version of a protocol, and the others another one.
+"""Build a mixed-version cluster, in which some nodes run the old version of a protocol and the rest the new one.
 
-Each handler asks which version its node runs, and calls that version's method. Methods that both versions have in
-common stand there once; those of the old version that differ have names that begin with `old_`.
+Each handler dispatches on its node's version. Methods common to both versions appear once, and old methods
+that differ get the prefix `old_`.
 """
 
 from __future__ import annotations
@@ -25,11 +25,11 @@ from checker.lang.protocol import HANDLERS, N, NodeProtocol
 from checker.lang.wrappers import inside
 
 OLD_NODES = "old_nodes"
-"""The constant of a mixture that says which nodes run the old version."""
+"""The name of the constant that holds the nodes running the old version."""
 
 
 def mixed(old: type[Any], new: type[Any], same: SameCode) -> type[Any]:
-    """A model in which the nodes in `old_nodes` run the old version, and the others the new one."""
+    """Build a model in which the nodes in `old_nodes` run the old version and the others the new one."""
     node = type_arguments(new, NodeProtocol)[N]
     constants = {OLD_NODES: (frozenset[node], frozenset({node(1)}))}  # type: ignore[valid-type]
     return mixed_by(f"{{0}} in self.{OLD_NODES}", constants, old, new, same)
@@ -38,46 +38,48 @@ def mixed(old: type[Any], new: type[Any], same: SameCode) -> type[Any]:
 def mixed_by(
     test: str, constants: Mapping[str, tuple[Any, Any]], old: type[Any], new: type[Any], same: SameCode
 ) -> type[Any]:
-    """A model in which a node runs the old version where an expression of the node says so, and else the new one."""
+    """Build a model in which a node runs the old version if the expression `test` is true for it."""
     versions = Versions(old, new, same)
     drafts = [versions.dispatched(name, test) for name in HANDLERS if versions.differs(name)]
-    given = {**constants, **more_constants(old, new)}
-    return derived(new, f"{new.__name__}WithOldNodes", [*drafts, *versions.written()], given)
+    all_constants = {**constants, **more_constants(old, new)}
+    return derived(new, f"{new.__name__}WithOldNodes", [*drafts, *versions.written()], all_constants)
 
 
 def patched(old: type[Any], new: type[Any], names: Iterable[str]) -> type[Any]:
-    """The old version with some methods of the new one, and those that only the new one has: a release between the two."""
-    methods = [found for name in names if (found := find_method(new, name)) is not None]
-    only_new = (one for one in methods_reached(new, names) if find_method(old, one.name) is None)
+    """Build an intermediate release: the old version with the named methods, and their new helpers, from the
+    new one.
+    """
+    methods = [method for name in names if (method := find_method(new, name)) is not None]
+    only_new = (helper for helper in methods_reached(new, names) if find_method(old, helper.name) is None)
     versions = Versions(old, new, SameCode())
-    drafts = [versions.draft(new, one, one.name) for one in dict.fromkeys((*methods, *only_new))]
+    drafts = [versions.draft(new, helper, helper.name) for helper in dict.fromkeys((*methods, *only_new))]
     return derived(old, f"{old.__name__}Between", [*drafts, *versions.written()], more_constants(new, old))
 
 
 def more_constants(cls: type[Any], than: type[Any]) -> dict[str, tuple[Any, Any]]:
-    """The constants that a version has and another one lacks, with their types and defaults."""
-    here, there = field_hints(cls), field_hints(than)
-    defaults = {one.name: one.default for one in attrs.fields(cast(Any, cls))}
-    return {name: (kind, defaults[name]) for name, kind in here.items() if name not in there}
+    """Return the constants that `cls` has and `than` lacks, with their types and defaults."""
+    own, others = field_hints(cls), field_hints(than)
+    defaults = {field.name: field.default for field in attrs.fields(cast(Any, cls))}
+    return {name: (kind, defaults[name]) for name, kind in own.items() if name not in others}
 
 
 def unmixed(old: type[Any], new: type[Any], same: SameCode) -> str | None:
-    """Why a mixture would not have nodes of both versions, though these differ; None where it has."""
-    here, there = _attributes(old), _attributes(new)
+    """Return the reason why a mixed-version cluster cannot express the change, or None if it can."""
+    before, after = _attributes(old), _attributes(new)
     names = [
-        name for name in {**here, **there} if not same.values(here.get(name, name), there.get(name, name))
+        name for name in {**before, **after} if not same.values(before.get(name, name), after.get(name, name))
     ]
     if names:
         return (
             f"the versions have different class attributes ({', '.join(names)}), and a cluster has one class"
         )
     if not any(differs(old, new, name, same) for name in HANDLERS):
-        return "the versions differ in other things than what a node does"
+        return "the versions do not differ in any node handler"
     return None
 
 
 def _attributes(cls: type[Any]) -> dict[str, Any]:
-    """The values that the classes of a spec have beside methods and constants."""
+    """Return a spec's class attributes, other than methods and constants."""
     fields = names_of_constants(cls)
     return {
         name: value
@@ -92,7 +94,7 @@ def _attributes(cls: type[Any]) -> dict[str, Any]:
 
 
 class Versions:
-    """The methods of two versions in one class."""
+    """Merges the methods of two versions into one class."""
 
     def __init__(self, old: type[Any], new: type[Any], same: SameCode) -> None:
         self.old, self.new, self.same = old, new, same
@@ -100,26 +102,28 @@ class Versions:
         self._named: dict[tuple[type[Any], Method], str] = {}
 
     def differs(self, name: str) -> bool:
-        """Whether a method, or anything that it leads to, is another one in the two versions."""
+        """True if a method, or any method that it reaches, differs between the versions."""
         if name not in self._differing:
             self._differing[name] = differs(self.old, self.new, name, self.same)
         return self._differing[name]
 
     def dispatched(self, name: str, test: str) -> Draft:
-        """A handler that asks which version its node runs, by an expression of the node."""
+        """Draft a handler that dispatches on its node's version, using the expression `test`."""
         old, new = find_method(self.old, name), find_method(self.new, name)
         assert old is not None
         assert new is not None
         parameters = new.function.__code__.co_varnames[1 : new.function.__code__.co_argcount]
-        here, there = self.name_of(self.old, old), self.name_of(self.new, new)
-        return choosing(name, ("self", *parameters), test.format(*parameters), here, there, new.function)
+        old_name, new_name = self.name_of(self.old, old), self.name_of(self.new, new)
+        return choosing(
+            name, ("self", *parameters), test.format(*parameters), old_name, new_name, new.function
+        )
 
     def draft(self, cls: type[Any], method: Method, name: str) -> Draft:
-        """A version's method under a name, which calls the methods of its own version."""
+        """Draft a copy of a version's method under `name`, which calls the methods of the same version."""
         return renamed(cls, method, partial(self._called, cls), name)
 
     def written(self) -> list[Draft]:
-        """The methods that got names of their own, and those that they lead to."""
+        """Draft every method that was given a new name, and the methods that those reach."""
         done: set[tuple[type[Any], Method]] = set()
         drafts: list[Draft] = []
         while missing := [key for key in self._named if key not in done]:
@@ -128,16 +132,16 @@ class Versions:
         return drafts
 
     def _called(self, cls: type[Any], target: Method) -> str | None:
-        """By which name a version's method calls another; None where the name means the same in the mixture."""
-        seen = find_method(cls, target.name) == target
-        if seen and (target.name in HANDLERS or target.is_of_language):
-            return None  # the handler asks again, and finds the same version
-        if seen and (cls is self.new or not self.differs(target.name)):
+        """Return the name by which a version calls `target` in the merged class, or None if the name is unchanged."""
+        is_visible = find_method(cls, target.name) == target
+        if is_visible and (target.name in HANDLERS or target.is_of_language):
+            return None  # the handler dispatches again, to the same version
+        if is_visible and (cls is self.new or not self.differs(target.name)):
             return None
         return self.name_of(cls, target)
 
     def name_of(self, cls: type[Any], method: Method) -> str:
-        """The name that a version's method gets in the class of both; from now on it is written there."""
+        """Return the name of a version's method in the merged class, and schedule the method to be drafted."""
         prefix = "old" if cls is self.old else "new"
         hidden = "" if find_method(cls, method.name) == method else f"_of_{method.owner.__name__}"
         return self._named.setdefault((cls, method), f"{prefix}_{method.name}{hidden}")

@@ -1,6 +1,6 @@
-"""What a mutant does that the original does not: a missing property is one that forbids this step.
+"""Find a step that distinguishes a surviving mutant from the original. A missing property would forbid that step.
 
-The rule it keeps: it says that all steps are the same only if it has looked at every state.
+Invariant: the steps are reported as identical only if every state was examined.
 """
 
 from __future__ import annotations
@@ -18,37 +18,39 @@ from checker.lang.model import Model
 from checker.lang.show import call, show
 
 MOST = 3_000
-"""So many states of the original are looked at."""
+"""Maximum number of states of the original to examine."""
 
 SAME = "its steps are the same: the change matters with larger constants only, or never"
 
 
 def difference(original: Model[Any], mutant: Model[Any], stopped: Callable[[], bool] = lambda: False) -> str:
-    """The nearest step or initial state that the mutant adds, or else one that it lacks; nothing where neither was found
-    in time."""
+    """Describe the nearest step or initial state that the mutant adds, or else one that it lacks.
+
+    Return an empty string if a limit is reached first.
+    """
     try:
         return _difference(ReferenceSystem(declare(original)), ReferenceSystem(declare(mutant)), stopped)
     except QuorateError:
-        return ""  # one of them raises in a state that only a search with all its bounds leaves out
+        return ""  # one model raises in a state that a full search would have pruned by its bounds
 
 
-def _difference(mine: ReferenceSystem, other: ReferenceSystem, stopped: Callable[[], bool]) -> str:
-    depths = dict.fromkeys(mine.initial(), 0)
-    begun = dict.fromkeys(other.initial())
-    added = next((state for state in begun if state not in depths), None)
+def _difference(original: ReferenceSystem, mutant: ReferenceSystem, stopped: Callable[[], bool]) -> str:
+    depths = dict.fromkeys(original.initial(), 0)
+    initial = dict.fromkeys(mutant.initial())
+    added = next((state for state in initial if state not in depths), None)
     if added is not None:
         return f"only the mutant begins with {_told(next(iter(depths)), added)}"
-    lost = next((state for state in depths if state not in begun), None)
-    lacks = "" if lost is None else f"it never begins with {_told(next(iter(begun)), lost)}"
-    waiting = deque(depths)
-    while waiting:
+    lost = next((state for state in depths if state not in initial), None)
+    lacks = "" if lost is None else f"it never begins with {_told(next(iter(initial)), lost)}"
+    queue = deque(depths)
+    while queue:
         if len(depths) > MOST or stopped():
             return ""
-        state = waiting.popleft()
+        state = queue.popleft()
         depth = depths[state] + 1
-        if not mine.inside(state):
+        if not original.inside(state):
             continue
-        own, changed = _steps(mine, state), _steps(other, state)
+        own, changed = _steps(original, state), _steps(mutant, state)
         for successor, taken in changed.items():
             if successor not in own:
                 return f"only the mutant does this after {_steps_before(depth)}: {taken}"
@@ -63,13 +65,13 @@ def _difference(mine: ReferenceSystem, other: ReferenceSystem, stopped: Callable
         for successor in own:
             if successor not in depths:
                 depths[successor] = depth
-                waiting.append(successor)
+                queue.append(successor)
     return lacks or SAME
 
 
-def _told(usual: State, state: State) -> str:
-    """The first thing that tells an initial state from another one."""
-    change = changes(usual, state)[0]
+def _told(reference: State, state: State) -> str:
+    """Describe the first difference between two initial states."""
+    change = changes(reference, state)[0]
     if not change.member:
         return f"{change.path} = {show(change.after)}"
     lacks = change.after is ABSENT
@@ -81,12 +83,13 @@ def _steps_before(depth: int) -> str:
 
 
 def _steps(system: ReferenceSystem, state: State) -> Mapping[State, str]:
-    """The states that a state leads to, each with a step that leads there; a step that changes nothing is none.
+    """Map each successor of a state to a step that produces it.
 
-    Nor is one that leaves the bounds of a type, where no search goes on."""
-    found: dict[State, str] = {}
+    Stuttering steps are omitted, as are steps that leave the bounds of a type, which no search follows.
+    """
+    steps: dict[State, str] = {}
     for action, arguments, successor in system.successors(state):
-        if successor != state and successor not in found and system.fault(successor, state) is None:
+        if successor != state and successor not in steps and system.fault(successor, state) is None:
             names = system.parameter_names[action]
-            found[successor] = call(system.action_names[action], zip(names, arguments, strict=True))
-    return found
+            steps[successor] = call(system.action_names[action], zip(names, arguments, strict=True))
+    return steps

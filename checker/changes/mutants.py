@@ -1,9 +1,8 @@
-"""Mutants of a model: the same model with one thing changed, to see whether a property notices.
+"""Generate mutants: copies of a model with one small change, which some property should detect.
 
-Only what its steps are made of is changed.  Properties, and what a model remembers for them, go on with the methods
-as they were, also where steps call the same ones: a mutant must not change what is asked.
-
-Conditions in plain functions and in methods of records are left as they are.
+Only step methods are mutated. Properties and history variables keep using the original methods, even those
+that steps also call, because a mutant must not change what is checked. Plain functions and methods of records
+are not mutated.
 """
 
 from __future__ import annotations
@@ -38,30 +37,30 @@ from checker.lang.protocol import HANDLERS, NodeProtocol, S
 from checker.lang.records import evolve as evolve_record
 
 REMEMBERING = ("begin_history", "remember")
-"""The methods of a cluster that keep a history for properties, and take no part in its steps."""
+"""The methods of a cluster that record history for properties and play no part in its steps."""
 
 STEPS = ("initial", "action")
-"""The marks of methods that are steps; all others say something about them."""
+"""The roles of methods that are steps. All other roles describe the steps."""
 
 
 @frozen
 class Mutant:
-    """One thing that is changed in a method."""
+    """A single mutation of a method."""
 
     method: Method
     operator: str
-    """What kind of change: one of `checker.changes.operators.OPERATORS`."""
+    """The mutation operator: one of `checker.changes.operators.OPERATORS`."""
     text: str
-    """The source of what is changed, on one line."""
+    """The original source, on one line."""
     instead: str
-    """What stands there in the mutant."""
+    """The source that replaces `text` in the mutant."""
     at: Location | None
     place: Place | None = field(default=None, repr=False)
     rewrite: Rewrite | None = field(default=None, eq=False, repr=False)
 
     @property
     def lines(self) -> range:
-        """The lines that hold what is changed."""
+        """The line numbers of the mutated source."""
         first = 0 if self.at is None else self.at.line
         last = self.place[3] if self.place is not None else None
         return range(first, (last or first) + 1)
@@ -70,17 +69,17 @@ class Mutant:
 def mutants_of(
     cls: type[Any], methods: Collection[Method] | None = None, operators: Collection[str] | None = None
 ) -> list[Mutant]:
-    """What can be changed in the steps of a model; in these methods only, and with these operators, if given."""
-    found: list[Mutant] = []
+    """Return the mutants of a model's steps, optionally restricted to some methods and operators."""
+    mutants: list[Mutant] = []
     parts = _parts(cls)
     for method in parts.steps:
         if methods is None or method in methods:
-            found += _in_method(method)
+            mutants += _in_method(method)
             if method.name == "recover" or (methods is None and method.name == "boot"):
-                found += _not_persisted(cls)
-    wanted = [one for one in dict.fromkeys(found) if one.operator in (operators or OPERATORS)]
-    able = {method: _is_able(parts, method) for method in dict.fromkeys(one.method for one in wanted)}
-    return [one for one in wanted if able[one.method]]
+                mutants += _not_persisted(cls)
+    wanted = [one for one in dict.fromkeys(mutants) if one.operator in (operators or OPERATORS)]
+    rewritable = {method: _is_able(parts, method) for method in dict.fromkeys(one.method for one in wanted)}
+    return [one for one in wanted if rewritable[one.method]]
 
 
 def _in_method(method: Method) -> Iterator[Mutant]:
@@ -91,14 +90,14 @@ def _in_method(method: Method) -> Iterator[Mutant]:
 
 
 def mutant_of(method: Method, change: Change, at: Location) -> Mutant:
-    """The mutant that has one change in a method."""
+    """Return the mutant that applies `change` to a method."""
     lines = ast.get_source_segment(source.module_text(at.file), change.node) or ast.unparse(change.node)
     text = " ".join(lines.split())
     return Mutant(method, change.operator, text, change.instead, at, change.place, change.rewrite)
 
 
 def _not_persisted(cls: type[Any]) -> Iterator[Mutant]:
-    """Each durable field of a node as a volatile one."""
+    """Yield a mutant for each durable field of a node, which makes that field volatile."""
     recover = find_method(cls, "recover")
     if not is_protocol(cls) or recover is None:
         return
@@ -112,7 +111,7 @@ def _not_persisted(cls: type[Any]) -> Iterator[Mutant]:
 
 
 def _is_able(parts: _Parts, method: Method) -> bool:
-    """Whether a method can be written again; one that calls `super()` and hands the model on cannot."""
+    """True if a method can be rewritten. One that calls `super()` and lets the model escape cannot."""
     try:
         _Writing(parts, [Mutant(method, "", "", "", None)]).drafts()
     except SpecError:
@@ -123,26 +122,26 @@ def _is_able(parts: _Parts, method: Method) -> bool:
 def mutated(
     cls: type[Any], mutants: Sequence[Mutant], constants: Mapping[str, tuple[Any, Any]] | None = None
 ) -> type[Any]:
-    """A model in which these changes are made, with more constants: a type and a default for each.
+    """Derive a model with these mutations, and with extra `constants`, each given as a type and a default.
 
-    Raises SpecError where a method cannot be written again; `mutants_of` gives none of those.
+    Raises SpecError if a method cannot be rewritten; `mutants_of` never returns such mutants.
     """
-    fields = [field_of(one) for one in mutants if one.operator == NOT_PERSISTED]
-    writing = _Writing(_parts(cls), [one for one in mutants if one.operator != NOT_PERSISTED])
-    made = derived(cls, cls.__name__, writing.drafts(), constants)
-    for value in list(vars(made).values()):
+    fields = [field_of(item) for item in mutants if item.operator == NOT_PERSISTED]
+    writing = _Writing(_parts(cls), [item for item in mutants if item.operator != NOT_PERSISTED])
+    model = derived(cls, cls.__name__, writing.drafts(), constants)
+    for value in list(vars(model).values()):
         if isinstance(value, FunctionType) and domains_of(value):
-            value.__defaults__ = tuple(writing.domain(made, one) for one in value.__defaults__ or ())
-    return forgetting(made, dict.fromkeys(fields, "")) if fields else made
+            value.__defaults__ = tuple(writing.domain(model, item) for item in value.__defaults__ or ())
+    return forgetting(model, dict.fromkeys(fields, "")) if fields else model
 
 
 def field_of(mutant: Mutant) -> str:
-    """The field that a mutant does not persist."""
+    """Return the name of the field that a mutant makes volatile."""
     return mutant.instead.partition(":")[0]
 
 
 def forgetting(cls: type[Any], fields: Mapping[str, str]) -> type[Any]:
-    """A node protocol whose nodes recover without what some fields held, each under a condition if it has one."""
+    """Derive a protocol whose nodes lose `fields` on recovery. Each field maps to a condition, or to "" for always."""
     recover = find_method(cls, "recover")
     assert recover is not None
     like = recover.function
@@ -164,27 +163,27 @@ def forgetting(cls: type[Any], fields: Mapping[str, str]) -> type[Any]:
 
 
 class _Parts:
-    """The methods that the steps of a model are made of, and those that its properties ask."""
+    """A model's methods, divided into those that its steps call and those that its properties call."""
 
     def __init__(self, cls: type[Any]) -> None:
         self.cls = cls
         marked = {name: role.kind for name, (_, role) in marked_methods(cls).items()}
-        asking = [name for name, kind in marked.items() if kind not in STEPS]
+        checks = [name for name, kind in marked.items() if kind not in STEPS]
         self.roots = {name for name, kind in marked.items() if kind in STEPS} | {*HANDLERS}
         self.observed = {
-            one
-            for one in methods_reached(cls, [*asking, *REMEMBERING])
-            if one.name not in self.roots or find_method(cls, one.name) != one
+            method
+            for method in methods_reached(cls, [*checks, *REMEMBERING])
+            if method.name not in self.roots or find_method(cls, method.name) != method
         }
         moved = methods_reached(cls, [name for name in (*HANDLERS, *marked) if name in self.roots])
-        hidden = {*asking, *REMEMBERING}
-        self.every = [one for one in moved if one.name not in hidden]
+        hidden = {*checks, *REMEMBERING}
+        self.every = [method for method in moved if method.name not in hidden]
         self._called: dict[Method, set[Method]] = {}
         own = {*steps_of(cls)}.intersection(methods_reached(cls, self.roots, hidden))
-        self.steps = [one for one in self.every if one in own]
+        self.steps = [method for method in self.every if method in own]
 
     def called(self, method: Method) -> set[Method]:
-        """The methods that one names, as what it calls or as what a parameter ranges over."""
+        """Return the methods that `method` calls or uses as the domain of a parameter."""
         if method not in self._called:
             domains = (find_method(self.cls, one.__name__) for one in domains_of(method.function))
             calls = {target for _, target in calls_in(self.cls, method)}
@@ -192,11 +191,11 @@ class _Parts:
         return self._called[method]
 
     def is_seen(self, method: Method) -> bool:
-        """Whether the model runs a method under its name; `super()` leads to the others."""
+        """True if the method is the one that its name resolves to. Overridden methods are reached only by `super()`."""
         return find_method(self.cls, method.name) == method
 
     def moves(self, method: Method) -> bool:
-        """Whether a changed method needs a name of its own: an override hides it, or a property asks it too."""
+        """True if a mutated method needs a new name, because an override hides it or a property also calls it."""
         return not self.is_seen(method) or method in self.observed
 
 
@@ -204,34 +203,36 @@ _parts = once_per_class(_Parts)
 
 
 class _Writing:
-    """The methods of a mutant: those with changes in them, and those that must call them by other names."""
+    """Drafts the methods of a mutant: the mutated ones, and those that must call them by new names."""
 
     def __init__(self, parts: _Parts, mutants: Sequence[Mutant]) -> None:
         self._parts = parts
         self._changes: dict[Method, dict[Place, list[Rewrite]]] = defaultdict(lambda: defaultdict(list))
-        for one in mutants:
-            places = self._changes[one.method]
-            if one.place is not None and one.rewrite is not None:
-                places[one.place].append(one.rewrite)
+        for mutant in mutants:
+            places = self._changes[mutant.method]
+            if mutant.place is not None and mutant.rewrite is not None:
+                places[mutant.place].append(mutant.rewrite)
         self._names: dict[Method, str] = {}
         for method in self._affected():
             self._names[method] = self._new_name(method) if parts.moves(method) else method.name
 
     def _affected(self) -> list[Method]:
-        """The changed methods, and all that must call one of them by another name."""
-        found = dict.fromkeys(self._changes)
+        """Return the mutated methods and every method that must call one of them by a new name."""
+        affected = dict.fromkeys(self._changes)
         grown = True
         while grown:
-            moved = {one for one in found if self._parts.moves(one)}
+            moved = {method for method in affected if self._parts.moves(method)}
             callers = [
-                one for one in self._parts.every if one not in found and self._parts.called(one) & moved
+                method
+                for method in self._parts.every
+                if method not in affected and self._parts.called(method) & moved
             ]
-            found |= dict.fromkeys(callers)
+            affected |= dict.fromkeys(callers)
             grown = bool(callers)
-        return list(found)
+        return list(affected)
 
     def rename(self, method: Method, name: str) -> None:
-        """Write a method again under another name."""
+        """Schedule a copy of a method under another name."""
         self._names[method] = name
 
     def _new_name(self, method: Method) -> str:
@@ -243,20 +244,20 @@ class _Writing:
         return self._names[target]
 
     def drafts(self) -> list[Draft]:
-        """All methods that the mutant has of its own."""
-        found: list[Draft] = []
+        """Draft all methods that the mutant overrides or adds."""
+        drafted: list[Draft] = []
         done: set[Method] = set()
-        waiting = list(self._names)
-        while waiting:
-            method = waiting.pop(0)
+        queue = list(self._names)
+        while queue:
+            method = queue.pop(0)
             done.add(method)
-            found.append(self._draft(method))
-            waiting += [
-                one
-                for one, name in self._names.items()
-                if one not in done and one not in waiting and name != one.name
+            drafted.append(self._draft(method))
+            queue += [
+                other
+                for other, name in self._names.items()
+                if other not in done and other not in queue and name != other.name
             ]
-        return found
+        return drafted
 
     def _draft(self, method: Method) -> Draft:
         cls = self._parts.cls
@@ -264,8 +265,8 @@ class _Writing:
         if not isinstance(vars(method.owner).get(method.name), FunctionType):
             raise SpecError(
                 "changes/not-a-call",
-                f"`{method.name}` is no plain method, so it cannot be written again",
-                instead="Leave out what is around it, as @property or @staticmethod.",
+                f"`{method.name}` is not a plain method, so it cannot be rewritten",
+                instead="Remove its decorator, such as @property or @staticmethod.",
                 at=source.at_function(method.function),
             )
         if node is None or any(self._is_renamed(at, target) for at, target in calls_in(cls, method)):
@@ -276,16 +277,16 @@ class _Writing:
         return evolve(draft, node=changed(draft.node, self._changes.get(method, {})), marked=marked)
 
     def _is_renamed(self, at: ast.AST, target: Method) -> bool:
-        """Whether a call must name another method than it does; one by `super()` or by a class always must."""
+        """True if a call must be rewritten to another name. Calls through `super()` or a class always must."""
         by_model = (
             isinstance(at, ast.Attribute) and isinstance(at.value, ast.Name) and self._parts.is_seen(target)
         )
         return not by_model or self._naming(target) != target.name
 
-    def domain(self, made: type[Any], default: Any) -> Any:
-        """What a parameter of the mutant ranges over."""
+    def domain(self, model: type[Any], default: Any) -> Any:
+        """Return a parameter's default, with its domain replaced by the mutated method if there is one."""
         if not isinstance(default, Choice) or not isinstance(default.domain, FunctionType):
             return default
         target = find_method(self._parts.cls, default.domain.__name__)
-        written = None if target is None else vars(made).get(self._names.get(target, ""))
+        written = None if target is None else vars(model).get(self._names.get(target, ""))
         return default if written is None else evolve(default, domain=written)

@@ -1,4 +1,4 @@
-"""All mutants of a spec, several at a time, each searched in a process of its own."""
+"""Run mutation testing on a spec, checking several mutants at a time in separate processes."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ from checker.result.mutation import About, Elsewhere, Mutation, Tried
 from checker.surveys.processes import is_spread, side_by_side
 
 LARGE_STATES = 200_000
-"""The largest instance of the library with no more states is searched where nothing has noticed a mutant."""
+"""Maximum number of states of the larger library instance on which surviving mutants are retried."""
 
 LIBRARY_BASELINE = Path(ROOT, "specs", "mutants.toml")
 
@@ -46,17 +46,18 @@ T = TypeVar("T")
 every_mutant = once_per_class(mutants_of)
 
 Progress = Callable[[Tried, int, int], None]
-"""Told each mutant, its number, and how many there are."""
+"""A callback that receives each mutant's result, its number, and the total number of mutants."""
 
 
 @frozen
 class MutationRequest:
-    """What is to be mutated, and how.
+    """The spec to mutate, and the options for the run.
 
-    `constants` are each NAME=VALUE.  Without any, they are those of the baseline; a spec that has none there is searched with
-    its defaults, and one of the library also with other constants of its manifest.
-    `since` is a revision: only what has changed since then is mutated.  Methods that another spec judges are mutated
-    only if they are `inherited` on purpose.
+    Each of `constants` is NAME=VALUE. If none is given, the baseline's constants apply. A spec without any
+    there uses its defaults, and a library spec also uses other instances from its manifest.
+
+    `since` restricts mutation to the code changed since that revision. Methods that another spec tests are
+    mutated only if `inherited` is set.
     """
 
     spec: str
@@ -72,12 +73,14 @@ class MutationRequest:
 
 @frozen
 class _Task:
-    """A mutant by its number, for another process: a class of a file cannot be sent, and is loaded there again."""
+    """A mutant, identified by number, for a worker process. The worker reloads the spec, since its class
+    cannot be pickled.
+    """
 
     spec: str
     number: int
     together: tuple[int, ...]
-    """The mutants that one library holds."""
+    """The numbers of the mutants that share one compiled library."""
     texts: tuple[str, ...]
     sizes: tuple[Usual, ...]
     properties: tuple[str, ...]
@@ -87,20 +90,20 @@ class _Task:
 def mutate(
     asked: MutationRequest, progress: Progress | None = None, stopped: Callable[[], bool] | None = None
 ) -> Mutation:
-    """What becomes of each mutant; once `stopped`, what is known.
+    """Check each mutant and return the results, which are partial if `stopped` returns True.
 
-    Raises CallError for a mistake in the call, and where the original is violated itself.
+    Raises CallError if the request is invalid or the original model violates a property.
     """
-    begun = time.monotonic()
+    start = time.monotonic()
     asked = _as_reviewed(asked)
     cls = find(asked.spec)
 
-    def ends() -> bool:
+    def should_stop() -> bool:
         return asked.budget.is_over or (stopped is not None and stopped())
 
-    numbers, left_out = _chosen(cls, asked)
-    accepted = _without(accepted_for(asked, cls, "steps"), left_out)
-    elsewhere = told_by_spec(left_out)
+    numbers, skipped = _chosen(cls, asked)
+    accepted = _without(accepted_for(asked, cls, "steps"), skipped)
+    elsewhere = told_by_spec(skipped)
     if not numbers:
         return _nothing(cls, asked, accepted, elsewhere)
     mutants = {number: one for number, one in enumerate(every_mutant(cls), 1) if number in numbers}
@@ -108,33 +111,35 @@ def mutate(
     family = joined(cls, {number: mutants[number] for number in together}) if together else cls
     sizes = [original(family, asked, stopped)]
     tried: list[Tried] = []
-    for one in _results(asked, numbers, together, sizes, ends, _run):
+    for one in _results(asked, numbers, together, sizes, should_stop, _run):
         tried += with_reasons([one], accepted)
         if progress is not None:
             progress(tried[-1], len(tried), len(numbers))
-    left = [place for place, one in enumerate(tried) if one.survives]
-    more = larger(family, asked, sizes, stopped) if left and not ends() else None
-    if more is not None:
-        sizes = [*sizes, more]
-        again = _results(asked, [numbers[at] for at in left], together, [more], ends, _run)
-        for place, one in zip(left, again, strict=False):
-            tried[place] = one if one.fate == "noticed" else tried[place]
-    left = [place for place, one in enumerate(tried) if one.survives]
-    steps = _results(asked, [numbers[at] for at in left], together, sizes, ends, _compared)
-    for place, nearest in zip(left, steps, strict=False):
-        notes = filter(None, (tried[place].note, nearest))
-        tried[place] = evolve(tried[place], note="; ".join(notes))
-    whole = len(tried) == len(numbers) and not ends()
-    everything = whole and asked.since is None and asked.operators is None and not asked.properties
+    survivors = [index for index, one in enumerate(tried) if one.survives]
+    larger_instance = larger(family, asked, sizes, stopped) if survivors and not should_stop() else None
+    if larger_instance is not None:
+        sizes = [*sizes, larger_instance]
+        again = _results(
+            asked, [numbers[at] for at in survivors], together, [larger_instance], should_stop, _run
+        )
+        for index, one in zip(survivors, again, strict=False):
+            tried[index] = one if one.fate == "noticed" else tried[index]
+    survivors = [index for index, one in enumerate(tried) if one.survives]
+    steps = _results(asked, [numbers[at] for at in survivors], together, sizes, should_stop, _compared)
+    for index, nearest in zip(survivors, steps, strict=False):
+        notes = filter(None, (tried[index].note, nearest))
+        tried[index] = evolve(tried[index], note="; ".join(notes))
+    finished = len(tried) == len(numbers) and not should_stop()
+    is_full_run = finished and asked.since is None and asked.operators is None and not asked.properties
     return Mutation(
         spec=asked.spec,
         about="steps",
         sizes=tuple(tuple(one.constants.items()) for one in sizes),
         tried=tuple(tried),
         total=len(numbers),
-        stale=tuple(stale(tried, accepted)) if everything else (),
-        stopped=None if whole else ("the time is over" if asked.budget.is_over else "interrupted"),
-        seconds=time.monotonic() - begun,
+        stale=tuple(stale(tried, accepted)) if is_full_run else (),
+        stopped=None if finished else ("the time is over" if asked.budget.is_over else "interrupted"),
+        seconds=time.monotonic() - start,
         elsewhere=elsewhere,
     )
 
@@ -142,7 +147,7 @@ def mutate(
 def _nothing(
     cls: type[Any], asked: MutationRequest, accepted: Sequence[Accepted], elsewhere: tuple[Elsewhere, ...]
 ) -> Mutation:
-    """A run without any mutant.  Raises CallError for a constant or a property that the model does not have."""
+    """Return the result of a run with no mutants. Raise CallError for an unknown constant or property."""
     select(declare(instantiate(cls, asked.constants)), asked.properties or None, True)
     unchanged = asked.since is not None and _is_unchanged(cls, asked.since)
     entries = [] if asked.since or asked.operators else accepted
@@ -152,7 +157,7 @@ def _nothing(
 
 
 def _is_unchanged(cls: type[Any], revision: str) -> bool:
-    """Whether the repository has the same Python files as a revision."""
+    """True if no Python file in the repository has changed since the revision."""
     repository = repository_of(Path(sys.modules[cls.__module__].__file__ or ".").resolve().parent)
     if repository is None:
         return False
@@ -160,7 +165,7 @@ def _is_unchanged(cls: type[Any], revision: str) -> bool:
 
 
 def _as_reviewed(asked: MutationRequest) -> MutationRequest:
-    """A call with the constants that its baseline is about, unless it has some."""
+    """Fill in the constants that the baseline pins, unless the request has its own."""
     file = _baseline_of(asked)
     if asked.constants or file is None:
         return asked
@@ -168,78 +173,80 @@ def _as_reviewed(asked: MutationRequest) -> MutationRequest:
 
 
 def _baseline_of(asked: MutationRequest) -> Path | None:
-    """The baseline of a call; the library has one for its own specs."""
+    """Return the request's baseline file. Library specs default to the library's baseline."""
     if asked.baseline is not None:
         return Path(asked.baseline)
     return None if is_path(asked.spec) or not LIBRARY_BASELINE.exists() else LIBRARY_BASELINE
 
 
 def accepted_for(asked: MutationRequest, cls: type[Any], about: About) -> list[Accepted]:
-    """What the baseline of a call accepts about steps, or about properties."""
+    """Return the baseline's entries for mutants of steps or of properties, as `about` selects."""
     file = _baseline_of(asked)
     if file is None:
         return []
     properties = {name for name, (_, role) in marked_methods(cls).items() if role.kind in PROPERTIES}
     return [
-        one
-        for one in read_baseline(file, asked.spec)
-        if (one.method.rpartition(".")[2] in properties) == (about == "properties")
+        entry
+        for entry in read_baseline(file, asked.spec)
+        if (entry.method.rpartition(".")[2] in properties) == (about == "properties")
     ]
 
 
 def original(cls: type[Any], asked: MutationRequest, stopped: Callable[[], bool] | None = None) -> Usual:
-    """What the original gives.  Raises CallError where it is violated itself, or was not searched to its end."""
-    given = _constants(cls, asked.constants)
-    mine, found = usual(cls, given, asked.properties or None, asked.budget, stopped)
-    if refuted(found):
+    """Check the unmutated model. Raise CallError if it violates a property or the search does not finish."""
+    constants = _constants(cls, asked.constants)
+    reference, result = usual(cls, constants, asked.properties or None, asked.budget, stopped)
+    if refuted(result):
         raise CallError(
             "call/contradiction",
-            f"`{asked.spec}` violates {refuted(found)[0]} without any change",
+            f"`{asked.spec}` violates {refuted(result)[0]} without any change",
             why="A mutant counts as noticed if a property fails that holds otherwise.",
             instead="Correct the spec first, or name properties that hold with --property.",
         )
-    if found.stopped is not None:
+    if result.stopped is not None:
         raise CallError(
             "call/contradiction",
-            f"`{asked.spec}` itself was not searched to its end: {found.stopped}",
+            f"`{asked.spec}` could not be checked completely, even without mutations: {result.stopped}",
             instead="Allow more --timeout, or choose smaller constants with -c.",
         )
-    return mine
+    return reference
 
 
 def larger(
     cls: type[Any], asked: MutationRequest, sizes: Sequence[Usual], stopped: Callable[[], bool] | None = None
 ) -> Usual | None:
-    """The original with the largest constants that the library has within reach, where those are larger than usual.
+    """Check the unmutated model on the largest affordable library instance, if that is larger than the default.
 
-    What they are for is a mutant that nothing notices otherwise.
+    Mutants that survive the default instance are retried on this one.
     """
-    given = next(one for one in sizes if one.asked)
-    found = [
-        one
-        for one in _of_manifest(asked, given.constants)
-        if given.states < (one.distinct or 0) <= LARGE_STATES
+    requested = next(instance for instance in sizes if instance.asked)
+    candidates = [
+        instance
+        for instance in _of_manifest(asked, requested.constants)
+        if requested.states < (instance.distinct or 0) <= LARGE_STATES
     ]
-    return _other(cls, found[-1], asked, stopped) if found else None
+    return _other(cls, candidates[-1], asked, stopped) if candidates else None
 
 
 def _other(
-    cls: type[Any], one: Expected, asked: MutationRequest, stopped: Callable[[], bool] | None
+    cls: type[Any], instance: Expected, asked: MutationRequest, stopped: Callable[[], bool] | None
 ) -> Usual | None:
-    other, result = usual(cls, one.constants, asked.properties or None, asked.budget, stopped)
+    other, result = usual(cls, instance.constants, asked.properties or None, asked.budget, stopped)
     return evolve(other, asked=False) if result.stopped is None and not refuted(result) else None
 
 
 def _of_manifest(asked: MutationRequest, given: Constants) -> list[Expected]:
-    """Other constants that the library checks a spec with, small models first; none where somebody has chosen some."""
+    """Return the spec's other library instances, smallest first, unless the request has its own constants."""
     if asked.constants or is_path(asked.spec):
         return []
-    known = {
-        repr(one.constants): one
-        for one in instances()
-        if one.spec == asked.spec and one.verdict != "violated" and not _is_usual(one.constants, given)
+    by_constants = {
+        repr(instance.constants): instance
+        for instance in instances()
+        if instance.spec == asked.spec
+        and instance.verdict != "violated"
+        and not _is_usual(instance.constants, given)
     }
-    return sorted(known.values(), key=lambda one: one.distinct or 0)
+    return sorted(by_constants.values(), key=lambda instance: instance.distinct or 0)
 
 
 def _is_usual(constants: Constants, given: Constants) -> bool:
@@ -248,31 +255,37 @@ def _is_usual(constants: Constants, given: Constants) -> bool:
 
 def _constants(cls: type[Any], texts: Sequence[str]) -> dict[str, Any]:
     model = instantiate(cls, texts)
-    return {one.name: getattr(model, one.name) for one in attrs.fields(cast(Any, cls)) if one.name != RUNNING}
+    return {
+        field.name: getattr(model, field.name)
+        for field in attrs.fields(cast(Any, cls))
+        if field.name != RUNNING
+    }
 
 
-def _without(accepted: Sequence[Accepted], left_out: Iterable[Mutant]) -> list[Accepted]:
-    """A baseline without entries that only matter where inherited methods are changed as well."""
-    others = [as_tried(one, "undecided") for one in left_out]
-    return [one for one in accepted if not any(one.is_about(other) for other in others)]
+def _without(accepted: Sequence[Accepted], skipped: Iterable[Mutant]) -> list[Accepted]:
+    """Drop the baseline entries for skipped mutants, which matter only if inherited methods are mutated too."""
+    others = [as_tried(entry, "undecided") for entry in skipped]
+    return [entry for entry in accepted if not any(entry.is_about(other) for other in others)]
 
 
 def _chosen(cls: type[Any], asked: MutationRequest) -> tuple[list[int], dict[Mutant, type[Any]]]:
-    """The numbers of the mutants that are asked for, among all, and the others that a spec judges, with that spec."""
-    found = [
-        (number, one)
-        for number, one in enumerate(every_mutant(cls), 1)
-        if asked.operators is None or one.operator in asked.operators
+    """Return the numbers of the selected mutants, and the skipped mutants with the spec that tests each."""
+    selected = [
+        (number, mutant)
+        for number, mutant in enumerate(every_mutant(cls), 1)
+        if asked.operators is None or mutant.operator in asked.operators
     ]
     if asked.since is not None:
-        lines = changed_lines([one.at.file for _, one in found if one.at is not None], asked.since)
-        found = [
-            (number, one)
-            for number, one in found
-            if one.at is not None and not lines[one.at.file].isdisjoint(one.lines)
+        lines = changed_lines(
+            [mutant.at.file for _, mutant in selected if mutant.at is not None], asked.since
+        )
+        selected = [
+            (number, mutant)
+            for number, mutant in selected
+            if mutant.at is not None and not lines[mutant.at.file].isdisjoint(mutant.lines)
         ]
-    elsewhere = {} if asked.inherited else judges(cls, [one for _, one in found], every_mutant)
-    return [number for number, one in found if one not in elsewhere], elsewhere
+    elsewhere = {} if asked.inherited else judges(cls, [mutant for _, mutant in selected], every_mutant)
+    return [number for number, mutant in selected if mutant not in elsewhere], elsewhere
 
 
 def _results(
@@ -283,8 +296,8 @@ def _results(
     stopped: Callable[[], bool],
     run: Callable[[_Task, Callable[[], bool]], T],
 ) -> Iterator[T]:
-    """What becomes of the mutants of these numbers, in their order."""
-    wire = tuple(evolve(one, constants={}) if one.asked else one for one in sizes)
+    """Yield the result of `run` for each of the numbered mutants, in order."""
+    wire = tuple(evolve(size, constants={}) if size.asked else size for size in sizes)
     tasks = [
         _Task(asked.spec, number, together, asked.constants, wire, asked.properties, asked.budget)
         for number in numbers
@@ -303,13 +316,13 @@ def _run(task: _Task, stopped: Callable[[], bool]) -> Tried:
     cls, mutants = _loaded(task.spec)
     among = (_joined(task.spec, task.together), task.number) if task.number in task.together else None
     own = _constants(cls, task.texts)
-    sizes = [evolve(one, constants=own) if one.asked else one for one in task.sizes]
+    sizes = [evolve(size, constants=own) if size.asked else size for size in task.sizes]
     mutant = mutants[task.number - 1]
     return survival(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
 
 
 def _compared(task: _Task, stopped: Callable[[], bool]) -> str:
-    """The nearest step that only one of a mutant and the original takes."""
+    """Describe the nearest step that distinguishes a mutant from the original."""
     cls, mutants = _loaded(task.spec)
     constants = _constants(cls, task.texts)
     return difference(cls(**constants), mutated(cls, [mutants[task.number - 1]])(**constants), stopped)

@@ -1,6 +1,7 @@
-"""Finds the assumptions and durable fields that the new version of a model needs and the old version did not.
+"""Find the assumptions and durable fields that the new version of a model needs and the old one did not.
 
-Each version is checked without each of its assumptions.  An assumption is needed by a property that holds with it, and fails without.
+Each version is checked with each assumption removed in turn. A property needs an assumption if it holds with
+it and fails without it.
 """
 
 from __future__ import annotations
@@ -23,35 +24,37 @@ def newly_needed(
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> tuple[tuple[NewNeed, ...], bool]:
-    """The assumptions that only the new version needs, for properties that both have; and whether all were decided."""
+    """Return the assumptions that only the new version needs for `properties`, and whether all checks were
+    conclusive.
+    """
     before, after = (
         audit(model, properties=properties, progress=progress, stopped=stopped) for model in (old, new)
     )
-    known, needed = _needed(before), _needed(after)
-    found = []
+    needed_before, needed = _needed(before), _needed(after)
+    needs = []
     for row in after.rows:
-        names = tuple(name for name in needed[row.name] if name not in known.get(row.name, ()))
+        names = tuple(name for name in needed[row.name] if name not in needed_before.get(row.name, ()))
         if names:
-            found.append(NewNeed(row.kind or "constant", row.name, row.without, names))
-    return tuple(found), _decided(before) and _decided(after)
+            needs.append(NewNeed(row.kind or "constant", row.name, row.without, names))
+    return tuple(needs), _decided(before) and _decided(after)
 
 
-def _needed(found: Audit) -> dict[str, list[str]]:
-    """The properties that fail without an assumption, by its name."""
-    holding = {cell.property for cell in found.as_it_is.cells if cell.holds}
+def _needed(report: Audit) -> dict[str, list[str]]:
+    """Map each assumption to the properties that fail without it."""
+    holding = {cell.property for cell in report.as_it_is.cells if cell.holds}
     return {
         row.name: [
             cell.property
             for cell in row.cells
             if cell.property in holding and cell.verdict.evidence is Evidence.VIOLATED
         ]
-        for row in found.rows
+        for row in report.rows
     }
 
 
-def _decided(found: Audit) -> bool:
+def _decided(report: Audit) -> bool:
     return all(
         cell.holds or cell.verdict.evidence is Evidence.VIOLATED
-        for row in (found.as_it_is, *found.rows)
+        for row in (report.as_it_is, *report.rows)
         for cell in row.cells
     )

@@ -45,9 +45,9 @@ def observers(
     shared: Sequence[State],
     stopped: Callable[[], bool],
 ) -> tuple[str, ...]:
-    """Those of some properties of the new version that are the first to observe a difference.
+    """Return the properties, among `names` in the new version, that first observe a difference.
 
-    `shared` are states that both versions reach, and in which they are known to differ in a step.
+    `shared` are states that both versions reach and from which their steps are known to differ.
     """
     known = properties_of(new)
     reads = {name: footprint(new, method_name(known[name])).attributes for name in names}
@@ -59,7 +59,7 @@ def observers(
 
 
 def _is_tautology(declaration: Declaration, prop: Any, fields: set[str]) -> bool:
-    """True if the types alone make a predicate true, so that it can notice nothing."""
+    """True if a predicate holds for every value of the state's type, and so can detect nothing."""
     inputs = all_inputs(declaration.state, fields, prop.kind) if isinstance(prop, Property) else None
     try:
         return inputs is not None and all(prop.function(declaration.model, *states) for states in inputs)
@@ -110,9 +110,9 @@ class _Lockstep:
         return ()
 
     def controlled(self, pair: Pair, steps: Steps) -> tuple[str, ...]:
-        """The properties that depend on a step which is enabled in only one of two states, for the pairs so far.
+        """Return the properties that depend on a step enabled in only one state of some pair seen so far.
 
-        The old code runs on both states, so that only their difference counts.
+        The old code runs on both states, so that only the difference between the states matters.
         """
         for label, after in steps.items():
             self.writers.setdefault(label[:2], set()).update(self.noticing((pair[0], after)))
@@ -132,9 +132,10 @@ class _Lockstep:
         }
 
     def match(self, steps: Sequence[Steps], before: Pair | None) -> Iterator[Pair]:
-        """Pair each step of either version with the other version's best answer to it.
+        """Pair each step of either version with the other version's best matching step.
 
-        That is a step with the same result, or else the same action, perhaps renamed, or else the closest step or pause.
+        In order of preference, that is a step with the same result, the same (possibly renamed) action, or
+        the closest step or stutter.
         """
         for side, other in ((0, 1), (1, 0)):
             options = [*([] if before is None else [before[other]]), *steps[other].values()]
@@ -151,11 +152,11 @@ class _Lockstep:
                 yield (state, answer) if side == 0 else (answer, state)
 
     def distance(self, one: State, other: State) -> tuple[bool, int]:
-        """Whether a property can tell two states apart, and in how many fields they differ."""
+        """Return whether a property can distinguish two states, and the number of fields in which they differ."""
         return bool(self.noticing((one, other))), len(self.view(one)[1] - self.view(other)[1])
 
     def noticing(self, pair: Pair) -> tuple[str, ...]:
-        """The properties that read a field in which two states differ."""
+        """Return the properties that read a field in which two states differ."""
         return tuple(
             name
             for name, fields in self.reads.items()
@@ -168,7 +169,7 @@ class _Lockstep:
         )
 
     def view(self, value: Any, fields: Collection[str] = ()) -> Any:
-        """A value without its version's classes and own fields.  A record that has some of `fields` is reduced to them."""
+        """Project a value onto what both versions share. A record that has some of `fields` is reduced to those."""
         kind = type(value)
         if isinstance(value, Enum):
             return value.name
@@ -190,7 +191,7 @@ class _Lockstep:
 
 
 def _shape(value: Any) -> Any:
-    """The classes and enumeration members in a value, which tell a vote from a heartbeat."""
+    """Return the classes and enumeration members in a value, which distinguish, say, a vote from a heartbeat."""
     if isinstance(value, Enum):
         return value.name
     if attrs.has(type(value)):

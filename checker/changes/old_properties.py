@@ -44,10 +44,10 @@ from checker.temporal.refinement.abstract import abstract_of
 def check_old_properties(
     names: Sequence[str], old: Declaration, shared: PropertyMatcher, searching: Searching, max_states: int
 ) -> dict[str, PropertyResult]:
-    """The verdict on each old property under the new steps; `unknown` where it cannot be evaluated on them.
+    """Return the verdict of each old property on the new steps, or `unknown` if it cannot be evaluated on them.
 
-    `old` has its own constants.  In `shared` it has the search bounds of the new version, which is what its `@final`
-    and `@boundary` predicates mean.
+    `old` has its own constants. In `shared` it has the new version's search bounds, to which its `@final` and
+    `@boundary` predicates refer.
     """
     try:
         hybrid = _Hybrid(old, shared)
@@ -284,7 +284,9 @@ class _Hybrid:
     # -- copying the old source --
 
     def _copy(self, home: Declaration, name: str) -> str | None:
-        """Draft copies of a method and its helpers.  Returns the name of the copy; None if it might mean something else."""
+        """Draft copies of a method and its helpers. Return the copy's name, or None if copying might change
+        its meaning.
+        """
         reads, cls = footprint(home, name), type(home.model)
         constants = constants_of(home.model), constants_of(self.new.model)
         has_other_types = constants[0] != constants[1] or extended_types(cls)
@@ -301,7 +303,7 @@ class _Hybrid:
         }
         try:
             drafts = [renamed(cls, method, copies.get, copy) for method, copy in copies.items()]
-            if extended_types(cls):  # inherited annotations stand for the extended types
+            if extended_types(cls):  # inherited annotations refer to the extended types
                 drafts = [
                     evolve(one, like=seeing(one.like, method_hints(cls, one.like), {})) for one in drafts
                 ]
@@ -337,7 +339,7 @@ def _action_names(declaration: Declaration) -> set[str]:
 
 
 def _assumed_of(action: Action, declaration: Declaration) -> list[tuple[Any, ...]]:
-    """What the `@fairness` methods assume of an action, regardless of its name."""
+    """Return the fairness that `@fairness` methods assume for an action, regardless of its name."""
     return [
         (fair.strength, len(fair.steps.patterns), evolve(pattern, action=None))
         for fair in _assumptions(declaration)

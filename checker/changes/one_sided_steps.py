@@ -25,12 +25,12 @@ from checker.result.trace import Step, Trace
 from checker.result.why.explain import explain_disabled
 
 MOST_CONVERTED = 500
-"""States of one version that are translated for the other one, where both have classes of their own."""
+"""Maximum number of states to convert between versions whose state classes differ."""
 
 
 @frozen
 class OneSidedSteps:
-    """Two versions; in the search for steps of the new one the `free` constants may be raised."""
+    """Compares the steps of two versions. The search of the new one may raise the `free` constants."""
 
     old: Model[Any]
     new: Model[Any]
@@ -38,64 +38,66 @@ class OneSidedSteps:
     searching: Searching
 
     def compared(self) -> tuple[OneSided | None, OneSided | None, str | None]:
-        """The first step that only the new version has, that of the old one, and why that may not be all."""
+        """Return the first new-only step, the first old-only step, and a message if the comparison is incomplete."""
         old, new = declare(self.old), declare(self.new)
-        ways: tuple[dict[str, Any], dict[str, Any]] = {"larger_bounds": self.free}, {"alike": True}
+        options: tuple[dict[str, Any], dict[str, Any]] = {"larger_bounds": self.free}, {"alike": True}
         if old.state != new.state:
             if not same_shape(old.state, new.state):
                 return None, None, f"behaviours were not compared: {_other_states(old, new)}"
             slow = {"engine": "python", "max_states": MOST_CONVERTED}
-            ways = slow, slow
+            options = slow, slow
         try:
-            only_new = self._one_sided(self.new, self.old, **ways[0])
-            only_old = self._one_sided(self.old, self.new, **ways[1])
+            only_new = self._one_sided(self.new, self.old, **options[0])
+            only_old = self._one_sided(self.old, self.new, **options[1])
         except SpecError as error:
             if not error.problem.code.startswith("refinement/"):
                 raise
             return None, None, f"behaviours were not compared: {error.problem.what}"
-        open_ = next((one for one in (only_new, only_old) if isinstance(one, str)), None)
+        caveat = next((outcome for outcome in (only_new, only_old) if isinstance(outcome, str)), None)
         return (
             None if isinstance(only_new, str) else only_new,
             None if isinstance(only_old, str) else only_old,
-            open_,
+            caveat,
         )
 
     def _one_sided(self, model: Model[Any], other: Model[Any], **options: Any) -> OneSided | str | None:
-        """The first step of a model that another version lacks; a text where the search did not come to its end."""
-        given = differing(model, other)
-        if not all(isinstance(value, int) for value in given.values()):
-            return f"behaviours were not compared: the constants {', '.join(map(repr, given))} differ"
+        """Return the first step of `model` that `other` lacks, None if there is none, or a message if that is
+        unknown.
+        """
+        changed = differing(model, other)
+        if not all(isinstance(value, int) for value in changed.values()):
+            return f"behaviours were not compared: the constants {', '.join(map(repr, changed))} differ"
         result = self.searching.check(
             self.asked_for_steps(model, other), properties=[MAPPING], deadlock=False, **options
         )
-        found = result[MAPPING]
-        if found.verdict.evidence is Evidence.VIOLATED:
-            assert found.trace is not None
-            if len(found.trace.steps) == 1:
-                return OneSided(found.trace, found.why)
+        verdict = result[MAPPING]
+        if verdict.verdict.evidence is Evidence.VIOLATED:
+            assert verdict.trace is not None
+            if len(verdict.trace.steps) == 1:
+                return OneSided(verdict.trace, verdict.why)
             title = "the old version" if other is self.old else "the new version"
             bounds = {name: value for name, value in result.constants if value != getattr(model, name)}
-            raised = with_shared_constants(type(other), constants_of(other) | bounds | given)
-            return OneSided(found.trace, explain_one_sided(found.trace, declare(raised), title))
-        return None if found.holds else f"not all behaviours were compared: {found.evidence}"
+            raised = with_shared_constants(type(other), constants_of(other) | bounds | changed)
+            return OneSided(verdict.trace, explain_one_sided(verdict.trace, declare(raised), title))
+        return None if verdict.holds else f"not all behaviours were compared: {verdict.evidence}"
 
     def asked_for_steps(self, model: Model[Any], other: Model[Any]) -> Model[Any]:
-        """A model that says of itself that each of its steps is one of another version."""
+        """Derive a model with the property that each of its steps is also a step of `other`."""
         cls = type(other)
         if cls.__name__ == type(model).__name__:
             cls = derived(cls, f"{'Old' if other is self.old else 'New'}{cls.__name__}", [])
         constants = {name: repr(value) for name, value in differing(model, other).items()}
-        here, there = declare(model), declare(other)
-        made: Model[Any] = within(type(model), here, cls, constants, there.state)(**constants_of(model))
-        return made
+        own, abstract = declare(model), declare(other)
+        refining: Model[Any] = within(type(model), own, cls, constants, abstract.state)(**constants_of(model))
+        return refining
 
 
 def _other_states(old: Declaration, new: Declaration) -> str:
-    """In what the states of two versions differ, in a few words."""
+    """Summarise how the state types of two versions differ."""
     if old.state.cls is not new.state.cls and old.state.cls.__name__ != new.state.cls.__name__:
         return f"the state is `{old.state}` in the old version, and `{new.state}` in the new one"
-    here, there = dict(old.state.fields), dict(new.state.fields)
-    names = [name for name in {**here, **there} if here.get(name) != there.get(name)]
+    before, after = dict(old.state.fields), dict(new.state.fields)
+    names = [name for name in {**before, **after} if before.get(name) != after.get(name)]
     return f"the states differ in {', '.join(f'`{name}`' for name in names) or 'their classes'}"
 
 

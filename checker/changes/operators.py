@@ -1,7 +1,7 @@
-"""The mutation operators: each drops a condition from a method or introduces a common mistake.
+"""The mutation operators: each removes a condition from a method or introduces a common mistake.
 
-Each change is one of an expression.  It is found by the place of the expression, so that it can also be made in a
-copy of the method, or in one whose calls have other names.
+A mutation replaces one expression. It is identified by source position, so that it can also be applied to a
+copy of the method, even one whose calls were renamed.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ USED_AGAIN = "number used again"
 NOT_PERSISTED = "field not persisted"
 
 OPERATORS = (LEFT_OUT, HALF, OFF_BY_ONE, NO_MAX, NO_MIN, USED_AGAIN, NOT_PERSISTED)
-"""The kinds of changes; the last is one of the state of a node, and is made where a node recovers."""
+"""All mutation operators. The last one changes a node's state rather than an expression, and applies on recovery."""
 
 Place = tuple[type[ast.AST], int, int, int | None, int | None]
 Rewrite = Callable[[Any], ast.expr]
@@ -30,7 +30,7 @@ Rewrite = Callable[[Any], ast.expr]
 
 @frozen
 class Change:
-    """Another expression in the place of one."""
+    """The replacement of one expression by another."""
 
     operator: str
     node: ast.expr = field(eq=False)
@@ -38,35 +38,35 @@ class Change:
 
     @property
     def place(self) -> Place:
-        """Where the expression stands in its file."""
+        """The source position of the expression."""
         return place_of(self.node)
 
     @property
     def instead(self) -> str:
-        """What stands there then."""
+        """The source of the replacement."""
         return ast.unparse(self.rewrite(deepcopy(self.node)))
 
 
 def place_of(node: Any) -> Place:
-    """What tells an expression from all others of a file; nothing that was put in has a place."""
+    """Return a key that identifies an expression within its file. Generated nodes have no position."""
     line, column = getattr(node, "lineno", 0), getattr(node, "col_offset", 0)
     return type(node), line, column, getattr(node, "end_lineno", 0), getattr(node, "end_col_offset", 0)
 
 
 def changes_in(function: ast.FunctionDef) -> Iterator[Change]:
-    """Everything that can be changed in a function, in the order of its source."""
-    found: dict[tuple[Place, str], Change] = {}
+    """Yield every possible mutation of a function, in source order."""
+    changes: dict[tuple[Place, str], Change] = {}
     for node in ast.walk(function):
         for change in (*_conditions(node, function), *_slips(node)):
-            found.setdefault((change.place, change.instead), change)
-    yield from sorted(found.values(), key=lambda one: one.place[1:3])
+            changes.setdefault((change.place, change.instead), change)
+    yield from sorted(changes.values(), key=lambda item: item.place[1:3])
 
 
 def changed(function: ast.FunctionDef, changes: dict[Place, list[Rewrite]]) -> ast.FunctionDef:
-    """A copy of a function with other expressions at some places."""
-    done = _Put(changes).visit(deepcopy(function))
-    assert isinstance(done, ast.FunctionDef)
-    return ast.fix_missing_locations(done)
+    """Return a copy of a function with the expressions at the given positions rewritten."""
+    copy = _Put(changes).visit(deepcopy(function))
+    assert isinstance(copy, ast.FunctionDef)
+    return ast.fix_missing_locations(copy)
 
 
 class _Put(ast.NodeTransformer):
@@ -75,22 +75,22 @@ class _Put(ast.NodeTransformer):
 
     def visit(self, node: ast.AST) -> Any:
         rewrites = self._changes.get(place_of(node), ()) if isinstance(node, ast.expr) else ()
-        found = self.generic_visit(node)
+        result = self.generic_visit(node)
         for rewrite in rewrites:
-            found = ast.copy_location(rewrite(found), node)
-        return found
+            result = ast.copy_location(rewrite(result), node)
+        return result
 
 
 # -- conditions -----------------------------------------------------------------------------------
 
 
 def _conditions(node: ast.AST, function: ast.FunctionDef) -> Iterator[Change]:
-    """A condition without which something happens always, or never."""
+    """Yield the mutations that replace a condition with True or False."""
     match node:
         case ast.BoolOp(op=op, values=parts):
             yield from (_without(part, isinstance(op, ast.And)) for part in parts)
         case ast.If(test=test, body=[ast.Return(value=None | ast.Constant(value=None))]):
-            yield from _alone(test, False)  # what is refused is taken
+            yield from _alone(test, False)  # disable the guard
             if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And):
                 yield _without(test, False)
         case ast.If(test=test) | ast.IfExp(test=test):
@@ -104,7 +104,7 @@ def _conditions(node: ast.AST, function: ast.FunctionDef) -> Iterator[Change]:
 
 
 def _alone(test: ast.expr, *values: bool) -> Iterator[Change]:
-    """A condition as a whole; parts that `and` or `or` joins are left out one by one."""
+    """Yield mutations of a whole condition. The operands of `and` and `or` are mutated individually instead."""
     if not isinstance(test, ast.BoolOp | ast.Constant):
         yield from (_without(test, value) for value in values)
 
@@ -117,7 +117,7 @@ def _says_whether(function: ast.FunctionDef) -> bool:
     return isinstance(function.returns, ast.Name) and function.returns.id == "bool"
 
 
-# -- slips ----------------------------------------------------------------------------------------
+# -- mistakes -------------------------------------------------------------------------------------
 
 _NEXT: dict[type[ast.cmpop], type[ast.cmpop]] = {
     ast.Lt: ast.LtE,
@@ -149,7 +149,7 @@ def _slips(node: ast.AST) -> Iterator[Change]:
 
 
 def _halves(side: ast.expr) -> bool:
-    """Whether a side of a comparison is twice a number, or half of one."""
+    """True if one side of a comparison doubles or halves a number."""
     match side:
         case (
             ast.BinOp(op=ast.Mult(), left=ast.Constant(value=2))
@@ -175,10 +175,10 @@ def _only(number: int) -> Rewrite:
 
 
 def _one_less(node: ast.Call) -> ast.expr:
-    """The smallest majorities with a member less: two of them need have nobody in common."""
+    """Rewrite `majorities(...)` so that each quorum has one member fewer, and two quorums may be disjoint."""
     text = "frozenset(quorum - {member} for quorum in majorities(everybody) for member in quorum)"
-    found = ast.parse(text, mode="eval").body
-    assert isinstance(found, ast.Call)
-    assert isinstance(found.args[0], ast.GeneratorExp)
-    found.args[0].generators[0].iter = node
-    return found
+    expression = ast.parse(text, mode="eval").body
+    assert isinstance(expression, ast.Call)
+    assert isinstance(expression.args[0], ast.GeneratorExp)
+    expression.args[0].generators[0].iter = node
+    return expression

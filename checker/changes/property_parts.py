@@ -1,10 +1,11 @@
-"""Detects vacuity: finds the parts of a property that can be left out while the property still holds.
+"""Detect vacuity: find the parts of a property that can be removed while the property still holds.
 
-A property often holds for one of several reasons, as "they are of different epochs, or in the same order".  If it still
-holds when one of them is left out, that one never mattered: the states that the property is about are perhaps not
-reached, and it says nothing.  This is vacuity (Ilan Beer, Shoham Ben-David, Cindy Eisner and Yoav Rodeh, "Efficient
-Detection of Vacuity in Temporal Model Checking", Formal Methods in System Design, 2001).  So is a condition on what a
-property looks at, if the property holds of everything else as well.
+A property often has several alternatives, such as "the entries are from different epochs, or in the same
+order". If it still holds without one of them, that alternative never mattered: the states that it describes
+may be unreachable, so that it checks nothing. This is vacuity (Ilan Beer, Shoham Ben-David, Cindy Eisner and
+Yoav Rodeh, "Efficient Detection of Vacuity in Temporal Model Checking", Formal Methods in System Design,
+2001). A filter in a quantifier is likewise vacuous if the property also holds for the values that it
+excludes.
 """
 
 from __future__ import annotations
@@ -35,8 +36,8 @@ PART = "part of a property left out"
 def weigh(
     asked: MutationRequest, progress: Progress | None = None, stopped: Callable[[], bool] | None = None
 ) -> Mutation:
-    """Which parts of the properties matter, with any of the constants."""
-    begun = time.monotonic()
+    """Determine which parts of the properties matter for at least one of the checked instances."""
+    start = time.monotonic()
     cls = find(asked.spec)
     accepted = accepted_for(asked, cls, "properties")
     sizes = [original(cls, asked, stopped)]
@@ -45,20 +46,20 @@ def weigh(
     elsewhere = {} if asked.inherited else judges(cls, parts, parts_of)
     parts = [one for one in parts if one not in elsewhere]
     needed: dict[Mutant, str] = {}
-    ends: str | None = None
+    stop_reason: str | None = None
     waiting = list(sizes)
-    while waiting and ends is None and len(needed) < len(parts):
+    while waiting and stop_reason is None and len(needed) < len(parts):
         rest = [one for one in parts if one not in needed]
-        found, ends = _needed(cls, rest, waiting.pop(0), asked, stopped)
-        needed |= found
+        newly_needed, stop_reason = _needed(cls, rest, waiting.pop(0), asked, stopped)
+        needed |= newly_needed
         if not waiting and len(sizes) == usual_sizes and len(needed) < len(parts):
-            more = larger(cls, asked, sizes, stopped)
-            sizes += [] if more is None else [more]
-            waiting += [] if more is None else [more]
+            larger_instance = larger(cls, asked, sizes, stopped)
+            sizes += [] if larger_instance is None else [larger_instance]
+            waiting += [] if larger_instance is None else [larger_instance]
     outcomes = [
         tried(one, "noticed", (one.method.name,), needed[one])
         if one in needed
-        else tried(one, "same states" if ends is None else "undecided", note=ends or "")
+        else tried(one, "same states" if stop_reason is None else "undecided", note=stop_reason or "")
         for one in parts
     ]
     outcomes = with_reasons(outcomes, accepted)
@@ -71,40 +72,40 @@ def weigh(
         sizes=tuple(tuple(one.constants.items()) for one in sizes),
         tried=tuple(outcomes),
         total=len(parts),
-        stale=tuple(stale(outcomes, accepted)) if ends is None and not asked.properties else (),
-        stopped=ends,
-        seconds=time.monotonic() - begun,
+        stale=tuple(stale(outcomes, accepted)) if stop_reason is None and not asked.properties else (),
+        stopped=stop_reason,
+        seconds=time.monotonic() - start,
         elsewhere=told_by_spec(elsewhere),
     )
 
 
 def parts_of(cls: type[Any]) -> list[Mutant]:
-    """The parts of properties that can be left out: then the property says more."""
-    found = []
+    """Return a mutant for each part of an invariant whose removal strengthens the invariant."""
+    mutants = []
     for name, (_, role) in marked_methods(cls).items():
         method = find_method(cls, name)
         if role.kind != "always" or method is None or method.node is None or _asks_above(cls, method):
             continue
         file = method.function.__code__.co_filename
         for change in stronger(method.node):
-            found.append(mutant_of(method, change, source.at_node(file, change.node)))
-    return found
+            mutants.append(mutant_of(method, change, source.at_node(file, change.node)))
+    return mutants
 
 
 def _asks_above(cls: type[Any], method: Method) -> bool:
-    """Whether a method calls one that an override hides, which a copy elsewhere would not find."""
+    """True if a method calls an overridden method, which a copy in another class could not reach."""
     return any(find_method(cls, target.name) != target for _, target in calls_in(cls, method))
 
 
 def stronger(function: ast.FunctionDef) -> Iterator[Change]:
-    """A property without each of its alternatives, and without each condition on what it looks at."""
+    """Yield the mutations that strengthen a property by removing one alternative or one quantifier filter."""
     for node in source.statements(function.body):
         if isinstance(node, ast.Return) and node.value is not None:
             yield from _parts(node.value, True)
 
 
 def _parts(node: ast.expr, holds: bool) -> Iterator[Change]:
-    """The parts of a condition without which it is true less often; or more often, where it must not hold."""
+    """Yield the removals that strengthen a condition if `holds` is true, or weaken it otherwise."""
     match node:
         case ast.UnaryOp(op=ast.Not(), operand=inner):
             yield from _parts(inner, not holds)
@@ -137,15 +138,17 @@ def _needed(
     asked: MutationRequest,
     stopped: Callable[[], bool] | None,
 ) -> tuple[dict[Mutant, str], str | None]:
-    """The parts without which a property fails, with how; and what ended the search too early, if anything did."""
-    named = {f"{one.method.name}_{number}": one for number, one in enumerate(parts)}
-    made = derived(cls, cls.__name__, [_draft(one, name) for name, one in named.items()])
-    found: dict[Mutant, str] = {}
+    """Return the parts whose removal violates a property, each with a note, and the reason if the search
+    stopped early.
+    """
+    named = {f"{part.method.name}_{number}": part for number, part in enumerate(parts)}
+    model = derived(cls, cls.__name__, [_draft(part, name) for name, part in named.items()])
+    needed: dict[Mutant, str] = {}
     batches = [list(named)]
     for batch in batches:
         try:
             result = check(
-                made(**size.constants),
+                model(**size.constants),
                 properties=batch,
                 keep_going=True,
                 timeout_s=asked.budget.left_s,
@@ -158,17 +161,17 @@ def _needed(
             if len(batch) > 1:  # find the one that raises by bisection
                 batches += [batch[: len(batch) // 2], batch[len(batch) // 2 :]]
             else:
-                found[named[batch[0]]] = "the rest makes no sense without it"
+                needed[named[batch[0]]] = "the property raises an exception without it"
             continue
-        found |= {named[one.name]: "" for one in result.violated}
+        needed |= {named[part.name]: "" for part in result.violated}
         if result.stopped:
-            return found, result.stopped
-    return found, None
+            return needed, result.stopped
+    return needed, None
 
 
-def _draft(one: Mutant, name: str) -> Draft:
-    node = one.method.node
+def _draft(mutant: Mutant, name: str) -> Draft:
+    node = mutant.method.node
     assert node is not None
-    assert one.place is not None
-    assert one.rewrite is not None
-    return Draft(changed(node, {one.place: [one.rewrite]}), one.method.function).named(name)
+    assert mutant.place is not None
+    assert mutant.rewrite is not None
+    return Draft(changed(node, {mutant.place: [mutant.rewrite]}), mutant.method.function).named(name)

@@ -1,9 +1,9 @@
-"""Joins all mixed-version clusters and release stages in one model, so that one compiled library serves them all.
+"""Combine all mixed-version clusters and release stages in one model, so that they share one compiled library.
 
-The constant `running_mutant` says in its bits which nodes are old, and which changed methods the nodes of either kind
-have got already.  Generated code reads that constant from a variable when it runs.
+The bits of the constant `running_mutant` select which nodes are old, and which changed methods the old and
+new nodes already have. Generated code reads that constant at run time.
 
-    bits:  methods that old nodes have of the new version | those that new nodes have | which nodes are old
+    bits:  new methods on old nodes | new methods on new nodes | old nodes
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ from checker.lang.protocol import NodeProtocol
 from checker.lang.values import Map
 
 PLACES = "places_of_nodes"
-"""The constant with the bit of each node."""
+"""The name of the constant that maps each node to its bit."""
 
 
 @frozen
 class Mixtures:
-    """Clusters of two versions, as one class: `of` gives the one with these old nodes and released methods."""
+    """One class that represents every mixed-version cluster; `of` instantiates a particular one."""
 
     cls: type[Any]
     constants: Mapping[str, Any]
@@ -44,13 +44,15 @@ class Mixtures:
     def of(
         self, old_nodes: Collection[Any], before: Collection[str] = (), after: Collection[str] = ()
     ) -> Model[Any]:
-        """A cluster whose old nodes have the methods in `before` of the new version, and whose new ones those in `after`."""
-        here = [name in before for name in self.methods]
-        there = [name in after for name in self.methods]
+        """Return the cluster whose old nodes run the new methods in `before`, and whose new nodes run those
+        in `after`.
+        """
+        on_old = [name in before for name in self.methods]
+        on_new = [name in after for name in self.methods]
         old = [node in old_nodes for node in self.nodes]
-        number = sum(2**place for place, bit in enumerate([*here, *there, *old]) if bit)
-        made: Model[Any] = self.cls(**self.constants, **{RUNNING: number})
-        return made
+        number = sum(2**index for index, bit in enumerate([*on_old, *on_new, *old]) if bit)
+        model: Model[Any] = self.cls(**self.constants, **{RUNNING: number})
+        return model
 
 
 def mixtures_of(
@@ -61,16 +63,16 @@ def mixtures_of(
     same: SameCode,
     methods: Sequence[str] = (),
 ) -> Mixtures | None:
-    """All mixtures of two versions; with `methods`, also those in which only some of them are released.
+    """Build all mixed-version clusters; with `methods`, also those in which only some of these are released.
 
-    None where these cannot be compiled together: then each mixture has to be a model of its own.  So it is with releases
-    where one version has messages, timers or commands that the other one lacks.
+    Return None if they cannot be compiled together, so that each needs its own model. That is the case for
+    partial releases if one version has messages, timers or commands that the other lacks.
     """
     if methods and type_arguments(old, NodeProtocol) != type_arguments(new, NodeProtocol):
         return None
     first = 2 * len(methods)
     sort = type(nodes[0])
-    places = Map({node: 2 ** (first + place) for place, node in enumerate(nodes)})
+    places = Map({node: 2 ** (first + index) for index, node in enumerate(nodes)})
     bits = Annotated[int, Between(0, 2 ** (first + len(nodes)) - 1)]
     added: dict[str, tuple[Any, Any]] = {PLACES: (Map[sort, bits], places)}  # type: ignore[valid-type]
     test = f"self.{RUNNING} // self.{PLACES}[{{0}}] % 2 == 1"
@@ -80,28 +82,28 @@ def mixtures_of(
             same = SameCode()
         else:
             added[RUNNING] = (bits, 0)
-        made = mixed_by(test, added, old, new, same)
-        found = Mixtures(made, {**constants, PLACES: places}, tuple(nodes), tuple(methods))
-        compile_model(declare(found.of(())))
+        cls = mixed_by(test, added, old, new, same)
+        mixtures = Mixtures(cls, {**constants, PLACES: places}, tuple(nodes), tuple(methods))
+        compile_model(declare(mixtures.of(())))
     except QuorateError:
         return None
-    return found
+    return mixtures
 
 
 def _partly(old: type[Any], new: type[Any], methods: Sequence[str], start: int, bits: Any) -> type[Any]:
-    """The old version with those methods of the new one whose bits are set, from `start` on."""
+    """Derive the old version, switching to each new method whose bit, counted from `start`, is set."""
     drafts: list[Draft] = []
     hidden: dict[tuple[type[Any], Method], str] = {}
-    for place, name in enumerate(methods, start):
+    for index, name in enumerate(methods, start):
         before, after = find_method(old, name), find_method(new, name)
         assert before is not None
         assert after is not None
-        drafts.append(_chosen(before, after, f"self.{RUNNING} // {2**place} % 2 == 1"))
+        drafts.append(_chosen(before, after, f"self.{RUNNING} // {2**index} % 2 == 1"))
         hidden[old, before], hidden[new, after] = f"former_{name}", f"released_{name}"
     drafts += [
-        renamed(new, one, lambda target: _name(new, target, hidden), one.name)
-        for one in methods_reached(new, methods)
-        if find_method(old, one.name) is None
+        renamed(new, helper, lambda target: _name(new, target, hidden), helper.name)
+        for helper in methods_reached(new, methods)
+        if find_method(old, helper.name) is None
     ]
     done: set[tuple[type[Any], Method]] = set()
     while missing := [key for key in hidden if key not in done]:
@@ -117,14 +119,14 @@ def _renamed(cls: type[Any], method: Method, hidden: dict[tuple[type[Any], Metho
 
 
 def _name(cls: type[Any], target: Method, hidden: dict[tuple[type[Any], Method], str]) -> str | None:
-    """By which name a method calls another: its own where the class finds it by that, so that the bits decide."""
+    """Return the name by which to call `target`, or None to keep its own name so that the bits select the version."""
     if find_method(cls, target.name) == target:
         return None
     return hidden.setdefault((cls, target), f"hidden_{target.name}_{len(hidden)}")
 
 
 def _parameters(method: Method) -> list[str]:
-    """What a plain method takes by place; empty where it takes more than that."""
+    """Return a plain method's positional parameters, or an empty list if it has any other kind or defaults."""
     node = method.node
     plain = isinstance(vars(method.owner)[method.name], FunctionType)
     if node is None or not plain or node.args.defaults or node.args.kwonlyargs or node.args.vararg:
@@ -133,9 +135,9 @@ def _parameters(method: Method) -> list[str]:
 
 
 def _chosen(before: Method, after: Method, test: str) -> Draft:
-    """A method that asks whether it was released."""
-    given, known = _parameters(after), _parameters(before)
-    if not given or len(given) != len(known):
+    """Draft a method that dispatches on whether it has been released."""
+    parameters, old_parameters = _parameters(after), _parameters(before)
+    if not parameters or len(parameters) != len(old_parameters):
         raise SpecError("changes/not-a-call", f"`{after.name}` does not take the same parameters as before")
-    test, name = test.replace("self", given[0]), after.name
-    return choosing(name, given, test, f"released_{name}", f"former_{name}", after.function)
+    test, name = test.replace("self", parameters[0]), after.name
+    return choosing(name, parameters, test, f"released_{name}", f"former_{name}", after.function)

@@ -26,9 +26,9 @@ def pair_actions(old: Declaration, new: Declaration) -> Renaming:
     added = []
     for action in (action for action in new.actions if action.name not in origins):
         body = _body(action)
-        twins = [name for name, other in removed.items() if body is not None and _body(other) == body]
-        if len(twins) == 1:
-            origins[action.name] = removed.pop(twins[0])
+        same_body = [name for name, other in removed.items() if body is not None and _body(other) == body]
+        if len(same_body) == 1:
+            origins[action.name] = removed.pop(same_body[0])
         else:
             added.append(action)
     if len(added) == len(removed) == 1:

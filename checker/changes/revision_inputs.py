@@ -25,7 +25,9 @@ def has_changed(dependencies: Dependencies, snapshot: Snapshot) -> bool:
 
 
 def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tuple[GapReason, str]]:
-    """Why a comparison with a revision may have missed a change.  `late` is what the versions read after loading."""
+    """Yield reasons why a comparison with a revision may have missed a change. `late` is what was read after
+    loading.
+    """
     snapshots = [version.snapshot for version in versions if version.snapshot is not None]
     if not snapshots:
         return
@@ -33,23 +35,23 @@ def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tupl
     other = snapshots[1].folder if len(snapshots) > 1 else snapshot.repository
     recordings = [*(version.loaded for version in versions), late]
     inputs = [source for recorded in recordings for source in recorded.inputs]
-    found = {
+    by_reason = {
         GapReason.ESCAPED: [event for recorded in recordings for event in recorded.escapes],
         GapReason.UNTRACKED: [path for each in snapshots for path in _untracked(inputs, each, snapshots)],
-        # Code with the same text is taken to do the same, which does not hold if it reads different files.
+        # Identical code is assumed to behave identically, which is false if it reads different files.
         GapReason.READ_LATE: [path for each in snapshots for path in _differing(late.inputs, each, other)],
         GapReason.NOT_REDIRECTED: [
             path for version in versions for path in _from_working_tree(version, versions)
         ],
     }
-    for reason, details in found.items():
+    for reason, details in by_reason.items():
         if details:
             names = sorted(set(details))
             yield reason, ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")
 
 
 def _from_working_tree(version: VersionModules, versions: Iterable[VersionModules]) -> Iterator[str]:
-    """The changed files that a revision has read from the working tree, or got from an installed package that had."""
+    """Yield the changed files that a revision read from the working tree, directly or through an installed package."""
     snapshot, read = version.snapshot, version.loaded.inputs
     if snapshot is None:
         return
@@ -69,7 +71,7 @@ def _from_working_tree(version: VersionModules, versions: Iterable[VersionModule
 
 
 def _paths(inputs: Iterable[Input]) -> Iterator[Input]:
-    """Both versions share the environment variables, Python, Quorate and the installed packages."""
+    """Yield the inputs that can differ. Both versions share the environment, Python, Quorate and installed packages."""
     for source in inputs:
         if source.aspect is not Aspect.VARIABLE and owner_of(source.subject) in (Owner.USER, Owner.LIBRARY):
             yield source

@@ -1,7 +1,7 @@
-"""Generates copies of a model's methods, with new names or changed bodies.
+"""Generate copies of a model's methods with new names or modified bodies.
 
-What comes out is an ordinary class with a source of its own, so that every engine reads and runs it like a spec that
-somebody wrote.  Each function keeps the names that it sees around it.
+The result is an ordinary class with its own source, so every engine treats it like any other spec. Each
+copied function keeps its original globals and closure variables.
 """
 
 from __future__ import annotations
@@ -36,33 +36,33 @@ from checker.lang.model import ROLE
 from checker.lang.records import frozen as as_model
 
 Naming = Callable[[Method], str | None]
-"""The new name of a method that others call; None where it keeps its own."""
+"""Returns the new name of a called method, or None if it keeps its name."""
 
 
 @frozen
 class Draft:
-    """A function to be written: its definition, and the function whose surroundings it keeps.
+    """A function to generate: its syntax tree, and the function `like` whose environment it keeps.
 
-    `marked` says whether it keeps the mark of that function too, as a property or an action.  `around` is what stands
-    around the function in its class: `property`, `staticmethod`, or nothing.
+    If `marked` is true, it also keeps that function's role, such as property or action. `around` is the
+    descriptor that wraps it in its class: `property`, `staticmethod` or None.
     """
 
     node: ast.FunctionDef
-    like: Any  # a FunctionType, which type checkers take for a method of this class
+    like: Any  # a FunctionType; with that annotation, type checkers would treat it as a bound method
     marked: bool = True
     around: Callable[[Any], Any] | None = None
 
     def named(self, name: str) -> Draft:
-        """The same under another name."""
+        """Return a copy of this draft with another name."""
         node = deepcopy(self.node)
         node.name = name
         return evolve(self, node=node)
 
 
 def renamed(cls: type[Any], method: Method, naming: Naming, name: str) -> Draft:
-    """A method under a new name, whose calls of others go to their new names.
+    """Draft a copy of a method under a new name, with its calls redirected by `naming`.
 
-    `super().x()` becomes a call by name as well.  Raises SpecError where a method hands the model itself on.
+    `super().x()` also becomes a call by name. Raises SpecError if the method lets the model escape.
     """
     node = _definition(method)
     me = name_of_model(method)
@@ -70,8 +70,8 @@ def renamed(cls: type[Any], method: Method, naming: Naming, name: str) -> Draft:
     if around not in (FunctionType, property, staticmethod) or hasattr(method.function, "__wrapped__"):
         raise SpecError(
             "changes/not-a-call",
-            f"`{method.name}` has a decorator, so it cannot be written again",
-            why="What is around a method may do more than call it.",
+            f"`{method.name}` has a decorator, so it cannot be rewritten",
+            why="A decorator may do more than call the method.",
             instead="Write it as a plain method, a property or a static method.",
             at=source.at_function(method.function),
         )
@@ -89,7 +89,7 @@ def _definition(method: Method) -> ast.FunctionDef:
         raise SpecError(
             "changes/no-source",
             f"the source of `{method.name}` cannot be read",
-            why="A version of a protocol is written again from its source.",
+            why="Quorate regenerates each version of a protocol from its source.",
             instead="Define it with `def` in a file.",
             at=source.at_class(method.owner),
         )
@@ -101,7 +101,7 @@ def _place(node: Any) -> tuple[int, int, int, int]:
 
 
 class _Calls(ast.NodeTransformer):
-    """Puts new names into the calls of a method."""
+    """Redirects the calls in a method to new names."""
 
     def __init__(self, targets: Mapping[Any, Method], naming: Naming, me: str, method: Method) -> None:
         self._targets = targets
@@ -124,7 +124,7 @@ class _Calls(ast.NodeTransformer):
         return ast.copy_location(ast.Attribute(ast.Name(self._me, ast.Load()), name, node.ctx), node)
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
-        """`Raft.merge(self, log)` becomes a call of a method, which gets the model by itself."""
+        """Turn `Raft.merge(self, log)` into a bound method call, dropping the explicit `self`."""
         function = node.func
         if isinstance(function, ast.Attribute) and _place(function) in self._targets:
             by_class = isinstance(function.value, ast.Name) and function.value.id != self._me
@@ -142,23 +142,25 @@ class _Calls(ast.NodeTransformer):
         return SpecError(
             "changes/not-a-call",
             f"`{self._method.name}` cannot run beside another version: {why}",
-            why="What is called there would not know which version it belongs to.",
+            why="The called code would not know which version it belongs to.",
             instead=f"Call methods with {self._me}.name(...), and give functions the values that they need.",
             at=source.at_node(file, node),
         )
 
 
 def seeing(function: Any, annotations: Mapping[str, Any], names: Mapping[str, Any]) -> Any:
-    """A function with other annotations, around which these names are defined as well."""
-    made = copy_function(function, names=names)
-    set_annotations(made, annotations)
-    return made
+    """Return a copy of a function with new annotations and additional globals."""
+    copy = copy_function(function, names=names)
+    set_annotations(copy, annotations)
+    return copy
 
 
 # -- classes --------------------------------------------------------------------------------------
 
 _numbers: defaultdict[str, Iterator[int]] = defaultdict(lambda: itertools.count(1))
-"""How many classes have got each name.  Compiled code names its source, so that the cache knows a class that is written again."""
+"""A counter for each class name. Compiled code names its source, so deterministic names let the cache
+recognise a regenerated class.
+"""
 
 
 def derived(
@@ -168,7 +170,7 @@ def derived(
     constants: Mapping[str, tuple[Any, Any]] | None = None,
     more_bases: tuple[Any, ...] = (),
 ) -> type[Any]:
-    """A model that derives from another one and has these methods, and more constants: a type and a default for each."""
+    """Generate a subclass of a model with the drafted methods and extra `constants`, each a type and a default."""
     number = next(_numbers[name])
     module = ModuleType(f"quorate_written_{name}_{number}")
     module.__file__ = file = f"<{name} {number}>"
@@ -186,81 +188,85 @@ def derived(
     codes = _codes_of(compile(tree, file, "exec", dont_inherit=True))
     namespace: dict[str, Any] = {"__module__": module.__name__, "__qualname__": name, "__doc__": base.__doc__}
     for draft in drafts:
-        meant = _type_parameters(base, draft.like)
-        made = _function(codes[draft.node.name], draft, f"{name}.{draft.node.name}", module.__name__, meant)
-        if meant:
+        type_values = _type_parameters(base, draft.like)
+        function = _function(
+            codes[draft.node.name], draft, f"{name}.{draft.node.name}", module.__name__, type_values
+        )
+        if type_values:
             with suppress(SpecError):  # a helper may use a name that only type checkers know
-                set_annotations(made, method_hints(base, draft.like))
-        namespace[draft.node.name] = made if draft.around is None else draft.around(made)
-    given = constants or {}
-    namespace |= annotated_namespace({constant: kind for constant, (kind, _) in given.items()})
-    namespace |= {constant: default for constant, (_, default) in given.items()}
+                set_annotations(function, method_hints(base, draft.like))
+        namespace[draft.node.name] = function if draft.around is None else draft.around(function)
+    extra = constants or {}
+    namespace |= annotated_namespace({constant: kind for constant, (kind, _) in extra.items()})
+    namespace |= {constant: default for constant, (_, default) in extra.items()}
     sys.modules[module.__name__] = module
-    made_class = as_model(
-        types.new_class(name, (base, *more_bases), exec_body=lambda body: body.update(namespace))
-    )
-    setattr(module, name, made_class)
-    return cast("type[Any]", made_class)
+    cls = as_model(types.new_class(name, (base, *more_bases), exec_body=lambda body: body.update(namespace)))
+    setattr(module, name, cls)
+    return cast("type[Any]", cls)
 
 
 def _type_parameters(cls: type[Any], function: Any) -> dict[str, Any]:
-    """What the type parameters that a method names stand for in a class: they mean nothing in the body of another one."""
-    owner = next((one for one in cls.__mro__ if function in vars(one).values()), None)
-    given = {} if owner is None else type_arguments(cls, owner)
+    """Resolve the type parameters that a method uses, since they are out of scope in another class's body."""
+    owner = next((base for base in cls.__mro__ if function in vars(base).values()), None)
+    arguments = {} if owner is None else type_arguments(cls, owner)
     names = {**function.__globals__, **type_parameters_in_scope(function)}
     return {
-        name: given[value] for name, value in names.items() if isinstance(value, TypeVar) and value in given
+        name: arguments[value]
+        for name, value in names.items()
+        if isinstance(value, TypeVar) and value in arguments
     }
 
 
 def _codes_of(module: CodeType) -> dict[str, CodeType]:
-    """What Python makes of the methods of the one class in a module."""
-    body = next(one for one in module.co_consts if isinstance(one, CodeType))
-    return {one.co_name: one for one in body.co_consts if isinstance(one, CodeType)}
+    """Return the code objects of the methods of the module's only class."""
+    body = next(code for code in module.co_consts if isinstance(code, CodeType))
+    return {code.co_name: code for code in body.co_consts if isinstance(code, CodeType)}
 
 
 class _Private(ast.NodeTransformer):
-    """Puts in `self._Lock__mark` for `self.__mark`, which would mean something else in another class."""
+    """Mangles `self.__mark` to `self._Lock__mark`, because another class would mangle it differently."""
 
     def __init__(self, like: Any) -> None:
         self._owner = like.__qualname__.rpartition(".")[0].rpartition(".")[2]
 
     def visit_Attribute(self, node: ast.Attribute) -> ast.AST:
-        """The attribute by the name that Python gives it."""
+        """Replace the attribute's name with its mangled form."""
         node.attr = mangled(node.attr, self._owner)
         return self.generic_visit(node)
 
 
 def _function(
-    code: CodeType, draft: Draft, title: str, module: str, given: Mapping[str, Any]
+    code: CodeType, draft: Draft, title: str, module: str, extra_names: Mapping[str, Any]
 ) -> FunctionType:
-    """A function among the names of the one that it is like, some of which are given."""
+    """Create a function with the environment of the draft's original, plus `extra_names`."""
     like = draft.like
     seen = zip(like.__code__.co_freevars, like.__closure__ or (), strict=True)
     enclosed = {name: cell.cell_contents for name, cell in seen if name != "__class__" and cell != CellType()}
-    more = {**type_parameters_in_scope(like), **enclosed, **given}
-    around = {**like.__globals__, **more} if more else like.__globals__  # it now stands at the top of a file
-    found = FunctionType(
+    more = {**type_parameters_in_scope(like), **enclosed, **extra_names}
+    around = {**like.__globals__, **more} if more else like.__globals__  # the copy has no enclosing scope
+    function = FunctionType(
         code, around, code.co_name, like.__defaults__, tuple(CellType() for _ in code.co_freevars)
     )
-    found.__kwdefaults__ = like.__kwdefaults__
+    function.__kwdefaults__ = like.__kwdefaults__
     set_annotations(
-        found, {**own_annotations(like), **readable_hints(like)}
+        function, {**own_annotations(like), **readable_hints(like)}
     )  # strings would lose their scope
-    found.__doc__, found.__qualname__, found.__module__ = like.__doc__, title, module
+    function.__doc__, function.__qualname__, function.__module__ = like.__doc__, title, module
     if draft.marked and hasattr(like, ROLE):
-        setattr(found, ROLE, getattr(like, ROLE))
-    return found
+        setattr(function, ROLE, getattr(like, ROLE))
+    return function
 
 
-def choosing(name: str, given: Sequence[str], test: str, here: str, there: str, like: FunctionType) -> Draft:
-    """A method that calls one of two others, as an expression says; the first of what is given is the model itself."""
-    me, values = given[0], ", ".join(given[1:])
+def choosing(
+    name: str, parameters: Sequence[str], test: str, if_true: str, if_false: str, like: FunctionType
+) -> Draft:
+    """Draft a method that calls `if_true` or `if_false`, depending on `test`. The first parameter is the model."""
+    me, values = parameters[0], ", ".join(parameters[1:])
     text = (
-        f"def {name}({', '.join(given)}):\n"
+        f"def {name}({', '.join(parameters)}):\n"
         f"    if {test}:\n"
-        f"        return {me}.{here}({values})\n"
-        f"    return {me}.{there}({values})\n"
+        f"        return {me}.{if_true}({values})\n"
+        f"    return {me}.{if_false}({values})\n"
     )
     node = ast.parse(text).body[0]
     assert isinstance(node, ast.FunctionDef)

@@ -63,10 +63,10 @@ _FIELD_OPTIONS = (
 
 @define
 class SameCode:
-    """Compares values, and remembers the answers.
+    """Compares values and caches the results.
 
-    `counterparts` maps state classes of the second version to those of the first.  Such a pair stands for one class that
-    has been extended: the caller compares the methods and attributes that it uses.
+    `counterparts` maps state classes of the second version to those of the first. Such a pair represents one
+    class that has been extended: the caller compares the methods and attributes that it uses.
     """
 
     counterparts: Mapping[type[Any], type[Any]] = field(factory=dict)
@@ -217,7 +217,7 @@ def _fields(cls: type[Any]) -> list[list[Any]]:
 
 
 def _class_parts(cls: type[Any], node: ast.ClassDef) -> list[Any]:
-    """Everything that determines a class, beside its syntax."""
+    """Return everything that determines a class, apart from its syntax."""
     attributes = dict(declared_attributes(cls))
     parts: list[Any] = [type(cls), cls.__bases__, vars(cls).get("__orig_bases__"), attributes]
     if attrs.has(cls):

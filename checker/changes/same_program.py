@@ -1,4 +1,6 @@
-"""Compares two versions by their compiled programs, whatever their text.  What does not compile counts as different."""
+"""Compare two versions by their compiled programs rather than their source. Code that does not compile counts
+as different.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +49,9 @@ def _steps_only(declaration: Declaration) -> Declaration:
 
 
 def _meaning(declaration: Declaration, terms: Terms, named: Collection[str]) -> tuple[Any, ...]:
-    """The program of a version.  Only the `named` actions keep their names: the others may have been renamed."""
+    """Return a version's normalised program. Only the `named` actions keep their names; the others may have
+    been renamed.
+    """
     program = compile_model(_steps_only(declaration))
     numbering = Numbering(program, terms)
     actions = zip(program.actions, declaration.actions, strict=True)
@@ -71,6 +75,6 @@ def _step(step: Transition, numbering: Numbering) -> tuple[Any, ...]:
 
 
 def _conditions(declaration: Declaration) -> dict[str, str]:
-    """The actions that exist only under some constants, with the conditions."""
+    """Return the actions that exist only under some constants, with their conditions."""
     roles = marked_methods(type(declaration.model)).items()
     return {name: role.when for name, (_, role) in roles if role.when is not None}

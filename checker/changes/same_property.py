@@ -73,7 +73,7 @@ class PropertyMatcher:
         return self._method(method_name(old))
 
     def same_boundary(self) -> bool:
-        """True if the new version's `@boundary` predicates cut off nothing that the old ones allow."""
+        """True if the new version's `@boundary` predicates prune nothing that the old ones allow."""
         names = {one.name for one in self.new.boundary}
         shared = [one for one in self.old.boundary if one.name in names]
         return self._group(shared, self.new.boundary) is Match.SAME
@@ -193,7 +193,7 @@ def all_inputs(state: RecordType, fields: Collection[str], kind: str) -> Iterato
 
 
 class _Unread:
-    """Fills a field that should not matter, and raises if it does, as in a comparison of whole states."""
+    """A placeholder for a field that should not be read. It raises if compared, as when whole states are."""
 
     def __eq__(self, other: object) -> bool:
         raise TypeError("the field matters")

@@ -23,7 +23,7 @@ ISOLATED = ("sys", "os")
 
 
 def conflicting_patches(old: Version, new: Version) -> list[str]:
-    """What the versions change in shared modules, unless both are known to make the same change."""
+    """Return the changes that the versions make to shared modules, except those known to be identical."""
     before, after = set(_patches(old, new)), set(_patches(new, old))
     agreed = {patch for patch in before & after if patch[1] is not None}
     assigned = {target for target, _ in (before | after) - agreed}
@@ -47,7 +47,7 @@ def _mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
 
 
 def _reachable(version: Version, other: Version) -> set[ModuleType | None]:
-    """The modules that a version uses.  A twin class leads to the other version's copy of a module, which does not count."""
+    """Return the modules that a version uses, excluding the other version's copies that shared classes lead to."""
     own = _modules(version)
     copies = {module for name, module in _modules(other).items() if name in own}
     watched = () if version.modules is None else version.modules.imports.states
@@ -55,7 +55,9 @@ def _reachable(version: Version, other: Version) -> set[ModuleType | None]:
 
 
 def _setup(version: Version) -> tuple[set[str], set[str]]:
-    """What decides the effects of loading a version: its code without the method bodies of models, and the data that it read."""
+    """Return what determines the effects of loading a version: its code, minus model method bodies, and the
+    data read.
+    """
     code = set()
     for module in {version.main, *_modules(version).values()}:
         tree = _parse(module)
@@ -80,7 +82,7 @@ def _modules(version: Version) -> dict[str, ModuleType]:
 
 
 def _patches(version: Version, other: Version) -> Iterator[tuple[str, str | None]]:
-    """What the modules that only `version` has assign to shared ones: each target, and the value if it is a literal."""
+    """Yield the assignments that `version`'s own modules make to shared ones: each target, and its value if literal."""
     shared = {other.main, *_modules(other).values()}
     own = {name: module for name, module in _modules(version).items() if module not in shared}
     for module in {version.main, *own.values()} - shared:

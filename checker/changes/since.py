@@ -88,12 +88,14 @@ def changed_specs(
         (snapshot.repository, working_files(snapshot.repository)),
         (snapshot.folder, snapshot.files),
     ):
-        found = discover(root, filter(snapshot.varies, names))
-        files |= found.specs
+        discovery = discover(root, filter(snapshot.varies, names))
+        files |= discovery.specs
         uncertain |= {
-            file for file, read in found.uncertain.items() if any(_differs(name, snapshot) for name in read)
+            file
+            for file, read in discovery.uncertain.items()
+            if any(_differs(name, snapshot) for name in read)
         }
-        for file, exported in found.reexports.items():
+        for file, exported in discovery.reexports.items():
             survey.reexports.setdefault(file, set()).update(exported)
     for file in sorted(uncertain - files):
         path = snapshot.repository / file
@@ -273,7 +275,7 @@ def _model_named(module: ModuleType, name: str) -> type[Model[Any]] | None:
 
 
 def _models(module: ModuleType, exported: Set[str]) -> Models:
-    """The models that a file defines, builds with a factory or exports.  A file without any stands for those that it imports."""
+    """Return the models that a file defines, builds with a factory or exports, or else those that it imports."""
     models = {name: cls for name in vars(module) if name[0] != "_" and (cls := _model_named(module, name))}
     own = {
         name: cls

@@ -1,6 +1,7 @@
-"""Searches a mutant for a property that notices the change.
+"""Check whether any property kills a mutant.
 
-The budget of a mutant is a multiple of the states of the original, and its search ends at the first violation.
+A mutant's state budget is a multiple of the original's state count, and its search stops at the first
+violation.
 """
 
 from __future__ import annotations
@@ -28,59 +29,61 @@ from checker.result.mutation import Fate, Tried
 from checker.result.result import Result
 
 SPARE_STATES = 1_000
-"""What a mutant may have beside a multiple of the states of the original, which may be tiny."""
+"""Extra states added to each mutant's budget, because the original may be tiny."""
 
 SMALL_STATES = 2_000
-"""Up to so many states of the original CPython searches a mutant that has no library yet: compiling would take longer."""
+"""Up to this many states, an uncompiled mutant runs on the Python engine, because compiling would take longer."""
 
 LARGE_STATES = 200_000
-"""From so many states on a mutant is worth a library that takes long to compile, and searches faster."""
+"""From this many states on, a mutant is worth a slower, optimised compilation."""
 
 LARGE_TOGETHER = 30_000
-"""The same where one library serves many mutants."""
+"""The equivalent of `LARGE_STATES` for a library that many mutants share."""
 
 Constants = Mapping[str, Any]
 
 
 @frozen
 class MutationLimits:
-    """What may be spent: so many times the states of the original on each mutant, and a time when all is over."""
+    """Limits on mutation testing: each mutant gets `times` the original's states, and the run ends at `deadline`."""
 
     times: int = 3
-    deadline: float | None = None  # as time.time() counts, which processes have in common
+    deadline: float | None = None  # a time.time() value, which is comparable across processes
     engine: Engine = "auto"
 
     @property
     def left_s(self) -> float | None:
-        """The seconds that are left, and never none at all: a search begins with looking at its budget."""
+        """The remaining seconds, or None without a deadline. Always positive, because a search checks its
+        budget first.
+        """
         return None if self.deadline is None else max(0.01, self.deadline - time.time())
 
     def on(self, engine: Engine) -> MutationLimits:
-        """The same on an engine, unless somebody has chosen one."""
+        """Return these limits with `engine`, unless the user has chosen an engine."""
         return evolve(self, engine=engine) if self.engine == "auto" else self
 
     @property
     def is_over(self) -> bool:
-        """Whether no time is left."""
+        """True if the deadline has passed."""
         return self.deadline is not None and time.time() >= self.deadline
 
 
 @frozen
 class Usual:
-    """What checking the original gives with some constants: the properties that fail, and how many states there are."""
+    """The result of checking the unmutated model with some constants, against which mutants are compared."""
 
     constants: Constants
     failing: frozenset[str]
     distinct: int
-    """States, or orbits: what a search has to store."""
+    """The number of states, or orbits under symmetry, that a search stores."""
     states: int
-    """States without symmetry, as the manifest counts them."""
+    """The number of states without symmetry reduction, as the manifest counts them."""
     is_native: bool = False
-    """Whether generated code searched them."""
+    """True if the native engine ran the search."""
     asked: bool = True
-    """Whether these are the constants that were asked for, and no others of the library."""
+    """True for the requested constants, and false for another library instance."""
     bounds: frozenset[str] = frozenset()
-    """The bounds of types that some step would leave."""
+    """The type bounds that some step would exceed."""
 
 
 def usual(
@@ -90,13 +93,13 @@ def usual(
     budget: MutationLimits,
     stopped: Callable[[], bool] | None = None,
 ) -> tuple[Usual, Result]:
-    """The original with some constants: its mutants are compared with that."""
+    """Check the unmutated model with the given constants, as a reference for its mutants."""
     with quickly():
-        found = _checked(cls(**constants), properties, budget, None, stopped)
-    assert found.states is not None
-    distinct, states = found.states.distinct, found.states.represented or found.states.distinct
-    failing, is_native = frozenset(_failing(found)), found.engine == "native"
-    return Usual(constants, failing, distinct, states, is_native, bounds=_left(found)), found
+        result = _checked(cls(**constants), properties, budget, None, stopped)
+    assert result.states is not None
+    distinct, states = result.states.distinct, result.states.represented or result.states.distinct
+    failing, is_native = frozenset(_failing(result)), result.engine == "native"
+    return Usual(constants, failing, distinct, states, is_native, bounds=_left(result)), result
 
 
 def survival(
@@ -108,55 +111,57 @@ def survival(
     stopped: Callable[[], bool] | None = None,
     among: tuple[type[Any], int] | None = None,
 ) -> Tried:
-    """What becomes of a mutant, with each of these constants until something notices.
+    """Check a mutant on each instance in turn until it is killed, and return the outcome.
 
-    `among` is a model that holds many mutants, and the number of this one: large sizes are searched in it, for it has to be
+    `among` is a mutant schema and this mutant's number in it. Large instances use the schema, which is
     compiled only once.
     """
-    made = mutated(cls, [mutant])
+    mutant_cls = mutated(cls, [mutant])
     fate: Fate = "same states"
     notes: list[str] = []
     wanted = next((one.constants for one in sizes if one.asked), None)
     for number, size in enumerate(sizes):
         if budget.is_over or (stopped is not None and stopped()):
             return tried(mutant, "undecided", note="there was no time left")
-        model = made(**size.constants)
+        model = mutant_cls(**size.constants)
         try:
             declare(model)
         except SpecError as error:
-            return tried(mutant, "undecided", note=f"a fault of Quorate, which wrote {error.problem.what}")
+            return tried(
+                mutant, "undecided", note=f"internal error in the generated mutant: {error.problem.what}"
+            )
         try:
-            within = budget
+            limits = budget
             if among is not None and size.is_native:
-                model, within = among[0](**size.constants, **{RUNNING: among[1]}), budget.on("native")
+                model, limits = among[0](**size.constants, **{RUNNING: among[1]}), budget.on("native")
             elif size.distinct <= SMALL_STATES:
-                within = budget.on("python")
+                limits = budget.on("python")
             is_small = size.distinct < (LARGE_STATES if among is None else LARGE_TOGETHER)
             with quickly(is_small):
-                found = _checked(model, properties, within, size.distinct, stopped)
+                result = _checked(model, properties, limits, size.distinct, stopped)
         except SpecError as error:
             return tried(mutant, "noticed", (f"error {error.problem.code}",), note=error.problem.what)
         except InternalError as error:
-            return tried(mutant, "undecided", note=f"a fault of Quorate: {error}")
-        noticed = [name for name in _failing(found) if name not in size.failing]
-        if noticed:
-            return tried(mutant, "noticed", noticed, note="" if size.asked else _shown(size.constants))
-        left = _left(found) - size.bounds
-        if left and found.stopped is None and _distinct(found) <= size.distinct:
-            return tried(mutant, "noticed", (f"the type of {sorted(left)[0]}",))
-        if found.stopped is not None and found.stop_reason is not StopReason.STATE_LIMIT:
-            return tried(mutant, "undecided", note=found.stopped)
-        if found.stopped is not None:
-            notes.append(f"{found.stopped}, where the original has {size.distinct:,}")
-        if _distinct(found) != size.distinct:
+            return tried(mutant, "undecided", note=f"internal error: {error}")
+        killers = [name for name in _failing(result) if name not in size.failing]
+        if killers:
+            return tried(mutant, "noticed", killers, note="" if size.asked else _shown(size.constants))
+        exceeded = _left(result) - size.bounds
+        if exceeded and result.stopped is None and _distinct(result) <= size.distinct:
+            return tried(mutant, "noticed", (f"the type of {sorted(exceeded)[0]}",))
+        if result.stopped is not None and result.stop_reason is not StopReason.STATE_LIMIT:
+            return tried(mutant, "undecided", note=result.stopped)
+        if result.stopped is not None:
+            notes.append(f"{result.stopped}, where the original has {size.distinct:,}")
+        if _distinct(result) != size.distinct:
             fate = "other states"
-        elif wanted is not None and number == 0 and is_same_program(cls(**wanted), made(**wanted)):
+        elif wanted is not None and number == 0 and is_same_program(cls(**wanted), mutant_cls(**wanted)):
             return tried(mutant, "same program")
     return tried(mutant, fate, note="; ".join(notes))
 
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> Tried:
-    """A mutant with what became of it."""
+    """Build the result for a mutant."""
     method, at = mutant.method, mutant.at
     return Tried(
         method=f"{method.owner.__name__}.{method.name}",
@@ -188,28 +193,28 @@ def _checked(
     )
 
 
-def _failing(found: Result) -> list[str]:
-    """The properties that a check does not pass: violated ones, or else what a whole search has not reached."""
-    violated = refuted(found)
-    if violated or found.stopped is not None:
+def _failing(result: Result) -> list[str]:
+    """Return the violated properties or, after a complete search without any, the unreached `sometimes` properties."""
+    violated = refuted(result)
+    if violated or result.stopped is not None:
         return violated
-    return [one.name for one in found.properties if one.kind == "sometimes" and not one.holds]
+    return [prop.name for prop in result.properties if prop.kind == "sometimes" and not prop.holds]
 
 
-def refuted(found: Result) -> list[str]:
-    """The violated properties that have a counterexample; a `sometimes` has none, and ends no search."""
-    return [one.name for one in found.violated if one.kind != "sometimes"]
+def refuted(result: Result) -> list[str]:
+    """Return the violated properties that have a counterexample. A `sometimes` has none and never stops a search."""
+    return [prop.name for prop in result.violated if prop.kind != "sometimes"]
 
 
-def _distinct(found: Result) -> int:
-    """How many states, or orbits, a search saw."""
-    assert found.states is not None
-    return found.states.distinct
+def _distinct(result: Result) -> int:
+    """Return the number of states, or orbits, that a search visited."""
+    assert result.states is not None
+    return result.states.distinct
 
 
-def _left(found: Result) -> frozenset[str]:
-    """The bounds of types that some step would leave: no property sees the state beyond."""
-    return frozenset(one.bound for one in found.bounds_reached if one.kind == "type")
+def _left(result: Result) -> frozenset[str]:
+    """Return the type bounds that some step would exceed. No property is evaluated beyond them."""
+    return frozenset(reached.bound for reached in result.bounds_reached if reached.kind == "type")
 
 
 def _shown(constants: Constants) -> str:
@@ -219,17 +224,17 @@ def _shown(constants: Constants) -> str:
 # -- equal programs -------------------------------------------------------------------------------
 
 
-def is_same_program(one: Model[Any], other: Model[Any]) -> bool:
-    """Whether two models mean the same to the compiler, whatever their functions are called."""
+def is_same_program(first: Model[Any], second: Model[Any]) -> bool:
+    """True if two models compile to the same program up to function names, so that the mutant is equivalent."""
     try:
-        return _normal(one) == _normal(other)
+        return _normal(first) == _normal(second)
     except QuorateError:
-        return False  # what cannot be compiled is compared by its states alone
+        return False  # a model that does not compile is compared by its states alone
 
 
 @lru_cache(maxsize=2)  # the original is compared with each of its mutants
 def _normal(model: Model[Any]) -> str:
-    """A program as text, without places in files and titles; functions are numbered as they are first named."""
+    """Format a program without source locations or titles, numbering functions in order of first reference."""
     program = optimised(compile_model(declare(model)))
     bodies = {one.name: repr(evolve(one, name="", title="", doc="", at=None)) for one in program.functions}
     numbers: dict[str, int] = {}

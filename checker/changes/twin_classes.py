@@ -1,10 +1,10 @@
-"""Imports a second version of a spec, so that both versions share their unchanged classes.
+"""Import a second version of a spec so that both versions share their unchanged classes.
 
-    twins ──► first import ──► which classes say the same? ──► second import, with the other version's classes
+    first import ──► find the unchanged classes ──► second import, with the other version's classes
 
-States of two versions can be compared only if they are made of the same classes.  So a class that a version leaves as
-it was is replaced by that of the other version, before anything further down in the file uses it.  Models are not
-replaced, for they are what is compared.
+States of two versions are comparable only if they use the same classes. An unchanged class is therefore
+replaced by the other version's (its twin) before any later statement in the file uses it. Models are never
+replaced, since they are the subject of the comparison.
 """
 
 from __future__ import annotations
@@ -21,18 +21,18 @@ from checker.lang.model import Universe
 TWINS = "__quorate_twins__"
 
 Twins = Mapping[str, Mapping[str, type[Any]]]
-"""For each file the classes that take the place of its own."""
+"""For each file, the other version's classes that replace its own."""
 
 
 class TwinLoader(SourceFileLoader):
-    """Runs a file, in which some classes are replaced as soon as they are defined."""
+    """Loads a module, replacing some classes immediately after their definitions."""
 
     def __init__(self, twins: Twins, name: str, path: str) -> None:
         super().__init__(name, path)
         self.twins = twins.get(path, {})
 
     def get_code(self, fullname: str) -> CodeType:
-        """The code of the module, from its source; nothing is cached in the folder."""
+        """Compile the module from source, without writing a bytecode cache."""
         tree = ast.parse(self.get_data(self.path), self.path)
         tree.body = [one for statement in tree.body for one in (statement, *self._replacing(statement))]
         return compile(tree, self.path, "exec", dont_inherit=True)
@@ -45,13 +45,13 @@ class TwinLoader(SourceFileLoader):
                 yield one
 
     def exec_module(self, module: ModuleType) -> None:
-        """Run the file, with the other version's classes at hand."""
+        """Execute the module with the replacement classes available."""
         vars(module)[TWINS] = self.twins
         super().exec_module(module)
 
 
 def find_twins(modules: Iterable[ModuleType], twin_of: Callable[[ModuleType], ModuleType | None]) -> Twins:
-    """The classes of a first import that have an equal class in the other version."""
+    """Match the classes from a first import with their equal counterparts in the other version."""
     same = SameCode()
     twins: dict[str, dict[str, type[Any]]] = {}
     for module in modules:
@@ -67,7 +67,7 @@ def find_twins(modules: Iterable[ModuleType], twin_of: Callable[[ModuleType], Mo
 
 
 def _classes_of(module: ModuleType) -> Iterator[tuple[str, type[Any]]]:
-    """The classes that a module defines, without models and protocols: these are what is compared."""
+    """Yield the classes that a module defines, except models and protocols, which are being compared."""
     for name, value in vars(module).items():
         if (
             isinstance(value, type)

@@ -1,8 +1,9 @@
-"""A cluster whose nodes are upgraded while it runs, one by one, each when it restarts.
+"""Model a rolling upgrade, in which the nodes of a running cluster restart into the new version one at a time.
 
-All nodes begin with the old version.  Which version a node runs is a durable field of its state, so the search goes through
-every order and every moment.  An upgrade stops a node, and starts it again in the new version: that reads the durable
-fields which the old one has written, and volatile fields are lost as in a crash.  No budget of crashes is used up.
+All nodes start on the old version. A node's version is a durable field of its state, so the search covers
+every order and timing of upgrades. An upgrade stops a node and restarts it on the new version, which reads
+the durable fields that the old one wrote. Volatile fields are lost as in a crash, but the crash budget is not
+used.
 """
 
 from __future__ import annotations
@@ -32,7 +33,7 @@ from checker.lang.protocol import HANDLERS, NodeProtocol, S
 from checker.lang.records import extend, frozen, is_frozen
 
 RUNS_OLD = "runs_old_version"
-"""The field of a node's state that says which version it runs."""
+"""The name of the field that records a node's version."""
 
 UPGRADE = "node_is_upgraded"
 """The action that upgrades a node."""
@@ -48,15 +49,15 @@ def {UPGRADE}(self, w, node):
 
 
 def upgrading(old: type[Any], new: type[Any]) -> type[Any]:
-    """A model in which all nodes begin with the old version, and each may be upgraded once, at any time.
+    """Build a model in which every node starts on the old version and may be upgraded once, at any time.
 
-    Raises SpecError where a node's state cannot say which version runs.
+    Raises SpecError if the node state cannot be extended with a version field.
     """
     if not issubclass(new, Cluster):
-        raise _unable(f"`{new.__name__}` is no Cluster")
+        raise _unable(f"`{new.__name__}` is not a Cluster")
     state = type_arguments(new, NodeProtocol)[S]
     if not (isinstance(state, type) and is_frozen(state)) or getattr(state, "__parameters__", None):
-        raise _unable("the state of a node is no record of its own")
+        raise _unable("the node state is not a non-generic frozen record")
     versions = _Upgrading(old, new, _with_version(state))
     handlers = [name for name in HANDLERS if name != "boot" and versions.differs(name)]
     drafts = [versions.dispatched(name, f"{{1}}.{RUNS_OLD}") for name in handlers]
@@ -71,70 +72,80 @@ def upgrading(old: type[Any], new: type[Any]) -> type[Any]:
 
 
 def begins_like(model: Model[Any], upgraded: Iterable[Any], mixture: Model[Any]) -> bool:
-    """Whether a cluster in which these nodes are upgraded before anything else happens is then as a mixture begins.
+    """True if upgrading these nodes before any other step yields the initial state of the mixed-version cluster.
 
-    If so, the cluster does whatever the mixture does, and a search of the cluster sees that.
+    In that case the rolling upgrade includes every behaviour of that cluster, so one search covers both.
     """
-    (world, *others), (begun, *more) = (ReferenceSystem(declare(one)).initial() for one in (model, mixture))
+    (world, *others), (initial, *more) = (ReferenceSystem(declare(one)).initial() for one in (model, mixture))
     try:
         for node in upgraded:
             world = None if world is None else getattr(model, UPGRADE)(world, node)
-    except Exception:  # a function of the spec fails: a search tells where
+    except Exception:  # spec code raised; a search will report where
         return False
     return (
-        not others and not more and world is not None and _without_versions(world) == _without_versions(begun)
+        not others
+        and not more
+        and world is not None
+        and _without_versions(world) == _without_versions(initial)
     )
 
 
 def _without_versions(world: Any) -> dict[str, Any]:
-    """A world as values that do not say which version a node runs."""
-    found = _fields(world)
-    return found | {"nodes": {node: _fields(world.nodes[node]) | {RUNS_OLD: None} for node in world.nodes}}
+    """Return a world's fields with the nodes' version fields masked."""
+    fields = _fields(world)
+    return fields | {"nodes": {node: _fields(world.nodes[node]) | {RUNS_OLD: None} for node in world.nodes}}
 
 
 def _fields(record: Any) -> dict[str, Any]:
-    return {one.name: getattr(record, one.name) for one in attrs.fields(type(record))}
+    return {field.name: getattr(record, field.name) for field in attrs.fields(type(record))}
 
 
 def _extended_bases(cls: type[Any], state: type[Any], larger: type[Any]) -> Iterator[Any]:
-    """The generic protocols that a class derives from, with a larger record for the state of a node."""
+    """Yield a class's generic protocol bases, with the extended record as the node state."""
     for base in cls.__mro__:
         parameters = getattr(base, "__parameters__", ())
         if parameters and issubclass(base, NodeProtocol) and base is not NodeProtocol:
-            given = type_arguments(cls, base)
-            if state in given.values():
+            arguments = type_arguments(cls, base)
+            if state in arguments.values():
                 generic: Any = base
-                yield generic[tuple(larger if given[one] is state else given[one] for one in parameters)]
+                yield generic[
+                    tuple(
+                        larger if arguments[parameter] is state else arguments[parameter]
+                        for parameter in parameters
+                    )
+                ]
 
 
 def _with_version(state: type[Any]) -> type[Any]:
-    """The record of a node, with the field that says which version it runs."""
+    """Extend a node's state record with the version field."""
     body = {
         **annotated_namespace({RUNS_OLD: Durable[bool]}),
         RUNS_OLD: True,
         "__module__": state.__module__,
         "__doc__": state.__doc__,
     }
-    made = types.new_class(f"{state.__name__}OfVersion", (state,), exec_body=lambda space: space.update(body))
-    found: type[Any] = frozen(made)
-    return found
+    cls = types.new_class(f"{state.__name__}OfVersion", (state,), exec_body=lambda space: space.update(body))
+    record: type[Any] = frozen(cls)
+    return record
 
 
 def _unable(what: str) -> SpecError:
     return SpecError(
-        "changes/no-upgrade", what, why="The state of a node has to say which version the node runs."
+        "changes/no-upgrade",
+        what,
+        why="A rolling upgrade adds a field to the node state that records its version.",
     )
 
 
 class _Upgrading(Versions):
-    """The methods of two versions in one class, each of which keeps the version of its node."""
+    """Merges the methods of two versions into one class, such that each preserves its node's version field."""
 
     def __init__(self, old: type[Any], new: type[Any], state: type[Any]) -> None:
         super().__init__(old, new, SameCode())
         self.state = state
 
     def differs(self, name: str) -> bool:
-        """Whether a method is another one in the two versions, or leads to one that makes a node's state anew."""
+        """True if a method differs between the versions, or reaches one that constructs a node state."""
         if name not in self._differing:
             makes = any(
                 self._makes_state(one) for cls in (self.old, self.new) for one in methods_reached(cls, [name])
@@ -143,14 +154,14 @@ class _Upgrading(Versions):
         return self._differing[name]
 
     def booted(self) -> Draft:
-        """All nodes begin with the old version."""
+        """Draft the `boot` method, which starts every node on the old version."""
         boot = find_method(self.old, "boot")
         assert boot is not None
         name = self.name_of(self.old, boot)
         return self._draft_of(f"def boot(self, me):\n    return self.{name}(me)", "boot", self.old)
 
     def upgrade(self) -> Draft:
-        """The action that upgrades a node."""
+        """Draft the action that upgrades a node."""
         recover = find_method(self.new, "recover")
         assert recover is not None
         text = _UPGRADE.replace("RECOVER", self.name_of(self.new, recover))
@@ -166,7 +177,7 @@ class _Upgrading(Versions):
         return Draft(node, seeing(method.function, method_hints(cls, method.function), {}))
 
     def draft(self, cls: type[Any], method: Method, name: str) -> Draft:
-        """A version's method; where it makes a node's state, that is one of this version."""
+        """Draft a version's method, so that any node state that it constructs is tagged with that version."""
         draft = super().draft(cls, method, name)
         node = _Making(self, method, cls is self.old).visit(draft.node)
         names = {"extend": extend, self.state.__name__: self.state}
@@ -177,27 +188,27 @@ class _Upgrading(Versions):
         return method.node is not None and any(self.makes(one, method) for one in ast.walk(method.node))
 
     def makes(self, node: ast.AST, method: Method) -> bool:
-        """Whether an expression in a method makes the state of a node."""
+        """True if an expression in a method constructs a node state."""
         if not (isinstance(node, ast.Call) and isinstance(node.func, ast.Name)):
             return False
         return method.function.__globals__.get(node.func.id) is self.state.__mro__[1]
 
     def _called(self, cls: type[Any], target: Method) -> str | None:
-        """A version recovers with what it boots itself, whichever version the cluster began with."""
+        """Bind calls of `boot` to the caller's version, so that recovery does not use the old version's `boot`."""
         return self.name_of(cls, target) if target.name == "boot" else super()._called(cls, target)
 
 
 class _Making(ast.NodeTransformer):
-    """Lets a method make states that say which version made them."""
+    """Rewrites constructor calls so that node states record the version that created them."""
 
     def __init__(self, versions: _Upgrading, method: Method, old: bool) -> None:
         self._versions, self._method, self._old = versions, method, old
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
         """`Server(...)` becomes `extend(Server(...), ServerOfVersion, runs_old_version=True)`."""
-        made = self._versions.makes(node, self._method)
+        constructs = self._versions.makes(node, self._method)
         self.generic_visit(node)
-        if not made:
+        if not constructs:
             return node
         version = ast.keyword(RUNS_OLD, ast.Constant(self._old))
         record = ast.Name(self._versions.state.__name__, ast.Load())

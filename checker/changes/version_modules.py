@@ -62,7 +62,7 @@ class VersionModules:
         os.makedirs(self._cwd, exist_ok=True)  # the revision may lack the current folder
 
     def locate(self, path: str) -> str:
-        """Where this version finds a path of the working tree."""
+        """Return this version's location for a path in the working tree."""
         return path if self.snapshot is None else self.snapshot.locate(path)
 
     @contextmanager
@@ -254,9 +254,10 @@ def _version_of(versions: Sequence[VersionModules], innermost: FrameType) -> Ver
 
 
 class _RevisionFinder(MetaPathFinder):
-    """Asks the other finders, and moves their answer from the working tree to a snapshot.
+    """Delegates to the other finders, and redirects their result from the working tree to a snapshot.
 
-    Replacing `sys.path` is not enough: an editable install has a finder with paths of its own, and so has the library.
+    Replacing `sys.path` is not enough: an editable install has a finder with its own paths, and so does the
+    library.
     """
 
     def __init__(self, snapshot: Snapshot, twins: Twins) -> None:

@@ -1,8 +1,8 @@
-"""The two versions of a model that a comparison is about, from what a user writes.
+"""Load the two versions of a model to compare, from the names that the user gives.
 
 raft                              an id of the library
 path/to/file.py[:ClassName]       a file
-REVISION:path/to/file.py[:Name]   a file as it was in a revision of the git repository around the current folder
+REVISION:path/to/file.py[:Name]   a file as it was in a revision of the enclosing git repository
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _REVISION = re.compile(r"(?P<revision>[^:]+):(?P<file>[^:]+\.py)(?P<name>:\w+)?"
 
 @frozen
 class Version:
-    """A version of a model: what the user called it, its class, and the modules that it has loaded."""
+    """A version of a model: the name that the user gave, its class, and the modules that it loaded."""
 
     given: str
     cls: type[Model[Any]]
@@ -48,12 +48,12 @@ class Version:
 
 
 def two_versions(old: str, new: str) -> tuple[Version, Version]:
-    """Two versions, whose states are made of the same classes wherever these say the same.
+    """Load two versions so that they share the state classes that are unchanged.
 
-    Raises what `find` raises, and CallError for a revision that git does not know.
+    Raises the errors of `find`, and CallError for an unknown revision.
     """
     if _rank(new) > _rank(old):
-        second, first = two_versions(new, old)  # the classes of the library are imported by name, and stay
+        second, first = two_versions(new, old)  # library classes are imported by name and cannot be replaced
         return first, second
     shared: dict[str, ModuleType] = {}
     later = _load(new, shared, None)
@@ -61,7 +61,7 @@ def two_versions(old: str, new: str) -> tuple[Version, Version]:
 
 
 def version_and_origin(new: str) -> tuple[Version, Version]:
-    """What a model derives from, and the model.  Raises CallError where it derives from none."""
+    """Return a model's base model and the model itself. Raise CallError if it has no base model."""
     try:
         later = _load(new, {}, None)
     except CallError as error:
@@ -79,21 +79,21 @@ def version_and_origin(new: str) -> tuple[Version, Version]:
 
 
 def _mistyped(text: str) -> CallError | None:
-    """The error for a text that names no spec, and looks like a revision; None where it does not."""
+    """Return an error if `text` resembles a revision but names neither a revision nor a spec, and otherwise None."""
     repository = repository_of(Path.cwd())
     near = "" if repository is None or is_path(text) or ":" in text else near_revisions(repository, text)
     if not near:
         return None
     return CallError(
         "call/unknown-revision",
-        f"`{text}` is no revision of the git repository {repository}, and no spec of the library",
+        f"`{text}` is neither a revision of the git repository {repository} nor a library spec",
         instead=near,
         at=on_command_line(text),
     )
 
 
 def is_revision(text: str) -> bool:
-    """Whether a text names a revision, and neither a file nor a spec of the library."""
+    """True if `text` names a git revision, and neither a file nor a library spec."""
     repository = repository_of(Path.cwd())
     if text.endswith(".py") or ":" in text or repository is None or Path(text).is_file():
         return False
@@ -107,21 +107,21 @@ def is_revision(text: str) -> bool:
 
 
 def _rank(spec: str) -> int:
-    """How late a version is imported, for the later one takes on the classes of the other."""
+    """Return a version's load order. The version loaded later adopts the other's classes."""
     return 2 if _at_revision(spec) else int(is_path(spec))
 
 
 def _at_revision(spec: str) -> re.Match[str] | None:
-    found = _REVISION.fullmatch(spec)
-    return None if found is None or Path(found["revision"]).suffix == ".py" else found
+    match = _REVISION.fullmatch(spec)
+    return None if match is None or Path(match["revision"]).suffix == ".py" else match
 
 
 def _load(spec: str, shared: dict[str, ModuleType], other: Version | None) -> Version:
-    """Load a version.  If there is another one, load it twice: the second time with the other's equal classes."""
+    """Load a version. If `other` is given, load it twice: the second time with the other's equal classes."""
     snapshot, file, named = None, Path(file_and_name(spec)[0]), spec
-    if (found := _at_revision(spec)) is not None:
-        snapshot, file = _in_revision(spec, found)
-        named = f"{found['file']}{found['name'] or ''}"
+    if (match := _at_revision(spec)) is not None:
+        snapshot, file = _in_revision(spec, match)
+        named = f"{match['file']}{match['name'] or ''}"
     elif not is_path(spec):
         return Version(spec, find(spec))
 
@@ -160,25 +160,25 @@ def _real_file(module: ModuleType) -> str | None:
     return file and os.path.realpath(file)
 
 
-def _in_revision(spec: str, found: re.Match[str]) -> tuple[Snapshot, Path]:
-    """The snapshot of a revision, and the file of a spec in it."""
+def _in_revision(spec: str, match: re.Match[str]) -> tuple[Snapshot, Path]:
+    """Return the snapshot of a revision, and the path of the spec file in it."""
     repository = repository_of(Path.cwd())
-    start = len(found["revision"]) + 1
+    start = len(match["revision"]) + 1
     if repository is None:
         raise CallError(
             "call/no-repository",
-            "the current folder is in no git repository",
+            "the current folder is not in a git repository",
             why=f"`{spec}` means a file as it was in a revision.",
             instead="Change to a folder of the repository, or give the path of a file.",
             at=on_command_line(spec, 0, start - 1),
         )
-    snapshot = snapshot_of(repository, found["revision"], on_command_line(spec, 0, start - 1))
-    relative = snapshot.relative(os.path.abspath(found["file"]))
+    snapshot = snapshot_of(repository, match["revision"], on_command_line(spec, 0, start - 1))
+    relative = snapshot.relative(os.path.abspath(match["file"]))
     if relative is None or not (snapshot.folder / relative).is_file():
         raise CallError(
             "call/not-in-revision",
-            f"`{found['revision']}` has no file `{found['file']}`",
-            instead=f"List its files: git ls-tree -r --name-only {found['revision']}",
-            at=on_command_line(spec, start, start + len(found["file"])),
+            f"`{match['revision']}` has no file `{match['file']}`",
+            instead=f"List its files: git ls-tree -r --name-only {match['revision']}",
+            at=on_command_line(spec, start, start + len(match["file"])),
         )
     return snapshot, snapshot.folder / relative
