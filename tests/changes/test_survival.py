@@ -96,8 +96,8 @@ def test_an_entry_that_accepts_nothing_is_said(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("text", "said"),
     [
-        ("accepted = 3", "has more, or other things"),
-        ("constants = 3", "has more, or other things"),
+        ("accepted = 3", "must contain only"),
+        ("constants = 3", "must contain only"),
         ("[[accepted]]\nspec = 3", "no text for `spec`"),
         (ENTRY.replace('"b is never reached."', '" "'), "no text for `reason`"),
         (ENTRY + 'insted = "True"', "unknown key `insted`"),
@@ -143,7 +143,7 @@ def test_lines_that_have_changed_since_a_revision(tmp_path: Path) -> None:
     new.write_text("one\ntwo\n")
     assert changed_lines([str(old), str(new)], "HEAD") == {str(old): {2, 4}, str(new): {1, 2}}
     for revision in ("nowhere", "--output=here"):
-        with pytest.raises(CallError, match="no revision"):
+        with pytest.raises(CallError, match="not a revision"):
             changed_lines([str(old)], revision)
     assert not (tmp_path / "here").exists()
 
