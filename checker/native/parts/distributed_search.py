@@ -229,7 +229,7 @@ class DistributedSearch(NativeSearch):
             raise self._cannot_start()
         if reason in (Reason.MEMORY, Reason.FAILED):
             where = self._each("where")[number]
-            text = f"the machine {where} has no more memory for its part of the states"
+            text = f"the machine {where} has no more memory for its partitions"
             raise OutOfBudget(Diagnostic(StopReason.OUT_OF_MEMORY, text))
         raise InternalError(f"a worker was suspended for {reason.name}")
 
@@ -348,5 +348,5 @@ def _what_was_lost(lost: WorkerLost, *, saved: bool) -> Diagnostic:
     if saved:
         text = f"workers have died more than {MOST_LOSSES} times, the last one on the machine {lost.where}"
     else:
-        text = f"the machine {lost.where} was lost, and its part of the states with it; --disk would have kept them"
+        text = f"the machine {lost.where} was lost, and its states with it; --disk would have kept them"
     return Diagnostic(StopReason.WORKER_LOST, text)

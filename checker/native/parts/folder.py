@@ -111,9 +111,9 @@ def _known(disk: DiskOptions, model: NativeModel, spec: str, asked: dict[str, in
         changed = next(name for name in ASKED if saved.asked.get(name) != asked[name])
         raise CallError(
             "disk/other-options",
-            f"the search in {folder} looks for something else: `{changed}` is {saved.asked.get(changed)} there, and "
+            f"the search in {folder} was started with different options: `{changed}` is {saved.asked.get(changed)} there, and "
             f"{asked[changed]} here",
             why="The states explored so far were checked with different properties or options.",
-            instead="Resume the search with the properties and options that it began with, or begin again.",
+            instead="Resume the search with the properties and options that it was started with, or start again.",
         )
     return saved

@@ -251,7 +251,7 @@ class PartitionWorker:
             return
         running.offer_again(saved.offered)
         if not self._loaded.load(self._group, by_level=True):
-            raise MemoryError(f"the states of {len(self._group)} parts do not fit into memory")
+            raise MemoryError(f"the states of {len(self._group)} partitions do not fit in memory")
 
     def save(self, depth: int) -> list[Part]:
         """Write the new states up to `depth`, and return the metadata of this worker's partitions."""
