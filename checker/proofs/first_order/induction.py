@@ -265,7 +265,7 @@ class Inductor:
         conditions = []
         guess = self.guesses.get((claim.conjunct, claim.action))
         if guess is not None and claim.after is None and not without:
-            hypotheses = {name: self.claims.hypothesis(name) for name in guess if name in result.invariant}
+            hypotheses = {name: self.claims.hypothesis(name) for name in result.invariant if name in guess}
             conditions = [Condition(claim, hypotheses, boundary)]
         if uses_derived:  # derived properties are the most concise hypotheses
             hypotheses = {name: formula for name, formula in assumed.items() if name in result.follows}

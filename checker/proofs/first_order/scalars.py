@@ -19,6 +19,7 @@ from checker.lang.types import (
     SetType,
     TupleType,
     UnionType,
+    sorted_members,
 )
 from checker.proofs.first_order import counting, numbers
 from checker.proofs.first_order.collections import listed, members_of
@@ -66,7 +67,7 @@ def lifted(m: Evaluator, type_: FiniteType, value: Any) -> Value:
         case SeqType(item=item):
             return Items(tuple(lifted(m, item, element) for element in value))
         case SetType(item=item):
-            return listed(m, [lifted(m, item, element) for element in value])
+            return listed(m, [lifted(m, item, element) for element in sorted_members(value)])
         case MapType(key=key, value=inner):
             pairs = [(lifted(m, key, element), lifted(m, inner, value[element])) for element in value]
             return Table(key, lambda at: chosen(m, [(equal(m, element, at), to) for element, to in pairs]))
