@@ -98,7 +98,7 @@ class BoundedChecker:
                 try:
                     self._level(solver, open_targets, result)
                 except TooLarge as error:
-                    result.stopped = str(error)
+                    result.stopped = error.args[0]
                 violated = [t for t in targets if t.name in result.behaviours and t.kind != "sometimes"]
                 if not every and (violated or not open_targets):
                     break

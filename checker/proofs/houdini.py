@@ -74,7 +74,7 @@ class Houdini:
                 )
             self._inductive = frozenset(kept.names)
         except Unanswered as error:
-            kept.stopped = str(error)
+            kept.stopped = error.args[0]
         return kept
 
     def _begun(self, kept: InductiveSubset) -> None:
@@ -172,5 +172,5 @@ def _won(houdini: Houdini, goals: Sequence[str], candidates: Sequence[Candidate]
     try:
         proved = tuple(goal for goal in goals if support.of([goal], everything) is not None)
     except Unanswered as error:
-        return ProvedGoals(stopped=str(error))
+        return ProvedGoals(stopped=error.args[0])
     return ProvedGoals(proved, tuple(kept.names), len(proved) == len(goals))

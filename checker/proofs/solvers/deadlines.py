@@ -12,6 +12,8 @@ import time
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
+from checker.diagnostics import Diagnostic, StopReason
+
 T = TypeVar("T")
 
 STACKS = (512 << 20, 64 << 20, 8 << 20)
@@ -39,7 +41,7 @@ class Stopwatch:
         if self._timeout is not None and self.seconds >= self._timeout:
             return f"timeout after {self._timeout:g} s"
         if self._stopped is not None and self._stopped():
-            return "interrupted"
+            return Diagnostic(StopReason.INTERRUPTED, "interrupted")
         return ""
 
     def nap(self) -> float:

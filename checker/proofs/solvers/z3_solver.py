@@ -11,6 +11,7 @@ import ctypes
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
+from checker.diagnostics import Diagnostic, StopReason
 from checker.lang.errors import InternalError
 from checker.proofs.solvers.deadlines import Stopwatch, Watched
 from checker.proofs.solvers.solver import Answer, gates_below
@@ -157,7 +158,7 @@ class Z3Solver:
 
     def _said(self, text: str) -> str:
         if any(word in text.lower() for word in _MEMORY_WORDS):
-            return f"memory: more than {self._memory_mb} MB"
+            return Diagnostic(StopReason.MEMORY_LIMIT, f"memory: more than {self._memory_mb} MB")
         return f"Z3 gave up: {text}"
 
     def _assignment(self) -> dict[int, bool]:
