@@ -1,6 +1,6 @@
-"""`check`, `simulate` and `prove`: the whole pipeline as three functions.
+"""The main entry points: `check`, `simulate` and `prove`.
 
-from checker.api import check, prove, simulate
+from quorate import check, prove, simulate
 assert check(Raft(nodes=3)).holds
 """
 
@@ -17,7 +17,7 @@ from checker.checking.choice import only_safety, select
 from checker.checking.larger_bounds import with_larger_bounds
 from checker.checking.one_check import run_check
 from checker.checking.random_behaviours import RandomBehaviours
-from checker.checking.task import checks_of as checks_of  # where released programs find it
+from checker.checking.task import checks_of as checks_of  # re-exported for backward compatibility
 from checker.explore.budget import Budget, ProgressSink
 from checker.explore.options import (
     CheckOptions,
@@ -68,31 +68,32 @@ def check(
     disk: DiskOptions | str | Path | None = None,
     ray: RayOptions | str | None = None,
 ) -> Result:
-    """Explore every reachable state of a model, or of what one declares, and judge its properties.
+    """Explore every reachable state of a model (or of its declaration) and check its properties.
 
-    `properties` names those to look at, all of them by default; "deadlock_freedom" is one, and "as_x.steps"
-    is the refinement "as_x" without the fairness of its abstract model.  Lemmas are looked at only where they
-    are named there, or all of them with `lemmas`.
+    `properties` selects the properties to check; the default is all of them. "deadlock_freedom" counts as a
+    property, and "as_x.steps" is the refinement "as_x" without the abstract model's fairness. Lemmas are
+    checked only if they are named in `properties` or `lemmas` is true.
 
-    The search ends with the level of the first violation unless `keep_going`.  A budget that runs out
-    gives a result whose verdict is `unknown`.  With a `seed`, either engine breaks ties in another order: the
-    counts are the same, the counterexample may be another of the same length.  With `symmetry`, states
-    that differ only in the names of identities are explored once for all of them.
+    Unless `keep_going` is true, the search stops after the level that contains the first violation. If a
+    budget runs out, the verdict is `unknown`. A `seed` changes the order in which either engine breaks ties:
+    the state counts stay the same, but you may get a different counterexample of the same length. With
+    `symmetry`, states that differ only by a permutation of identities are explored once.
 
-    `engine="native"` compiles the spec to C; `workers` of its threads search, as many as there are
-    processors unless told otherwise.  With `compact_bits` it keeps fingerprints of so many bits
-    instead of states, and the result states the probability that one was missed.
+    `engine="native"` compiles the spec to C and searches with `workers` threads, by default one per
+    processor. `compact_bits` stores fingerprints of that many bits instead of full states, and the result
+    reports the probability that a state was missed.
 
-    Without `temporal`, temporal properties and the fairness of refinements are left out.  With `larger_bounds`,
-    a model that passes is checked with larger bounds as well, within a multiple of the states that it has: those
-    bounds that have their defaults, or those that are named.  What is violated there is the result, with the
-    constants that show it; `Result.larger_bounds` says what was tried.
+    `temporal=False` skips temporal properties and the fairness part of refinements. With `larger_bounds`, a
+    model that passes is checked again with raised bounds, up to a multiple of its original state count.
+    `True` raises the bounds that still have their default values; a collection of names raises those bounds.
+    A violation found this way becomes the result, with the constants that expose it. `Result.larger_bounds`
+    lists the attempts.
 
-    With `disk`, a folder, the search may need more than memory: its states lie there, and a search that a budget ends
-    can be resumed, by `disk=DiskOptions(folder, resume=True)`.  With `ray`, the address of a cluster of Ray, the machines of
-    that cluster search together.  Larger bounds are not tried in either case.
+    `disk` is a folder in which to store states, so that the search can outgrow memory. If a budget stops such
+    a search, resume it with `disk=DiskOptions(folder, resume=True)`. `ray` is the address of a Ray cluster to
+    distribute the search over. Both options disable `larger_bounds`.
 
-    Raises SpecError for a mistake in the spec and CallError for one in the call.
+    Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     options = CheckOptions(
         properties=properties,
@@ -137,11 +138,11 @@ def simulate(
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> Result:
-    """Walk so many random behaviours of at most `depth` states and judge what they show.
+    """Check the properties on `behaviours` random walks of at most `depth` states each.
 
-    The verdict on a property that none of them violates is `sampled`, never that it holds.  The same
-    seed gives the same behaviours with the same engine, whatever the number of workers.  The native
-    engine keeps no states, so it counts no distinct ones.
+    A property that no walk violates gets the verdict `sampled`, which is not a pass. For a given engine, the
+    same seed produces the same walks regardless of the number of workers. The native engine stores no states,
+    so it does not count distinct states.
     """
     options = CheckOptions(
         properties=properties,
@@ -180,20 +181,21 @@ def prove(
     progress: ProofSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> Result:
-    """Prove properties of a model with Z3: by induction, so for behaviours of any length.
+    """Prove properties of a model by induction with Z3, for behaviours of any length.
 
-    All `always` properties and lemmas of the model may help; `properties` names those to be proved, all of
-    them by default.  What is not inductive is searched for in the reachable states, with `find_lemmas` (the
-    default for "auto") given lemmas that are looked for, then tried over several states in a row and to a
-    bounded `depth`.  Of a refinement "as_x" whose abstract model has fairness, "as_x.steps" is proved, and
-    "as_x.fairness" stays unknown.  `emit` is a folder for the verification conditions as SMT-LIB 2; with
-    `recheck` cvc5 is asked each of them as well.
+    `properties` selects the properties to prove; the default is all of them. Every `always` property and
+    lemma of the model may be used in the inductive invariant. If a property is not inductive, the prover
+    first searches the reachable states for a violation, then tries to infer lemmas (`find_lemmas`, on by
+    default for the method "auto"), and finally tries k-induction and bounded model checking up to `depth`.
+    For a refinement "as_x" whose abstract model has fairness, "as_x.steps" is proved and "as_x.fairness"
+    stays unknown. `emit` is a folder to which the verification conditions are written in SMT-LIB 2. `recheck`
+    also checks each condition with cvc5.
 
-    With `any_size` properties are proved for any number of members of each sort, and for any highest number of a type
-    such as `Between(0, "max_ballot")`.  All other constants keep their values.
+    With `any_size`, the proof covers every size of each sort and every upper bound of a type such as
+    `Between(0, "max_ballot")`. All other constants keep their values.
 
-    Raises SpecError for a mistake in the spec, or what lies outside the subset of Python that can be
-    compiled, and CallError for a mistake in the call.
+    Raises SpecError for an error in the spec or for Python outside the compilable subset, and CallError for
+    invalid arguments.
     """
     from checker.proofs.any_size import proof_for_any_size
     from checker.proofs.api import ProofRequest, proof_of
@@ -215,15 +217,15 @@ def prove(
             why="A set has no order in the language, so a proof does not know which one is meant.",
             instead="Let a parameter of the action range over them.",
         )
-    chosen = only_safety(
+    selection = only_safety(
         select(declaration, properties, deadlock), properties, "a proof here is of invariants and steps"
     )
 
-    refined = proving(declaration, chosen.refinements)
+    refined = proving(declaration, selection.refinements)
     request = ProofRequest(
         declaration=refined.declaration,
-        selected=(*chosen.properties, *refined.added),
-        deadlock=chosen.deadlock,
+        selected=(*selection.properties, *refined.added),
+        deadlock=selection.deadlock,
         all_lemmas=properties is None,
         spec=name or identify(type(model)),
         plan=Plan(method, depth, find_lemmas),
@@ -235,14 +237,14 @@ def prove(
         refined=refined,
     )
     session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
-    found = proof_for_any_size(request, session) if any_size else proof_of(request, session)
-    lints = locate(lints, found.places)
-    notes, warnings = (*found.notes, *chosen.notes, *lints), (*found.warnings, *lints)
-    return _remember(flag_unexpected_pass(evolve(found, notes=notes, warnings=warnings), declaration))
+    result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
+    lints = locate(lints, result.places)
+    notes, warnings = (*result.notes, *selection.notes, *lints), (*result.warnings, *lints)
+    return _remember(flag_unexpected_pass(evolve(result, notes=notes, warnings=warnings), declaration))
 
 
 recent: list[Result] = []
-"""The last results since the current test began; the pytest plugin shows those that do not hold."""
+"""The most recent results of the current test. The pytest plugin prints those that do not hold."""
 
 
 def _remember(result: Result) -> Result:

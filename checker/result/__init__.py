@@ -1,1 +1,1 @@
-"""What a run found out, as frozen data; reports are functions of it."""
+"""Results of checks and proofs as immutable data. Reports are rendered from these classes alone."""

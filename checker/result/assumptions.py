@@ -1,4 +1,4 @@
-"""What an audit of assumptions found: each property of a model, with each assumption left out."""
+"""The result of an assumption audit: the verdict on each property with each assumption dropped in turn."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ AssumptionKind = Literal["constant", "fairness", "durable"]
 
 @frozen
 class WithoutOne(VerdictOfCells):
-    """The model without one assumption, or as it is where `kind` is None.
+    """One row of the audit: the model without one assumption, or the unchanged model if `kind` is None.
 
-    `without` says what is the case without it; `states` counts the distinct states, or orbits, that were
-    looked at; `stopped` says what ran out, and `error` why the model could not be looked at at all.  `warnings`
-    are those of its result: what puts a property that holds in doubt.
+    `without` describes what can happen once the assumption is dropped. `states` counts the distinct states
+    (or orbits) explored. `stopped` is the stop reason, `error` says why the model could not be checked at
+    all, and `warnings` are the warnings of the check.
     """
 
     kind: AssumptionKind | None
@@ -33,10 +33,11 @@ class WithoutOne(VerdictOfCells):
 
 @frozen
 class Audit:
-    """The whole table.
+    """The complete table of an assumption audit.
 
-    `properties` are names with kinds; `waived` are the assumptions that could be made and are not, each with
-    what happens all the same; `as_it_is` is the model with all of its assumptions.
+    `properties` holds (name, kind) pairs. `waived` lists the optional assumptions that the model does not
+    make, each with the behaviour that this allows. `as_it_is` is the row for the model with all its
+    assumptions.
     """
 
     spec: str
@@ -49,11 +50,11 @@ class Audit:
 
     @property
     def exit_code(self) -> int:
-        """That of the model with all of its assumptions: 0 holds, 1 violated, 3 inconclusive."""
+        """The exit code for the model with all its assumptions: 0 holds, 1 violated, 3 inconclusive."""
         if self.as_it_is.violated:
             return 1
         return 0 if self.as_it_is.holds else 3
 
     def __bool__(self) -> bool:
-        """Whether everything holds with all of the assumptions."""
+        """True if every property holds when no assumption is dropped."""
         return self.exit_code == 0

@@ -11,11 +11,11 @@ from checker.result.result import Evidence, PropertyResult, Verdict
 
 @frozen
 class Cell:
-    """What became of one property.
+    """The outcome of one property in a result table.
 
-    `steps` is the length of the counterexample, of a lasso up to the end of its loop; `lasso` says that
-    it goes on, or stops, for ever.  `holds` is that of the property: a `sometimes` that was reached does, in a
-    search that came to no end as well.
+    `steps` is the length of the counterexample; for a lasso it includes one pass through the loop. `lasso` is
+    true if the counterexample loops or stutters forever. `holds` matches `PropertyResult.holds`: a
+    `sometimes` property that was reached holds even if the search was incomplete.
     """
 
     property: str
@@ -29,7 +29,7 @@ class Cell:
 
 
 def cell_of(prop: PropertyResult) -> Cell:
-    """A property's result, as far as a table has it."""
+    """Summarise a property's result as a table cell."""
     violated = prop.verdict.evidence is Evidence.VIOLATED
     if not violated or prop.trace is None:
         return Cell(prop.name, prop.verdict, holds=prop.holds)
@@ -37,14 +37,15 @@ def cell_of(prop: PropertyResult) -> Cell:
 
 
 def undecided(name: str) -> Cell:
-    """The cell of a property that was not looked at."""
+    """Return the cell for a property that was not checked."""
     return Cell(name, Verdict(Evidence.UNKNOWN))
 
 
 class VerdictOfCells:
-    """The verdict on a model in a table, whatever the table is about.
+    """Mixin that derives a model's overall verdict from its cells in a result table.
 
-    A subclass has these fields: `stopped` says what ran out, and `error` why the model could not be looked at.
+    A subclass provides `cells`, `warnings`, `stopped` (the stop reason) and `error` (why the model could not
+    be checked).
     """
 
     __slots__ = ()
@@ -62,17 +63,17 @@ class VerdictOfCells:
 
     @property
     def holds(self) -> bool:
-        """Whether each property that was looked at holds."""
+        """True if the model could be checked and every checked property holds."""
         return self.error is None and all(cell.holds for cell in self.cells)
 
     @property
     def violated(self) -> bool:
-        """Whether some property is violated."""
+        """True if any property is violated."""
         return any(cell.verdict.evidence is Evidence.VIOLATED for cell in self.cells)
 
     @property
     def doubts(self) -> tuple[str, ...]:
-        """The warnings, of a search that came to its end: another one has no pass that could be in doubt."""
+        """The warnings of a completed search. Empty if the search stopped early, since there is no pass to qualify."""
         return () if self.stopped else self.warnings
 
     def __bool__(self) -> bool:

@@ -1,6 +1,6 @@
-"""Values as JSON and back, directed by their types, in the manner of Apalache's Informal Trace Format.
+"""Type-directed JSON encoding of values, modelled on Apalache's Informal Trace Format (ITF).
 
-    bool, int        as they are; an integer beyond 2^53 as {"#bigint": "…"}
+    bool, int        unchanged; an integer beyond 2^53 as {"#bigint": "…"}
     Enum, Sort       strings: the member's name; "n1"
     record           {"field": …}
     sequence         […]
@@ -9,14 +9,14 @@
     Map              {"#map": [[key, value], …]}
     Bag              {"#map": [[member, copies], …]}
     None             null; in ITF {"tag": "Nothing", "value": {}}
-    X | None         what stands for X, or null
-    other unions     {"tag": "Prepared", "value": …}; in ITF all unions are
+    X | None         the encoding of X, or null
+    other unions     {"tag": "Prepared", "value": …}; ITF tags every union
 
-Readers of ITF make a class of each tag, with the fields of the value.  So in ITF a tag is a name that Python and Rust allow, and
-a value that is marked, such as a set, is the field `value` of a record: {"tag": "Set", "value": {"value": {"#set": […]}}}.
+ITF readers generate a class for each tag, with the fields of its value. So an ITF tag must be a valid Python and Rust identifier,
+and a `#`-marked value such as a set is wrapped in a record: {"tag": "Set", "value": {"value": {"#set": […]}}}.
 
-The rule it keeps: `decode(encode(value, kind), kind) == value`, and whatever else is decoded gives
-a `CallError` that names the path to the culprit.  It knows no traces and no files.
+Invariant: `decode(encode(value, kind), kind) == value`. Invalid input raises a `CallError` with the path of the
+offending value. This module does not deal with traces or files.
 """
 
 from __future__ import annotations
@@ -48,17 +48,19 @@ from checker.lang.values import Bag, Map, order
 from checker.result.tags import NOTHING, UNITS, is_nothing, itf_tags, option_of_tag, optional, tags
 
 EXACT = 1 << 53
-"""Integers beyond this are not exact in every JSON reader."""
+"""The largest integer that every JSON reader represents exactly."""
 
 
 def whole(number: str) -> int | float:
-    """A number of JSON that has a point or an exponent: 1.0 is the integer 1, which some editors and tools write so."""
+    """Parse a JSON number with a point or an exponent. Some tools write the integer 1 as 1.0, so return an
+    int if possible.
+    """
     value = float(number)
     return int(value) if value.is_integer() and abs(value) <= EXACT else value
 
 
 def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
-    """A value of a type as JSON; with `itf`, None and every union carry a tag."""
+    """Encode a value of the given type as JSON. With `itf`, None and all unions are tagged."""
 
     def inner(item: Any, item_kind: FiniteType) -> Any:
         return encode(item, item_kind, itf=itf)
@@ -92,7 +94,9 @@ def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
 
 
 def _option_of(value: Any, kind: UnionType) -> FiniteType:
-    """The option of a union that a value has the shape of: the last state of a counterexample may be out of bounds."""
+    """Return the union option that matches the value's shape. Bounds are secondary, because the last state of
+    a counterexample may exceed them.
+    """
     faults = [(option, option.fault(value)) for option in kind.options]
     return min(faults, key=lambda pair: (pair[1] is not None, pair[1] is not None and pair[1].bound is None))[
         0
@@ -100,27 +104,27 @@ def _option_of(value: Any, kind: UnionType) -> FiniteType:
 
 
 def _encode_union(value: Any, kind: UnionType, itf: bool) -> Any:
-    chosen = _option_of(value, kind)
+    option = _option_of(value, kind)
     if itf:
-        return _encode_tagged(value, kind, chosen)
-    encoded = encode(value, chosen)
-    if isinstance(chosen, NoneType) or optional(kind) is not None:
+        return _encode_tagged(value, kind, option)
+    encoded = encode(value, option)
+    if isinstance(option, NoneType) or optional(kind) is not None:
         return encoded
-    return {"tag": tags(kind)[kind.options.index(chosen)], "value": encoded}
+    return {"tag": tags(kind)[kind.options.index(option)], "value": encoded}
 
 
-def _encode_tagged(value: Any, kind: UnionType, chosen: FiniteType) -> Any:
-    """A value of a union in ITF."""
-    tag = itf_tags(kind)[kind.options.index(chosen)]
-    if isinstance(chosen, NoneType):
+def _encode_tagged(value: Any, kind: UnionType, option: FiniteType) -> Any:
+    """Encode a union value in ITF."""
+    tag = itf_tags(kind)[kind.options.index(option)]
+    if isinstance(option, NoneType):
         return {"tag": tag, "value": {}}
-    encoded = encode(value, chosen, itf=True)
-    marked = isinstance(encoded, dict) and not isinstance(chosen, RecordType)
+    encoded = encode(value, option, itf=True)
+    marked = isinstance(encoded, dict) and not isinstance(option, RecordType)
     return {"tag": tag, "value": {"value": encoded} if marked else encoded}
 
 
 def encode_plain(value: Any) -> Any:
-    """A constant as JSON, without its type: constants hold no records and no identities."""
+    """Encode a constant as JSON. No type is needed, because constants contain no records or identities."""
     if isinstance(value, Enum):
         return value.name
     if isinstance(value, tuple):
@@ -133,10 +137,10 @@ def encode_plain(value: Any) -> Any:
 
 
 def decode(data: Any, kind: FiniteType, path: str = "", *, bounded: bool = True) -> Any:
-    """The value of a type that JSON stands for, in our own form or in ITF.
+    """Decode JSON, in Quorate's format or in ITF, to a value of the given type.
 
-    `path` is where the JSON stands, for messages.  Raises CallError for anything that is not a
-    value of the type, or that exceeds its bounds unless `bounded` is false.
+    `path` locates the data in error messages. Raises CallError if the data is not a value of the type, or if
+    it exceeds the type's bounds and `bounded` is true.
     """
     value = _decode(data, kind, path)
     fault = None if bounded else kind.fault(value)
@@ -144,7 +148,7 @@ def decode(data: Any, kind: FiniteType, path: str = "", *, bounded: bool = True)
 
 
 def within(value: Any, kind: FiniteType, path: str = "") -> Any:
-    """A value that lies within the bounds of its type; CallError for one that does not."""
+    """Return the value if it is within the bounds of its type; otherwise raise CallError."""
     fault = kind.fault(value)
     if fault is not None:
         raise CallError(
@@ -156,8 +160,8 @@ def within(value: Any, kind: FiniteType, path: str = "") -> Any:
     return value
 
 
-def _join(path: str, more: str) -> str:
-    return f"`{path}{more if more.startswith('[') or not path else '.' + more.lstrip('.')}`" if more else (
+def _join(path: str, suffix: str) -> str:
+    return f"`{path}{suffix if suffix.startswith('[') or not path else '.' + suffix.lstrip('.')}`" if suffix else (
         f"`{path}`" if path else "the value"
     )  # fmt: skip
 
@@ -177,20 +181,20 @@ def _decode(data: Any, kind: FiniteType, path: str) -> Any:
         case UnionType():
             return _decode_union(data, kind, path)
         case TupleType(items=items):
-            given = data if isinstance(data, list) else _wrapped(data, "#tup", kind, path)
-            if len(given) != len(items):
+            elements = data if isinstance(data, list) else _wrapped(data, "#tup", kind, path)
+            if len(elements) != len(items):
                 _bad(data, kind, path)
             return tuple(
                 _decode(item, each, f"{path}[{n}]")
-                for n, (item, each) in enumerate(zip(given, items, strict=True))
+                for n, (item, each) in enumerate(zip(elements, items, strict=True))
             )
         case SeqType(item=each):
-            given = data if isinstance(data, list) else _wrapped(data, "#tup", kind, path)
-            return tuple(_decode(item, each, f"{path}[{n}]") for n, item in enumerate(given))
+            elements = data if isinstance(data, list) else _wrapped(data, "#tup", kind, path)
+            return tuple(_decode(item, each, f"{path}[{n}]") for n, item in enumerate(elements))
         case SetType(item=each):
-            given = _wrapped(data, "#set", kind, path)
+            elements = _wrapped(data, "#set", kind, path)
             return frozenset(
-                _unique([_decode(item, each, f"{path}{{{n}}}") for n, item in enumerate(given)], path)
+                _unique([_decode(item, each, f"{path}{{{n}}}") for n, item in enumerate(elements)], path)
             )
         case MapType(key=key_kind, value=value_kind):
             pairs = _pairs(data, kind, path)
@@ -229,30 +233,30 @@ def _decode_int(data: Any, kind: FiniteType, path: str) -> int:
 
 def _decode_name(data: Any, kind: EnumType | SortType, path: str) -> Any:
     name: Callable[[Any], str] = (lambda m: m.name) if isinstance(kind, EnumType) else repr
-    known = {name(member): member for member in kind.members()}
+    members = {name(member): member for member in kind.members()}
     if not isinstance(data, str):
         _bad(data, kind, path)
-    if data not in known:
+    if data not in members:
         raise CallError(
             "trace/unknown-member",
-            f"{_join(path, '')} is {data!r}, which is no member of `{kind}`",
+            f"{_join(path, '')} is {data!r}, which is not a member of `{kind}`",
             why="The trace may have been made with other constants, or by another version of the spec.",
-            instead=suggestion(data, known),
+            instead=suggestion(data, members),
         )
-    return known[data]
+    return members[data]
 
 
 def _decode_record(data: Any, kind: RecordType, path: str) -> Any:
     names = [name for name, _ in kind.fields]
     if not isinstance(data, dict):
         _bad(data, kind, path)
-    given = [name for name in data if name != "#meta"]
-    for name in [*(n for n in names if n not in given), *(n for n in given if n not in names)]:
-        lacks = name in names
+    present = [name for name in data if name != "#meta"]
+    for name in [*(n for n in names if n not in present), *(n for n in present if n not in names)]:
+        is_missing = name in names
         raise CallError(
             "trace/fields",
-            f"{_join(path, '')} {'lacks' if lacks else 'has'} the field `{name}`"
-            + (f" of `{kind}`" if lacks else f", which `{kind}` has not"),
+            f"{_join(path, '')} {'lacks' if is_missing else 'has'} the field `{name}`"
+            + (f" of `{kind}`" if is_missing else f", which `{kind}` does not have"),
             why="The trace may have been made by another version of the spec.",
             instead=f"The fields of `{kind}` are: {', '.join(f'`{n}`' for n in names) or 'none'}.",
         )
@@ -267,9 +271,7 @@ def _decode_union(data: Any, kind: UnionType, path: str) -> Any:
     single = optional(kind)
     if isinstance(single, RecordType) and {name for name, _ in single.fields} == {"tag", "value"}:
         try:
-            return _decode(
-                data, single, path
-            )  # the record itself, which only looks like a tag with its value
+            return _decode(data, single, path)  # a record whose fields happen to be `tag` and `value`
         except CallError:
             pass
     tagged = isinstance(data, dict) and set(data) == {"tag", "value"} and isinstance(data["tag"], str)
@@ -282,14 +284,14 @@ def _decode_union(data: Any, kind: UnionType, path: str) -> Any:
     if isinstance(data, dict) and "tag" in data and option_of_tag(kind, str(data["tag"])) is None:
         raise CallError(
             "trace/unknown-tag",
-            f"{_join(path, '')} has the tag {data['tag']!r}, which is none of `{kind}`",
+            f"{_join(path, '')} has the tag {data['tag']!r}, which is not an option of `{kind}`",
             instead=suggestion(str(data["tag"]), tags(kind)),
         )
     return _bad(data, kind, path)
 
 
 def _decode_tagged(data: dict[str, Any], option: FiniteType, path: str) -> Any:
-    """The value of a tag, which stands in a record of its own where ITF marks it."""
+    """Decode the payload of a tag, unwrapping the record that ITF puts around a `#`-marked value."""
     value = data["value"]
     if isinstance(option, NoneType):
         return None if value is None or value in UNITS else _bad(data, option, path)
@@ -307,15 +309,15 @@ def _pairs(data: Any, kind: FiniteType, path: str) -> list[tuple[int, tuple[Any,
     pairs = _wrapped(data, "#map", kind, path)
     if not all(isinstance(pair, list) and len(pair) == 2 for pair in pairs):
         _bad(data, kind, path)
-    return [(place, (pair[0], pair[1])) for place, pair in enumerate(pairs)]
+    return [(index, (pair[0], pair[1])) for index, pair in enumerate(pairs)]
 
 
 def _unique(items: list[Any], path: str) -> list[Any]:
     if len(set(items)) != len(items):
         raise CallError(
             "trace/repeated",
-            f"{_join(path, '')} holds a member, or a key, more than once",
-            instead="Write each once.",
+            f"{_join(path, '')} contains a member or key more than once",
+            instead="Remove the duplicates.",
         )
     return items
 
@@ -325,6 +327,6 @@ def _bad(data: Any, kind: FiniteType, path: str) -> Any:
     raise CallError(
         "trace/bad-value",
         f"{_join(path, '')} is {text if len(text) <= 60 else text[:59] + '…'}, which is not JSON for: {kind}",
-        why="Every type has one form in JSON.",
+        why="Each type has exactly one JSON encoding.",
         instead='See docs/results.md, "Values".',
     )

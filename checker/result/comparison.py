@@ -1,4 +1,4 @@
-"""What a comparison found: the properties of several models, each against each model that has it."""
+"""The result of checking several models side by side: one verdict per model and property."""
 
 from __future__ import annotations
 
@@ -11,11 +11,11 @@ from checker.result.cells import Cell, VerdictOfCells
 
 @frozen
 class Compared(VerdictOfCells):
-    """One of the models.
+    """One model in a comparison.
 
-    `words` says what it is; `cells` has what became of each of its properties; `states` counts the distinct
-    states, or orbits; `stopped` says what ran out, and `error` why it could not be looked at.  `warnings` and
-    `limits` are those of its result: what puts a property that holds in doubt, and bounds that were reached.
+    `words` is a short description, and `cells` holds the outcome of each property. `states` counts the
+    distinct states (or orbits). `stopped` is the stop reason, and `error` says why the model could not be
+    checked. `warnings` and `limits` are the warnings of the check and the bounds it reached.
     """
 
     spec: str
@@ -29,31 +29,31 @@ class Compared(VerdictOfCells):
     limits: tuple[str, ...] = ()
 
     def cell(self, name: str) -> Cell | None:
-        """What became of a property; None where the model has none of that name."""
+        """Return the outcome of a property, or None if the model has no property with that name."""
         return next((cell for cell in self.cells if cell.property == name), None)
 
 
 @frozen
 class Comparison:
-    """The whole table."""
+    """The complete table of a comparison."""
 
     models: tuple[Compared, ...]
 
     @property
     def properties(self) -> list[str]:
-        """The properties that any of the models has."""
+        """The names of the properties of all models, without duplicates."""
         return list(dict.fromkeys(cell.property for model in self.models for cell in model.cells))
 
     @property
     def exit_code(self) -> int:
-        """1 if anything is violated, 0 if everything holds, 3 if something is not decided."""
+        """1 if any property is violated, 0 if all hold, and 3 otherwise."""
         if any(model.violated for model in self.models):
             return 1
         return 0 if all(model.holds for model in self.models) else 3
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """What puts a property that holds in doubt, in any of the models."""
+        """The warnings of all models, without duplicates."""
         return tuple(dict.fromkeys(text for model in self.models for text in model.warnings))
 
     @property
@@ -62,5 +62,5 @@ class Comparison:
         return tuple(dict.fromkeys(bound for model in self.models for bound in model.limits))
 
     def __bool__(self) -> bool:
-        """Whether everything holds in every model."""
+        """True if every property holds in every model."""
         return self.exit_code == 0

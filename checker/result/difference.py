@@ -1,4 +1,4 @@
-"""What a comparison of two versions of a model has come to, as data."""
+"""The result of comparing two versions of a model (`quorate diff`)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from checker.result.trace import Trace
 Outcome = Literal[
     "kept", "lost", "gained", "violated in both", "vacuous", "added", "added and violated", "removed", "restated", "undecided"
 ]  # fmt: skip
-"""What a change does to a property.
+"""The effect of a change on a property.
 
 A "vacuous" property holds, but nothing tests it any more.  A "restated" or "removed" one is also checked on the new
 steps as the old version defines it; if that fails, it is "lost".
@@ -26,7 +26,7 @@ LOSSES: tuple[Outcome, ...] = ("lost", "added and violated")
 
 @frozen
 class ChangedMethod:
-    """A method that says something else in the new version, or that only one version has."""
+    """A method whose code differs between the versions, or that exists in only one of them."""
 
     name: str
     at: Location | None
@@ -35,22 +35,25 @@ class ChangedMethod:
 
 @frozen
 class OneSided:
-    """The shortest run to a step that only one version has: `trace` ends with that step, and `why` says what is special."""
+    """A step that only one version can take. `trace` is a shortest trace that ends with it, and `why`
+    explains the difference.
+    """
 
     trace: Trace
     why: tuple[str, ...]
 
     @property
     def steps(self) -> int:
-        """The number of steps of the run."""
+        """The number of steps in the trace."""
         return len(self.trace.steps) - 1
 
 
 @frozen
 class ComparedProperty:
-    """A property in the old version, in the new one, and in a cluster of both; None where it was not checked.
+    """A property's result in the old version, the new version and a mixed cluster; None where it was not checked.
 
-    `old_on_new` is the old definition on the new steps, unless the two definitions are known to be the same.
+    `old_on_new` is the result of checking the old definition against the new steps. It is None if the two
+    definitions are known to be the same.
     """
 
     name: str
@@ -62,17 +65,18 @@ class ComparedProperty:
 
     @property
     def is_decided(self) -> bool:
-        """False if the property might be lost without the comparison knowing."""
-        again = self.old_on_new
-        return self.outcome != "undecided" and (again is None or again.holds or _is_violated(again))
+        """False if the comparison could have missed a regression of this property."""
+        recheck = self.old_on_new
+        return self.outcome != "undecided" and (recheck is None or recheck.holds or _is_violated(recheck))
 
 
 @frozen
 class Mixture:
-    """A cluster in which these nodes run the old version; `refuted` is the property that it violates, if there is one.
+    """A mixed-version cluster in which `old_nodes` run the old version. `refuted` is the property it
+    violates, if any.
 
-    `stopped` says what ran out before all mixtures were searched.  `upgraded` says that nodes are upgraded during the run,
-    and these begin with the old version.
+    `stopped` is the stop reason if not all mixtures were searched. If `upgraded` is true, `old_nodes` start
+    on the old version and are upgraded during the trace.
     """
 
     old_nodes: tuple[Any, ...]
@@ -83,16 +87,16 @@ class Mixture:
 
 @frozen
 class Release:
-    """The changed methods that are released to all nodes in one go."""
+    """Changed methods that are rolled out to all nodes together."""
 
     methods: tuple[str, ...]
 
 
 @frozen
 class Unnoticed:
-    """A condition of the new version that can be left out without any property noticing.
+    """A condition in the new version that can be removed without violating any property.
 
-    `noticed_with` are larger constants with which a property does, where such were found.
+    `noticed_with` holds larger constants with which the removal does violate a property, if any were found.
     """
 
     condition: str
@@ -103,8 +107,10 @@ class Unnoticed:
 
 @frozen
 class NewNeed:
-    """An assumption that the new version needs, and the old one did not: what is the case without it, and the properties that
-    fail then."""
+    """An assumption that only the new version needs.
+
+    `without` describes what can happen if it is dropped, and `properties` are the properties that then fail.
+    """
 
     kind: AssumptionKind
     name: str
@@ -114,10 +120,11 @@ class NewNeed:
 
 @frozen
 class Difference(InNotebook):
-    """Two versions of a model, compared.
+    """The result of comparing two versions of a model.
 
-    `same_steps` says that both take the same steps because they are the same program.  `behaviours` says why
-    behaviours were not compared, or not to their end; None where they were.  `constants` are those of the search.
+    `same_steps` is true if both versions are the same program and therefore take the same steps. `behaviours`
+    says why the comparison of behaviours was skipped or incomplete, and is None if it finished. `constants`
+    are the constants used in the search.
     """
 
     old: str
@@ -134,15 +141,15 @@ class Difference(InNotebook):
     order: tuple[Release, ...] = ()
     unnoticed: tuple[Unnoticed, ...] = ()
     tested: int = 0
-    """So many changed conditions were left out, one at a time."""
+    """Number of changed conditions that were tested by removing them one at a time."""
     untested: int = 0
-    """For so many there was no time."""
+    """Number of changed conditions that were not tested because time ran out."""
     other_constants: tuple[tuple[str, Any, Any], ...] = ()
-    """Constants of the protocol that have another value in the old version, with both values."""
+    """Protocol constants whose value differs between the versions, with both values."""
     given_to_one: tuple[tuple[str, Literal["old", "new"]], ...] = ()
-    """Constants that the user has given, and that only this version has."""
+    """Constants set by the user that exist in only one version, each with that version."""
     needs: tuple[NewNeed, ...] | None = None
-    """Assumptions that only the new version needs; None where nobody has asked."""
+    """Assumptions that only the new version needs; None if this analysis was not requested."""
     needs_decided: bool = True
     seconds: float = 0.0
     observed_by: tuple[str, ...] = ()
@@ -153,105 +160,114 @@ class Difference(InNotebook):
     """Properties that the old version violates within the bounds of the new one, but not within its own."""
 
     def __str__(self) -> str:
-        lost = [one.name for one in self.lost] + ["safety while both run"] * self.unsafe_together
+        lost = [prop.name for prop in self.lost] + ["safety while both run"] * self.unsafe_together
         head = "nothing is lost" if self.is_decided else "inconclusive"
-        said = f"lost: {', '.join(lost)}" if lost else "; ".join((head, *self.open[:1]))
-        return f"{self.old} → {self.new}: {said}"
+        summary = f"lost: {', '.join(lost)}" if lost else "; ".join((head, *self.open[:1]))
+        return f"{self.old} → {self.new}: {summary}"
 
     @property
     def gained(self) -> tuple[ComparedProperty, ...]:
         """The properties that the old version violates and the new one satisfies."""
         return tuple(
-            one
-            for one in self.properties
-            if one.outcome == "gained" or (_is_violated(one.old) and one.old_on_new and one.old_on_new.holds)
+            prop
+            for prop in self.properties
+            if prop.outcome == "gained"
+            or (_is_violated(prop.old) and prop.old_on_new and prop.old_on_new.holds)
         )
 
     @property
     def still_failing(self) -> tuple[ComparedProperty, ...]:
         """The properties that both versions violate, as the old version defines them."""
         return tuple(
-            one
-            for one in self.properties
-            if one.outcome == "violated in both" or (_is_violated(one.old) and _is_violated(one.old_on_new))
+            prop
+            for prop in self.properties
+            if prop.outcome == "violated in both"
+            or (_is_violated(prop.old) and _is_violated(prop.old_on_new))
         )
 
     @property
     def undecided(self) -> tuple[ComparedProperty, ...]:
-        """The properties of which it is not known whether they are lost."""
-        return tuple(one for one in self.properties if not one.is_decided)
+        """The properties that may or may not have regressed."""
+        return tuple(prop for prop in self.properties if not prop.is_decided)
 
     @property
     def is_decided(self) -> bool:
-        """True if a loss would have been found."""
+        """True if any regression would have been detected."""
         return not (self.undecided or self.narrowed or self.exposed)
 
     @property
     def lost(self) -> tuple[ComparedProperty, ...]:
-        """The properties that the old version keeps and the new one does not."""
-        return tuple(one for one in self.properties if one.outcome in LOSSES)
+        """The regressions: properties that the new version violates and the old one does not."""
+        return tuple(prop for prop in self.properties if prop.outcome in LOSSES)
 
     @property
     def unsafe_together(self) -> bool:
-        """Whether a cluster of both versions violates what each version keeps."""
+        """True if a mixed-version cluster violates a property that each version satisfies on its own."""
         return self.mixture is not None and self.mixture.refuted is not None
 
     @property
     def differs(self) -> bool:
-        """Whether a step was found that only one version has."""
+        """True if a step was found that only one version can take."""
         return self.only_new is not None or self.only_old is not None
 
     @property
     def open(self) -> tuple[str, ...]:
-        """Why the comparison proves less than a reader may think; empty where nothing was left open."""
-        found = []
-        if any(one.old_on_new is None for one in self.undecided):
-            found.append("not every property was decided")
-        found += [
-            f"the old definition of {one.name} could not be checked on the new steps: {one.old_on_new.evidence}"
-            for one in self.undecided
-            if one.old_on_new is not None
+        """The reasons why the comparison is inconclusive; empty if there are none."""
+        reasons = []
+        if any(prop.old_on_new is None for prop in self.undecided):
+            reasons.append("not every property was decided")
+        reasons += [
+            f"the old definition of {prop.name} could not be checked on the new steps: {prop.old_on_new.evidence}"
+            for prop in self.undecided
+            if prop.old_on_new is not None
         ]
         if self.narrowed:
-            found.append(f"the new version is searched within tighter limits ({', '.join(self.narrowed)})")
+            reasons.append(f"the new version is searched within tighter limits ({', '.join(self.narrowed)})")
         if self.exposed:
             exposed = ", ".join(self.exposed)
-            found.append(f"the old version violates {exposed} only within the bounds of the new one")
-        for outcome, said in (("removed", "is no longer asked"), ("restated", "says something else")):
-            names = [one.name for one in self.properties if one.outcome == outcome]
-            found += [f"the property {name} {said}" for name in names]
-        if any(one.outcome == "vacuous" for one in self.properties):
-            found.append("a property holds because nothing tests it any more")
+            reasons.append(f"the old version violates {exposed} only within the bounds of the new one")
+        for outcome, phrase in (
+            ("removed", "is no longer checked"),
+            ("restated", "has a different definition"),
+        ):
+            names = [prop.name for prop in self.properties if prop.outcome == outcome]
+            reasons += [f"the property {name} {phrase}" for name in names]
+        if any(prop.outcome == "vacuous" for prop in self.properties):
+            reasons.append("a property holds because nothing tests it any more")
         if self.rolling and (self.mixture is None or self.mixture.stopped):
             why = "" if self.mixture is None else f": {self.mixture.stopped}"
-            found.append(f"not every mixture was searched{why}")
+            reasons.append(f"not every mixture was searched{why}")
         if not self.needs_decided:
-            found.append("not every assumption was tested")
+            reasons.append("not every assumption was tested")
         if not (self.same_steps or self.lost or self.unsafe_together or self.gained or self.observed_by):
             if self.behaviours is not None:
-                found.append(self.behaviours)
+                reasons.append(self.behaviours)
             elif not self.differs:
-                found.append("the versions do the same within these bounds, so nothing here tests the change")
+                reasons.append(
+                    "the versions do the same within these bounds, so nothing here tests the change"
+                )
             elif not self.tested and not self.untested:
-                found.append("nothing shows that a property depends on the change")
+                reasons.append("nothing shows that a property depends on the change")
             if self.untested:
-                found.append("not every changed condition was tested")
+                reasons.append("not every changed condition was tested")
             if self.unnoticed:
-                found.append("no property notices when a changed condition is left out")
-        return tuple(found)
+                reasons.append("no property notices when a changed condition is left out")
+        return tuple(reasons)
 
     @property
     def exit_code(self) -> int:
-        """1: something is lost; 0: nothing is lost, and the comparison would have noticed; 3: it would perhaps not."""
+        """1 for a regression, 0 if there is none and one would have been detected, 3 if one could have been missed."""
         if self.lost or self.unsafe_together:
             return 1
         return 3 if self.open else 0
 
 
 def outcome_of(old: PropertyResult | None, new: PropertyResult | None, untested: bool = False) -> Outcome:
-    """What becomes of a property; `untested` says that the new version holds it for nothing, and the old one did not.
+    """Classify the effect of the change on a property. `untested` means that it holds vacuously in the new
+    version only.
 
-    Of the old version it is enough to know that a search as deep as the counterexample of the new one finds nothing.
+    To count as lost, a property need not be fully checked in the old version: it is enough that no violation
+    exists up to the depth of the new counterexample.
     """
     if old is None or new is None:
         if new is None:
@@ -269,9 +285,9 @@ def outcome_of(old: PropertyResult | None, new: PropertyResult | None, untested:
 def with_old_definition(
     prop: ComparedProperty, verdict: PropertyResult, *, restated: bool
 ) -> ComparedProperty:
-    """Revise the outcome of a property by the verdict on its old definition under the new steps.
+    """Revise a property's outcome with the result of checking its old definition against the new steps.
 
-    `restated` says that the new definition differs, and may be weaker.
+    `restated` is true if the new definition differs, and so may be weaker.
     """
     prop = evolve(prop, old_on_new=verdict)
     if _is_violated(verdict) and not _is_violated(prop.old):
@@ -288,7 +304,7 @@ def _is_violated(prop: PropertyResult | None) -> bool:
 
 
 def _as_deep(old: PropertyResult, new: PropertyResult) -> bool:
-    """Whether the old version was searched at least to the depth at which the new one fails."""
+    """True if the old version was searched at least to the depth at which the new one fails."""
     if new.trace is not None and new.trace.loop is not None:
         return False  # a search to some depth says nothing about loops
     depth = old.verdict.depth if old.verdict.evidence is Evidence.BOUNDED else None

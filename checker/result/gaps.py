@@ -1,4 +1,4 @@
-"""What `quorate diff` could not compare.  A gap is never a pass."""
+"""Specs that `quorate diff` could not compare. A gap never counts as a pass."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What became of a model that passed, with larger bounds than it was checked with."""
+"""The result of rechecking a passing model with larger bounds."""
 
 from __future__ import annotations
 
@@ -11,9 +11,10 @@ Outcome = Literal["holds", "violated", "not finished", "refused"]
 
 @frozen
 class WithLarger:
-    """One check with larger bounds: the constants that differ, what came of it, and how many states it saw.
+    """One check with larger bounds: the changed constants, the outcome and the number of states explored.
 
-    `said` is why it did not finish, or what the model said that refused these constants; `reached` names what is a `sometimes` that the first check did not reach, and this one did.
+    `said` is the stop reason, or the error with which the model rejected the constants. `reached` names the
+    `sometimes` properties that this check reached and the original check did not.
     """
 
     constants: tuple[tuple[str, Any], ...]

@@ -1,4 +1,4 @@
-"""What checking every model of the library found."""
+"""The result of checking every model in the library."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ from checker.result.result import Result
 
 @frozen
 class Checked:
-    """One model: what came out, and how that differs from what was expected; None if it does not.
+    """The result for one library model.
 
-    `result` is None where the model could not be checked.
+    `difference` describes how it deviates from the expected result, and is None if it matches. `result` is
+    None if the model could not be checked.
     """
 
     spec: str
@@ -19,5 +20,5 @@ class Checked:
     difference: str | None
 
     def __bool__(self) -> bool:
-        """Whether the model gave what was expected."""
+        """True if the result is the expected one."""
         return self.difference is None

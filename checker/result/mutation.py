@@ -1,4 +1,4 @@
-"""What became of the mutants of a model: which property notices each, or that none does."""
+"""The result of mutation testing: for each mutant, the properties that detect it, if any."""
 
 from __future__ import annotations
 
@@ -7,22 +7,25 @@ from typing import Any, Literal
 from attrs import frozen
 
 Fate = Literal["noticed", "same program", "same states", "other states", "undecided"]
-"""`noticed` by a property; the `same program` as the original; unnoticed, with the `same states` or `other states`;
-`undecided` where time ran out."""
+"""The outcome for a mutant.
+
+`noticed`: killed by a property. `same program`: identical to the original. `same states` and `other states`:
+survived, with the same or a different state space. `undecided`: time ran out.
+"""
 
 SURVIVES = ("same states", "other states")
-"""Fates of a mutant that a whole search does not notice."""
+"""The outcomes of a mutant that survives a complete search."""
 
 About = Literal["steps", "properties"]
-"""What was changed: the steps of a model, or what its properties ask."""
+"""What is mutated: the model's actions ("steps") or its properties."""
 
 
 @frozen
 class Tried:
-    """One mutant, and what became of it.
+    """One mutant and its outcome.
 
-    `by` names what notices: properties, or an exception.  `note` says what else is to be known, and `accepted` is the
-    reason that a baseline gives.
+    `by` names the properties, or the exception, that killed it. `note` holds any further detail, and
+    `accepted` is the reason for which the baseline accepts it.
     """
 
     method: str
@@ -38,13 +41,13 @@ class Tried:
 
     @property
     def survives(self) -> bool:
-        """Whether nothing notices, and nobody has said why."""
+        """True if the mutant survived and the baseline does not accept it."""
         return self.fate in SURVIVES and self.accepted is None
 
 
 @frozen
 class Elsewhere:
-    """A spec that judges some methods of another one, which inherits them."""
+    """A base spec whose own mutation run covers `methods` of the methods that this model inherits."""
 
     spec: str
     methods: int
@@ -52,10 +55,10 @@ class Elsewhere:
 
 @frozen
 class Mutation:
-    """All mutants of a model that were tried, of so many in all.
+    """The result of a mutation run: the mutants that were tried, out of `total`.
 
-    `sizes` are the constants with which they were searched, `stale` the entries of the baseline that match nothing, and
-    `stopped` says what ended the run too early.
+    `sizes` are the sets of constants used in the searches. `stale` lists the baseline entries that match no
+    mutant, and `stopped` is the reason if the run ended early.
     """
 
     spec: str
@@ -67,24 +70,24 @@ class Mutation:
     stopped: str | None = None
     seconds: float = 0.0
     unchanged: bool = False
-    """Whether there is nothing to mutate because nothing has changed since a revision."""
+    """True if there is nothing to mutate because nothing has changed since the given revision."""
     elsewhere: tuple[Elsewhere, ...] = ()
-    """Where the methods are judged that the model inherits, and that were left out here."""
+    """The base specs that cover the inherited methods, which this run skipped."""
 
     @property
     def exit_code(self) -> int:
-        """0 where each mutant is noticed or explained, 3 where one survives or was not tried, or there is none."""
+        """0 if every mutant is killed or accepted; 3 if one survives or was not tried, or if there are no mutants."""
         if not self.total:
             return 0 if self.unchanged else 3
-        decided = all(one.fate != "undecided" or one.accepted for one in self.tried)
-        survives = any(one.survives for one in self.tried)
+        decided = all(mutant.fate != "undecided" or mutant.accepted for mutant in self.tried)
+        survives = any(mutant.survives for mutant in self.tried)
         return 3 if survives or not decided or len(self.tried) < self.total else 0
 
 
-def told(one: Tried, about: About) -> str:
-    """A mutant that survives, in a sentence."""
+def told(mutant: Tried, about: About) -> str:
+    """Describe a surviving mutant in one sentence."""
     if about == "properties":
-        return f"the property holds without `{one.text}` too, in every state that was reached"
-    if one.instead in ("True", "False"):
-        return f"nothing notices when `{one.text}` is always {one.instead.lower()}"
-    return f"nothing notices `{one.instead}` in the place of `{one.text}`"
+        return f"the property holds without `{mutant.text}` too, in every state that was reached"
+    if mutant.instead in ("True", "False"):
+        return f"nothing notices when `{mutant.text}` is always {mutant.instead.lower()}"
+    return f"nothing notices `{mutant.instead}` in the place of `{mutant.text}`"

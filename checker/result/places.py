@@ -1,6 +1,6 @@
-"""Where the properties of a model stand in its source, for reports that lead a reader there.
+"""Source locations of a model's properties and actions, for reports that link to them.
 
-Best effort: what was made without a source file has no place.
+Best effort: anything defined without a source file has no location.
 """
 
 from __future__ import annotations
@@ -14,31 +14,36 @@ from checker.lang.declarations import Declaration
 from checker.lang.errors import Location
 
 Places = tuple[tuple[str, Location], ...]
-"""Names with where they are defined; the empty name is that of the model."""
+"""(name, location) pairs. The empty name denotes the model itself."""
 
 
 def places_of(declaration: Declaration, names: Iterable[str]) -> Places:
-    """Where the model, these properties and all actions are defined; a property without a method of its own has no place."""
+    """Return the locations of the model, the named properties and all actions. Properties without a method
+    are skipped.
+    """
     functions: dict[str, Callable[..., Any]] = {
-        **{one.name: one.function for one in (*declaration.properties, *declaration.lemmas)},
-        **{one.name: one.function for one in declaration.temporal},
-        **{one.name: one.function for one in declaration.refinements},
-        **{one.name: one.function for one in declaration.actions},
+        **{item.name: item.function for item in (*declaration.properties, *declaration.lemmas)},
+        **{item.name: item.function for item in declaration.temporal},
+        **{item.name: item.function for item in declaration.refinements},
+        **{item.name: item.function for item in declaration.actions},
     }
-    found = [("", source.at_class(type(declaration.model)))]
-    for name in (*names, *(one.name for one in declaration.actions)):
+    locations = [("", source.at_class(type(declaration.model)))]
+    for name in (*names, *(item.name for item in declaration.actions)):
         function = functions.get(name) or functions.get(name.rpartition(".")[0])
         if function is not None:
-            found.append((name, source.at_function(function)))
-    return tuple((name, at) for name, at in found if at is not None)
+            locations.append((name, source.at_function(function)))
+    return tuple((name, at) for name, at in locations if at is not None)
 
 
 def locate(warnings: Iterable[Diagnostic], places: Places) -> tuple[Diagnostic, ...]:
-    """Give each warning without a location that of its property, or else that of the model."""
-    known = dict(places)
+    """Attach a location to each warning that lacks one: its property's, or failing that the model's."""
+    locations = dict(places)
     return tuple(
         Diagnostic(
-            warning.code, warning, warning.at or known.get(warning.name or "") or known.get(""), warning.name
+            warning.code,
+            warning,
+            warning.at or locations.get(warning.name or "") or locations.get(""),
+            warning.name,
         )
         for warning in warnings
     )

@@ -1,7 +1,7 @@
-"""What a proof consists of, as frozen data: its obligations, what refuted them, and what it rests on.
+"""Proofs as immutable data: the obligations, counterexamples to induction, and assumptions.
 
-The rule it keeps: it says what was found and never what follows from it.  Verdicts are in the `Result` that
-holds the proof; reports show both.  It knows no solver.
+These classes record solver outcomes only, independently of any solver. The verdicts derived from them are in
+the `Result` that holds the proof.
 """
 
 from __future__ import annotations
@@ -14,25 +14,25 @@ from attrs import frozen
 from checker.result.trace import Trace
 
 Method = Literal["induction", "k-induction", "bmc"]
-"""How a proof is made; "bmc" is bounded model checking, which proves nothing beyond its depth."""
+"""The proof method. "bmc" is bounded model checking, which proves nothing beyond its depth."""
 
 Outcome = Literal["proved", "refuted", "unknown"]
-"""What became of an obligation."""
+"""The outcome of a proof obligation."""
 
 WELL_DEFINED = "well_defined"
-"""The conjunct that no action and no property raises."""
+"""The name of the conjunct which states that no action or property raises an exception."""
 
 TO_INDUCTION = "counterexample to induction"
-"""The kind of a trace that begins in any state."""
+"""The `Trace.kind` of a counterexample to induction, which may start in an unreachable state."""
 
 
 @frozen
 class Obligation:
-    """One thing to be shown: that the initial states satisfy a conjunct, or that an action preserves it.
+    """A proof obligation: the initial states satisfy a conjunct, or an action preserves it.
 
-    `conjunct` names a property, a lemma, `deadlock_freedom` or `well_defined`.  `action` is empty for the
-    initial states.  `solvers` are those that agreed on the outcome, with their versions.  `reason` says of
-    an unknown outcome what ran out.
+    `conjunct` names a property, a lemma, `deadlock_freedom` or `well_defined`. `action` is empty for the
+    initial states. `solvers` lists the solvers that agreed on the outcome, with their versions. If the
+    outcome is unknown, `reason` names the limit that was reached.
     """
 
     conjunct: str
@@ -45,13 +45,13 @@ class Obligation:
 
 @frozen
 class InductionFailure:
-    """A counterexample to induction: a step from states that satisfy the invariant to one that does not.
+    """A counterexample to induction (CTI): a step from states that satisfy the invariant to one that does not.
 
-    `trace` holds two states, one where an initial state fails, and more with k-induction; its `kind` is
-    "counterexample to induction".  `why` says in lines how the conjunct fails.  `reachable` says whether
-    its first state is reachable, None where that is not known, and `explanation` what that means.
-    `differing` is how many fields of the first state differ from the initial state; with `minimal`, no
-    counterexample to induction of this conjunct and action has fewer.
+    `trace` has two states, or one if an initial state fails, or more with k-induction; its `kind` is
+    "counterexample to induction". `why` holds lines of text that explain how the conjunct fails. `reachable`
+    says whether the first state is reachable (None if unknown), and `explanation` says what that implies.
+    `differing` counts the fields in which the first state differs from the initial state. If `minimal` is
+    true, no CTI for this conjunct and action differs in fewer.
     """
 
     conjunct: str
@@ -66,7 +66,7 @@ class InductionFailure:
 
 @frozen
 class FoundLemma:
-    """A lemma that was found: `source` to paste into the spec, and `text`, which says it in one line."""
+    """An inferred lemma: `source` is code to paste into the spec, and `text` is a one-line summary."""
 
     name: str
     source: str
@@ -75,16 +75,17 @@ class FoundLemma:
 
 @frozen
 class Proof:
-    """A proof, or an attempt at one.
+    """A proof or a proof attempt.
 
-    `invariant` names the conjuncts of the inductive invariant; it is empty where there is none.  `depth` is
-    the k of k-induction, or how many steps were unrolled; None for induction.  `bounds` describes the bounds
-    that an action can leave from a state that satisfies the invariant: a proof is about the states within
-    them.  `solvers` names those that were asked, with their versions.  `emitted` is the folder that the
-    verification conditions were written to.  `candidates` counts the lemmas that were tried, and is 0 where `cut` says
-    what ended the search for lemmas before it had tried all.  A proof for any size leaves constants free: `any_size` names
-    those that are sizes of sorts, and `any_bound` other numbers; it is about those values for which the conditions in
-    `provided` hold.
+    `invariant` names the conjuncts of the inductive invariant, and is empty if none was found. `depth` is the
+    k of k-induction or the number of unrolled steps, and None for plain induction. `bounds` describes the
+    bounds that an action can exceed from a state that satisfies the invariant; the proof covers only states
+    within them. `solvers` lists the solvers used, with their versions. `emitted` is the folder that the
+    verification conditions were written to. `candidates` counts the candidate lemmas tried. If the lemma
+    search ended early, `cut` says why and `candidates` is 0.
+
+    A proof for any size treats some constants as free parameters: `any_size` names the sort sizes and
+    `any_bound` the other integers. It covers all values that satisfy the conditions in `provided`.
     """
 
     method: Method
@@ -107,22 +108,22 @@ class Proof:
 
     @property
     def conjuncts(self) -> tuple[str, ...]:
-        """The conjuncts that something was to be shown of, in the order in which they came."""
-        return tuple(dict.fromkeys(each.conjunct for each in self.obligations))
+        """The conjuncts that have obligations, in order of first appearance."""
+        return tuple(dict.fromkeys(obligation.conjunct for obligation in self.obligations))
 
     @property
     def actions(self) -> tuple[str, ...]:
-        """The actions that something was to be shown of, in the order in which they came; "" comes first."""
-        names = dict.fromkeys(each.action for each in self.obligations)
+        """The actions that have obligations, in order of first appearance, with "" (the initial states) first."""
+        names = dict.fromkeys(obligation.action for obligation in self.obligations)
         return tuple(sorted(names, key=lambda name: name != ""))
 
 
 @frozen
 class ProofProgress:
-    """How far a proof has come: what a live display needs.
+    """A snapshot of a running proof, for the live display.
 
-    `phase` says in words what is being done.  `conjuncts` and `actions` are those that obligations are still
-    expected of, where that is known; the display shows their places as open.
+    `phase` describes the current activity. `conjuncts` and `actions` name those whose obligations are still
+    expected, if known; the display shows their cells as pending.
     """
 
     phase: str

@@ -1,7 +1,7 @@
-"""The one result type: what was asked, what was found, and on what evidence.
+"""`Result`, the outcome of `check`, `simulate` and `prove`.
 
-A verdict names its evidence, from the list of `Evidence` and no other, so that none is ever a bare
-"OK".  Everything is frozen; reports read a result and never how it was found.
+Every verdict names one of the levels of `Evidence`, so there is never a bare "OK". All classes are immutable.
+Reports depend only on a result, not on the engine that produced it.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from checker.result.unfinished import Unfinished
 
 
 class Evidence(Enum):
-    """What stands behind a verdict, strongest first."""
+    """The strength of the evidence for a verdict, strongest first."""
 
     PROVED_ANY = "proved for any size"
     PROVED = "proved for this size"
@@ -44,7 +44,7 @@ class Evidence(Enum):
 
     @property
     def holds(self) -> bool:
-        """Whether the property is known to hold, in the sense that the evidence names."""
+        """True if this evidence establishes the property, within the scope that its name states."""
         return self in _HOLDS
 
     def __bool__(self) -> bool:
@@ -56,7 +56,7 @@ _HOLDS = {Evidence.PROVED_ANY, Evidence.PROVED, Evidence.EXHAUSTIVE, Evidence.WI
 
 @frozen
 class Verdict:
-    """A verdict: its evidence, and the depth k where that is `bounded to depth k`."""
+    """A level of evidence. `depth` is the k of `bounded to depth k`, and None for the other levels."""
 
     evidence: Evidence
     depth: int | None = None
@@ -74,11 +74,11 @@ PropertyKind = Literal["always", "step", "sometimes", "deadlock", "lemma", "temp
 
 @frozen
 class PropertyResult(InNotebook):
-    """One property: its verdict, the evidence in words, and for a violation why, with a trace.
+    """The result for one property: its verdict, a description of the evidence, and any trace.
 
-    `trace` is the counterexample of a violated property, or the witness of a `sometimes` that was
-    reached.  `why` explains the violation in lines of text.  `hints` say what more would have to be assumed
-    for a temporal property to hold.
+    `trace` is the counterexample of a violated property, or the witness of a `sometimes` property that was
+    reached. `why` holds lines of text that explain the violation. `hints` suggest further assumptions under
+    which a temporal property would hold.
     """
 
     name: str
@@ -95,7 +95,9 @@ class PropertyResult(InNotebook):
 
     @property
     def holds(self) -> bool:
-        """Whether the property is known to hold; a `sometimes` that was reached does, in any search."""
+        """True if the property is known to hold. A `sometimes` property holds once it is reached, even in a
+        partial search.
+        """
         reached = self.trace is not None or self.verdict.evidence is Evidence.BOUNDED
         return self.verdict.evidence.holds or (self.kind == "sometimes" and reached)
 
@@ -105,10 +107,12 @@ class PropertyResult(InNotebook):
 
 @frozen
 class Counts:
-    """States with TLC's meaning: distinct, generated, and depth in levels (the initial one is 1).
+    """State counts as TLC defines them: distinct states, generated states, and depth (initial states are at
+    depth 1).
 
-    With symmetry, `distinct` is the number of orbits, and `represented` that of the states in them:
-    what `distinct` is without symmetry. It is None where none was used, and for too many to count.
+    With symmetry reduction, `distinct` counts orbits and `represented` counts the states in them, which is
+    what `distinct` would be without the reduction. `represented` is None if symmetry was not used or the
+    count overflowed.
     """
 
     distinct: int
@@ -119,9 +123,9 @@ class Counts:
 
 @frozen
 class SymmetryUsed:
-    """The sorts whose members a search exchanged, with their sizes.
+    """The sorts used for symmetry reduction, with their sizes.
 
-    `samples` is how many states were checked against the law that symmetry rests on.
+    `samples` is the number of states on which the model was tested for actually being symmetric.
     """
 
     sorts: tuple[tuple[str, int], ...]
@@ -130,7 +134,7 @@ class SymmetryUsed:
 
 @frozen
 class ActionResult:
-    """How often an action was taken, and how many states it was the first to reach."""
+    """Coverage of one action: how often it was taken, and how many new states it discovered."""
 
     name: str
     taken: int
@@ -151,18 +155,23 @@ def _as_warnings(texts: Iterable[str]) -> tuple[Diagnostic, ...]:
 
 @frozen
 class Result(InNotebook):
-    """What one run found out about one model.
+    """The outcome of one check, simulation or proof of one model.
 
-    `verdict` is the weakest of the properties'; `stopped` says what ran out, if anything did;
-    `notes` has all warnings and notes, and `warnings` only the warnings.  Each of these is a `Diagnostic`: a string
-    with a code, a severity and a location.  `not_native` says why the native engine was wanted and could
-    not run; it is among the notes too.  `symmetry` is None where none was used;
-    `compaction` is None where whole states were compared.  `proof` is there for `prove` alone, which counts
-    no states and no actions taken.  `unfinished` says how far a search came whose budget ran out.
-    `larger_bounds` says what became of a model that passed when its bounds were raised; where the last of these is
-    violated, the result is about that one.  `places` says where the model and its properties are defined.
-    `from_cache` says of which earlier run this is the result; it is empty for a result of this run.
-    `abandoned` counts the random behaviours that native code could not finish; a run with any is never a pass.
+    - `verdict`: the weakest verdict among the properties.
+    - `stopped`: why the run ended early, or None.
+    - `notes`: all notes and warnings; `warnings` has only the warnings. Like `stopped`, each is a
+      `Diagnostic`: a string with a code, a severity and a location.
+    - `not_native`: why the native engine was wanted but could not run. Also included in `notes`.
+    - `symmetry`: None if symmetry reduction was not used.
+    - `compaction`: None if full states were compared rather than fingerprints.
+    - `proof`: set only by `prove`, which reports no state or action counts.
+    - `unfinished`: the progress of a search whose budget ran out.
+    - `larger_bounds`: the rechecks of a passing model with raised bounds. If the last one found a violation,
+      the result describes that check.
+    - `places`: the source locations of the model and its properties.
+    - `from_cache`: identifies the earlier run if the result was cached; empty otherwise.
+    - `abandoned`: the number of random walks that native code could not finish. If nonzero, the result is
+      never a pass.
     """
 
     spec: str
@@ -191,7 +200,7 @@ class Result(InNotebook):
 
     @property
     def holds(self) -> bool:
-        """Whether every property is known to hold; False also where that is not known."""
+        """True if every property is known to hold; False if any is violated or undecided."""
         if self.abandoned:
             return False
         if self.properties:
@@ -217,16 +226,16 @@ class Result(InNotebook):
 
     @property
     def limits(self) -> tuple[str, ...]:
-        """The bounds beyond which nothing was looked at: those that a search reached, or that a proof stays within."""
+        """The bounds that restrict the verdict: those that the search reached or that the proof assumes."""
         reached = tuple(bound.bound for bound in self.bounds_reached)
         return reached if self.proof is None else (*reached, *self.proof.bounds)
 
     def __bool__(self) -> bool:
-        """As `holds`, so that `assert check(model)` fails for a model that is violated."""
+        """Same as `holds`, so that `assert check(model)` fails on a violation."""
         return self.holds
 
     def __getitem__(self, name: str) -> PropertyResult:
-        """The result of one property; KeyError where there is none of that name."""
+        """Return the result of the named property. Raises KeyError if there is none."""
         for prop in self.properties:
             if prop.name == name:
                 return prop
@@ -238,5 +247,5 @@ class Result(InNotebook):
 
     def __repr__(self) -> str:
         failing = ", ".join(p.name for p in self.violated)
-        about = f": {failing}" if failing else ""
-        return f"<Result of {self.spec}: {self.verdict}{about}>"
+        suffix = f": {failing}" if failing else ""
+        return f"<Result of {self.spec}: {self.verdict}{suffix}>"

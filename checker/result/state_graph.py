@@ -1,4 +1,4 @@
-"""The reachable states of a small model, and the steps between them, as data."""
+"""The state graph of a small model: its reachable states and the transitions between them."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from attrs import frozen
 
 @frozen
 class StateNode:
-    """A state, how many steps it is away from an initial one, and what is wrong there: names of properties, a deadlock."""
+    """A state, its distance from the initial states, and the properties it violates (including deadlock freedom)."""
 
     state: Any
     depth: int
@@ -18,9 +18,9 @@ class StateNode:
 
 @frozen
 class StateGraph:
-    """All states of a model with the steps between them, each with its actions in words.
+    """All reachable states of a model and the edges between them, each labelled with its actions.
 
-    `beyond` counts steps that leave the bounds: they are not there.
+    `beyond` counts the transitions that were omitted because they exceed the bounds.
     """
 
     spec: str

@@ -1,6 +1,6 @@
-"""How strict an exit code is: whether doubts about a pass, and bounds that were reached, count.
+"""Strict exit codes, which treat a pass with warnings or reached bounds as inconclusive.
 
-The rule it keeps: only 0 ever changes, and it becomes 3.  What is violated stays 1.
+Invariant: strictness only ever turns 0 into 3. A violation stays 1.
 """
 
 from __future__ import annotations
@@ -12,26 +12,28 @@ INCONCLUSIVE = 3
 
 
 class Judged(Protocol):
-    """What a command ends with: one result, or a table of many."""
+    """The outcome of a command: a single result or a table of results."""
 
     @property
     def exit_code(self) -> int:
-        """That of the verdicts alone."""
+        """The exit code based on the verdicts alone."""
         ...
 
     @property
     def warnings(self) -> Sequence[str]:
-        """Why what holds may say less than it seems to."""
+        """Reasons why a pass may be weaker than it appears."""
         ...
 
     @property
     def limits(self) -> Sequence[Any]:
-        """The bounds beyond which nothing was looked at."""
+        """The bounds that restricted the search."""
         ...
 
 
-def exit_code(judged: Judged, *, strict: bool = False, strict_bounds: bool = False) -> int:
-    """The exit code; 3 in place of 0 for any warning if `strict`, for any bound that was reached if `strict_bounds`."""
-    code = judged.exit_code
-    doubted = (strict and judged.warnings) or (strict_bounds and judged.limits)
-    return INCONCLUSIVE if code == 0 and doubted else code
+def exit_code(outcome: Judged, *, strict: bool = False, strict_bounds: bool = False) -> int:
+    """Return the exit code. A pass becomes 3 on any warning if `strict`, and on any reached bound if
+    `strict_bounds`.
+    """
+    code = outcome.exit_code
+    has_caveats = (strict and outcome.warnings) or (strict_bounds and outcome.limits)
+    return INCONCLUSIVE if code == 0 and has_caveats else code

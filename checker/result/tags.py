@@ -1,8 +1,8 @@
-"""The options of a union as JSON names them: by the tag of each, in our own form and in ITF.
+"""The tags that identify the options of a union in JSON, in Quorate's format and in ITF.
 
-Readers of ITF make a class of each tag, so there a tag is a name that Python and Rust allow.
+ITF readers generate a class for each tag, so an ITF tag must be a valid Python and Rust identifier.
 
-The rule it keeps: no tag stands for two options of a union, whichever form a trace has.  It knows no values of types.
+Invariant: a tag identifies at most one option of a union, across both formats.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from typing import Any
 from checker.lang.types import EnumType, FiniteType, NoneType, RecordType, SortType, UnionType
 
 NOTHING = "Nothing"
-"""The tag of None in ITF: `None` itself is a word of Python, and no class can have it as its name."""
+"""The ITF tag for None. `None` is a Python keyword, so it cannot name a class."""
 
 UNITS: tuple[Any, ...] = ({}, {"#tup": []}, "U_OF_UNIT")
-"""What stands for the value of a tag that has none: in our traces, in those of Quint, and in those of Apalache."""
+"""The payload of a tag without a value, as written by Quorate, Quint and Apalache respectively."""
 
 
 def is_nothing(data: Any) -> bool:
-    """Whether JSON stands for None, in any of the forms that traces have."""
+    """True if the JSON data represents None in any supported trace format."""
     if data is None:
         return True
     tagged = isinstance(data, dict) and set(data) == {"tag", "value"}
@@ -27,29 +27,30 @@ def is_nothing(data: Any) -> bool:
 
 
 def optional(kind: UnionType) -> FiniteType | None:
-    """The one type of a union besides None, or None where it is another kind of union."""
+    """Return X if the union is `X | None`, and None for any other union."""
     rest = [option for option in kind.options if not isinstance(option, NoneType)]
     return rest[0] if len(rest) == 1 else None
 
 
 def tags(kind: UnionType) -> list[str]:
-    """The tag of each option of a union, no two alike."""
+    """Return a unique tag for each option of a union."""
     names = [_tag(option) for option in kind.options]
     return [
-        name if names.count(name) == 1 else f"{name}#{place}" for place, name in enumerate(names, start=1)
+        name if names.count(name) == 1 else f"{name}#{position}"
+        for position, name in enumerate(names, start=1)
     ]
 
 
 def itf_tags(kind: UnionType) -> list[str]:
-    """The tag of each option of a union in ITF: a name of Python, and that of no other option in either form."""
-    own = tags(kind)
+    """Return the ITF tag of each option: a Python identifier that no other option uses in either format."""
+    native_tags = tags(kind)
     names = [NOTHING if isinstance(option, NoneType) else _tag(option) for option in kind.options]
-    while taken := {
-        place
-        for place, name in enumerate(names)
-        if names.count(name) > 1 or name in own[:place] or name in own[place + 1 :]
+    while clashes := {
+        index
+        for index, name in enumerate(names)
+        if names.count(name) > 1 or name in native_tags[:index] or name in native_tags[index + 1 :]
     }:
-        names = [f"{name}_{place + 1}" if place in taken else name for place, name in enumerate(names)]
+        names = [f"{name}_{index + 1}" if index in clashes else name for index, name in enumerate(names)]
     return names
 
 
@@ -62,7 +63,7 @@ def _tag(option: FiniteType) -> str:
 
 
 def option_of_tag(kind: UnionType, tag: str) -> FiniteType | None:
-    """The option that a tag stands for, in our own form or in ITF."""
+    """Return the union option with this tag in either format, or None."""
     for names in (tags(kind), itf_tags(kind)):
         if tag in names:
             return kind.options[names.index(tag)]

@@ -1,4 +1,4 @@
-"""Traces: behaviours as data."""
+"""Traces: recorded behaviours such as counterexamples and witnesses."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ from checker.lang.types import FiniteType, RecordType
 
 @frozen
 class Event:
-    """What a step looks like in per-node lanes: at which lane, from which other one, and what.
+    """A step as shown in a sequence diagram: the lane it happens in, its label, and the sender's lane.
 
-    `sent` is the step in which a message was sent that arrives here, where the model has a network.
+    In a model with a network, `sent` is the index of the step that sent the message received here.
     """
 
     at: Any
@@ -25,15 +25,15 @@ class Event:
 
 
 LaneState = tuple[str | tuple[str, ...], ...]
-"""What matters of a lane, most important first: texts, and rows of boxes with a text each."""
+"""A summary of one lane's state, most important first. Each item is a text or a row of labelled boxes."""
 
 
 @frozen
 class Step:
-    """One state of a trace, and the action with its arguments that led there; None at the start.
+    """One state of a trace, with the action and arguments that led to it (`action` is None for the first state).
 
-    `types` are those of the arguments, for the code that serialises them.  `lanes` says of each lane of the trace what
-    matters of it in this state, where the model gives a hint.
+    `types` are the argument types, needed for serialisation. `lanes` summarises the state of each lane, if
+    the model provides such summaries.
     """
 
     action: str | None
@@ -46,10 +46,10 @@ class Step:
 
 @frozen
 class Decisive:
-    """The last step of a run that the correct protocol does not take, or takes otherwise.
+    """The last step of a trace at which the model deviates from the correct protocol.
 
-    All later steps are steps of the correct protocol too, and they lead to the violation: so this was the last moment at
-    which the correct protocol would have made a difference.  `instead` says which.
+    The correct protocol allows all later steps, and they lead to the violation, so this was its last chance
+    to prevent it. `instead` describes what the correct protocol would have done.
     """
 
     step: int
@@ -58,20 +58,26 @@ class Decisive:
 
 
 Counterpart = Literal["initial", "state", "step", "stutter", "none"]
-"""What a step of an abstract behaviour is to the abstract model: an initial state of it, or any state where the
-behaviour does not begin with an initial one; a step; no change; or nothing that it has."""
+"""How a step maps to the abstract model of a refinement.
+
+"initial": an abstract initial state. "state": the first state of a trace that does not start in an initial
+state. "step": an abstract step. "stutter": no abstract change. "none": nothing that the abstract model
+allows.
+"""
 
 
 @frozen
 class Trace(InNotebook):
-    """A behaviour of a model: `kind` is "counterexample", "witness" or "behaviour".
+    """A behaviour of a model. `kind` is "counterexample", "witness" or "behaviour".
 
-    A lasso has a `loop`: the place of the state at which it begins.  If that is the last one, the behaviour
-    stops there; otherwise the last state is the one at `loop` again, and so on for ever.  `fairness` says
-    why it is fair.  `beside` is the behaviour of an abstract model, state by state, where a refinement is
-    shown, and its `counterparts` say what each of its steps is there.  `model` is whose behaviour this is,
-    where the result does not say it.  `undrawn` says how the model failed to put it into lanes.
-    `decisive` is the step after which it was too late, where there is a correct protocol to compare with.
+    In a lasso, `loop` is the index of the state at which the loop starts. If that is the last state, the
+    behaviour stutters there forever; otherwise the last state equals the state at `loop`, and the loop
+    repeats forever. `fairness` explains how the loop satisfies each fairness assumption.
+
+    For a refinement, `beside` is the corresponding abstract behaviour, state by state, and its `counterparts`
+    classify each step. `model` names the model that the trace belongs to, if the result does not. `undrawn`
+    says why the model could not lay the trace out in lanes. `decisive` is the last deviation from the correct
+    protocol, if there is one to compare with.
     """
 
     kind: str
@@ -92,5 +98,5 @@ class Trace(InNotebook):
 
     @property
     def stops(self) -> bool:
-        """Whether this is a lasso that stops in its last state."""
+        """True for a lasso that stutters forever in its last state."""
         return self.loop is not None and self.loop == len(self.steps) - 1

@@ -14,14 +14,14 @@ from checker.lang.hints import sort_sizes
 from checker.lang.magnitude import magnitude
 
 LEVELS = 3
-"""So many complete levels, the last ones, are looked at to say how a search goes on."""
+"""Number of most recent complete levels used to extrapolate the search."""
 
 
 @frozen
 class Cheaper:
-    """A constant with a value that is smaller by one, and how many powers of ten fewer states are possible then.
+    """A suggestion to reduce a constant by one. `fewer` is the saving in orders of magnitude.
 
-    That is said of the types of the state, which allow more than can be reached.
+    The estimate counts the states that the types allow, which are more than the reachable states.
     """
 
     name: str
@@ -31,13 +31,13 @@ class Cheaper:
 
 @frozen
 class Unfinished:
-    """What is known of a search that a budget ended.
+    """The progress of a search that ran out of budget.
 
-    All states up to `complete_depth` were found, 0 for none; `levels` says of each depth up to there how many were
-    first found there.  `cheaper` are constants that can be smaller, first those that the number of possible states
-    depends on most.  `exchangeable` are sorts whose members the search could have exchanged, and did not.
-    `temporal` says that something was asked of whole behaviours.  `saved_in` is the folder from which the search can be
-    resumed; empty for none.
+    All states up to `complete_depth` were found (0 if no level is complete), and `levels` counts the new
+    states at each of those depths. `cheaper` lists the constants that could be reduced, largest saving first.
+    `exchangeable` lists the sorts that symmetry reduction could have used but did not. `temporal` is true if
+    temporal properties were requested. `saved_in` is the folder from which the search can be resumed, or
+    empty.
     """
 
     complete_depth: int = 0
@@ -49,64 +49,67 @@ class Unfinished:
 
     @property
     def last(self) -> tuple[int, ...]:
-        """The new states of the last complete levels; empty where there are too few to compare."""
+        """The sizes of the last complete levels; empty if there are too few to show a trend."""
         return self.levels[-LEVELS:] if len(self.levels) >= LEVELS else ()
 
     @property
     def shrinks(self) -> bool:
-        """Whether each of the last levels had fewer new states than the one before."""
+        """True if each of the last levels is smaller than the one before."""
         return bool(self.last) and all(after < before for before, after in pairwise(self.last))
 
     @property
     def seen(self) -> float | None:
-        """The share of all states that were found, if levels go on to shrink as they do; None where they do not.
+        """The estimated fraction of states found, assuming that levels keep shrinking at the current rate.
 
-        Levels of most models shrink faster and faster at the end, so that it is rather more.
+        None if they are not shrinking. In most models the rate increases towards the end, so this tends to
+        underestimate.
         """
         if not self.shrinks or self.last[-1] == 0:
             return None
-        shrinking = self.last[-1] / self.last[-2]
-        found = sum(self.levels)
-        return found / (found + self.last[-1] * shrinking / (1 - shrinking))
+        ratio = self.last[-1] / self.last[-2]
+        explored = sum(self.levels)
+        return explored / (explored + self.last[-1] * ratio / (1 - ratio))
 
 
 def unfinished_of(
-    found: Exploration, declaration: Declaration, *, symmetry: bool, temporal: bool
+    exploration: Exploration, declaration: Declaration, *, symmetry: bool, temporal: bool
 ) -> Unfinished:
-    """What is known of a search that a budget ended; `symmetry` and `temporal` say what it had to do with."""
-    depth = found.complete_depth
+    """Summarise a search that ran out of budget. `symmetry` and `temporal` say whether it used those features."""
+    depth = exploration.complete_depth
     sorts = () if symmetry else exchangeable_sorts(declaration)
-    levels, cheaper = found.levels[:depth], cheaper_constants(declaration)
-    return Unfinished(depth, levels, cheaper, sorts, temporal, found.saved_in)
+    levels, cheaper = exploration.levels[:depth], cheaper_constants(declaration)
+    return Unfinished(depth, levels, cheaper, sorts, temporal, exploration.saved_in)
 
 
 def exchangeable_sorts(declaration: Declaration) -> tuple[str, ...]:
-    """The sorts that have two members or more."""
+    """Return the names of the sorts with at least two members."""
     constants = {constant.name: constant.value for constant in declaration.constants}
     sizes = sort_sizes(type(declaration.model), constants)
     return tuple(sort.__name__ for sort, size in sizes.items() if size > 1)
 
 
 def cheaper_constants(declaration: Declaration) -> tuple[Cheaper, ...]:
-    """Each number among the constants that can be smaller by one, first where that leaves out most.
+    """Return the integer constants that can be reduced by one, largest saving first.
 
-    A constant that becomes 0 comes last: with it, often all that is of interest is gone.
+    Constants that would become 0 come last, because that often removes all interesting behaviour.
     """
-    whole = magnitude(declaration.state)
-    found = []
+    original = magnitude(declaration.state)
+    suggestions = []
     for constant in declaration.constants:
         if isinstance(constant.value, bool) or not isinstance(constant.value, int):
             continue
-        less = _magnitude_with(declaration.model, constant.name, constant.value - 1)
-        if less is not None:
-            fewer = 0.0 if isinf(whole) else max(0.0, whole - less)
-            found.append(Cheaper(constant.name, constant.value - 1, fewer))
-    return tuple(sorted(found, key=lambda one: (one.value <= 0, -one.fewer)))
+        reduced = _magnitude_with(declaration.model, constant.name, constant.value - 1)
+        if reduced is not None:
+            fewer = 0.0 if isinf(original) else max(0.0, original - reduced)
+            suggestions.append(Cheaper(constant.name, constant.value - 1, fewer))
+    return tuple(sorted(suggestions, key=lambda suggestion: (suggestion.value <= 0, -suggestion.fewer)))
 
 
 def _magnitude_with(model: Any, constant: str, value: int) -> float | None:
-    """How many states the types allow where a constant has another value; None where the model refuses that."""
+    """Return the order of magnitude of the state space with one constant changed; None if the model rejects
+    the value.
+    """
     try:
         return magnitude(declare(evolve(model, **{constant: value})).state)
-    except Exception:  # models refuse constants each in their own way
+    except Exception:  # a model may reject a constant with any exception
         return None

@@ -1,1 +1,1 @@
-"""What tests of specs use: strategies for values, state machines, and the pytest plugin."""
+"""Support for testing specs: Hypothesis strategies, state machines and the pytest plugin."""

@@ -1,14 +1,13 @@
-"""A spec as a Hypothesis state machine: random behaviours that shrink to a short failing one.
+"""Runs a spec as a Hypothesis state machine, so that a failing random walk shrinks to a short one.
 
     from checker.testing.machine import state_machine
-
     TestRaft = state_machine(Raft(nodes=3)).TestCase
 
-Each action of the spec is a rule that draws one whole witness, so that no order among the parameters
-matters, and a failing run prints the spec's own action calls.  After each step the new state's types, every `always` and every step
-property are checked; a state that is neither final nor has a successor is a deadlock.  A successor
-beyond the bounds of its type is not taken, and counted as a Hypothesis event.  Like every sampling,
-this finds violations and never shows that there are none: that is `checker.check`.
+Each action becomes a rule that draws all its arguments at once. The order of the parameters therefore does
+not matter, and a failure prints the spec's own action calls. After each step, the machine checks the types of
+the new state, every `always` property and every step property. A non-final state without successors is a
+deadlock. A successor that exceeds a type bound is not taken, and is counted as a Hypothesis event. Like any
+sampling, this can find violations but cannot show their absence; use `check` for that.
 """
 
 from __future__ import annotations
@@ -32,14 +31,14 @@ from checker.lang.show import show
 from checker.lang.types import Fault
 
 CHOICE = "choice"
-"""The one parameter of each rule."""
+"""The name of each rule's only parameter."""
 
 Successors = dict[int, dict[Arguments, State]]
-"""For each enabled action, its witnesses with their successors."""
+"""Maps each enabled action to its argument tuples and their successor states."""
 
 
 class Choice:
-    """What a rule was given, a witness or an initial state; prints as the reader wants to see it."""
+    """A value drawn for a rule (an action's arguments or an initial state), with a readable `repr`."""
 
     def __init__(self, value: Any, text: str) -> None:
         self.value = value
@@ -50,7 +49,7 @@ class Choice:
 
 
 class SpecMachine(RuleBasedStateMachine):
-    """Walks a model; `state_machine` derives the class that has the model's actions as rules."""
+    """Base class for random walks over a model. `state_machine` derives a subclass with one rule per action."""
 
     declaration: ClassVar[Declaration]
     system: ClassVar[ReferenceSystem]
@@ -63,27 +62,27 @@ class SpecMachine(RuleBasedStateMachine):
         self._enabled: Successors = {}
         self._outside = False
 
-    # -- what the rules ask --
+    # -- preconditions and choices --
 
     def is_enabled(self, action: int) -> bool:
-        """Whether some witness of an action is enabled in the current state."""
+        """True if the action is enabled for some arguments in the current state."""
         return action in self._enabled
 
     def is_stuck(self) -> bool:
-        """Whether a behaviour ends in the current state."""
+        """True if no action is enabled in the current state."""
         return self.current is not None and not self._enabled
 
     def choices(self, action: int) -> list[Choice]:
-        """The enabled witnesses of an action."""
+        """Return the argument tuples for which an action is enabled."""
         return [Choice(witness, self.system.describe(action, witness)) for witness in self._enabled[action]]
 
     def _repr_step(self, rule: Any, data: Any, result: Any) -> str:
-        """How Hypothesis prints a step; without this it would add the name of the rule's parameter."""
+        """Format a step for Hypothesis, without the parameter name that it would otherwise print."""
         if CHOICE in data:
             return f"state.{data[CHOICE]}"
         return super()._repr_step(rule, data, result)
 
-    # -- what the rules do --
+    # -- rule bodies --
 
     def begin(self, state: State) -> None:
         """Start in an initial state."""
@@ -94,7 +93,7 @@ class SpecMachine(RuleBasedStateMachine):
         self._enter(state)
 
     def take(self, action: int, arguments: Arguments) -> None:
-        """Take a step and check all that can be checked about it."""
+        """Take a step, and check the step properties and the new state."""
         before = self.current
         self.calls = (*self.calls, self.system.describe(action, arguments))
         after = self._enabled[action][arguments]
@@ -103,7 +102,7 @@ class SpecMachine(RuleBasedStateMachine):
         self._enter(after)
 
     def rest(self) -> None:
-        """Stay where the behaviour ends, unless that is a deadlock."""
+        """Stutter in a state with no enabled action; fail if that state is a deadlock."""
         if self.checks.deadlock and not self._outside and not self.system.final(self.current):
             raise AssertionError(
                 self._message(DEADLOCK, "no action is enabled, and this is not a final state")
@@ -120,23 +119,23 @@ class SpecMachine(RuleBasedStateMachine):
         self._enabled = {} if self._outside else self._successors(state)
 
     def _successors(self, state: State) -> Successors:
-        found: Successors = {}
-        left_out = False
+        successors: Successors = {}
+        pruned = False
         for action, arguments, successor in self.system.successors(state):
             try:
                 fault = self.system.fault(successor, state)
             except TypeError:
                 raise self.system.unhashable(successor, state, action, arguments) from None
             if fault is None:
-                found.setdefault(action, {})[arguments] = successor
+                successors.setdefault(action, {})[arguments] = successor
             elif fault.bound is None:
                 raise self.system.not_in_type(fault, successor, state, action, arguments)
             else:
                 event(f"bound reached: {fault.bound}")
                 self._check_out_of_bounds(action, arguments, successor, fault)
-                left_out = left_out or action not in faults_of(self.system)
-        self._outside = left_out and not found
-        return found
+                pruned = pruned or action not in faults_of(self.system)
+        self._outside = pruned and not successors
+        return successors
 
     def _check_out_of_bounds(self, action: int, arguments: Arguments, after: State, fault: Fault) -> None:
         """A step that leaves the bounds is never drawn, so the invariants are checked as soon as it is enabled."""
@@ -149,25 +148,25 @@ class SpecMachine(RuleBasedStateMachine):
 
     def _holds(self, predicate: Predicate, *states: State) -> None:
         if not predicate.holds(*states):
-            about = _doc(self.declaration, predicate.name)
-            raise AssertionError(self._message(predicate.name, about))
+            description = _doc(self.declaration, predicate.name)
+            raise AssertionError(self._message(predicate.name, description))
 
-    def _message(self, name: str, about: str) -> str:
-        steps = "\n".join(f"{place:4}  {call}" for place, call in enumerate(self.calls))
-        what = f"`{name}` of {self.declaration.name} is violated"
-        return f"{what}: {about}\n{steps}\nin the state {show(self.current)}"
+    def _message(self, name: str, description: str) -> str:
+        steps = "\n".join(f"{index:4}  {call}" for index, call in enumerate(self.calls))
+        headline = f"`{name}` of {self.declaration.name} is violated"
+        return f"{headline}: {description}\n{steps}\nin the state {show(self.current)}"
 
 
 def state_machine(
     model: Model[Any], properties: Sequence[str] | None = None, *, deadlock: bool = True
 ) -> type[SpecMachine]:
-    """A Hypothesis state machine that walks a model; its `TestCase` is a test class.
+    """Build a Hypothesis state machine for a model. Its `TestCase` attribute is a test class.
 
-    `properties` names those to check, all of them by default.  Raises SpecError and CallError as
-    `checker.check` does.
+    `properties` selects the properties to check; the default is all of them. Raises SpecError and CallError
+    as `check` does.
     """
     declaration = declare(model)
-    chosen = only_safety(
+    selection = only_safety(
         select(declaration, properties, deadlock), properties, "a random behaviour ends too soon"
     )
     system = ReferenceSystem(declaration)
@@ -176,13 +175,13 @@ def state_machine(
         "__module__": type(model).__module__,
         "declaration": declaration,
         "system": system,
-        "checks": checks_of(system, chosen.properties, chosen.deadlock),
+        "checks": checks_of(system, selection.properties, selection.deadlock),
         "start": initialize(choice=st.deferred(lambda: st.sampled_from(_starts(system))))(_start),
         "nothing_is_enabled": precondition(SpecMachine.is_stuck)(rule()(_rest)),
     }
     for index, action in enumerate(declaration.actions):
-        taken = action.name in body or hasattr(RuleBasedStateMachine, action.name)
-        name = f"action_{action.name}" if taken or hasattr(SpecMachine, action.name) else action.name
+        clashes = action.name in body or hasattr(RuleBasedStateMachine, action.name)
+        name = f"action_{action.name}" if clashes or hasattr(SpecMachine, action.name) else action.name
         body[name] = _rule(index, name)
     return type(f"{declaration.name}Machine", (SpecMachine,), body)
 
@@ -204,18 +203,18 @@ _rest.__name__ = "nothing_is_enabled"
 
 
 def _rule(action: int, title: str) -> Any:
-    """The rule that takes one action by any of its enabled witnesses."""
+    """Build the rule that takes one action with any of its enabled argument tuples."""
 
     def step(self: SpecMachine, choice: Choice) -> None:
         self.take(action, choice.value)
 
     step.__name__ = step.__qualname__ = title
     witness = st.runner().flatmap(lambda machine: st.sampled_from(machine.choices(action)))
-    choosing: Any = rule
+    make_rule: Any = rule
     enabled: Callable[[Any], bool] = lambda machine: machine.is_enabled(action)  # noqa: E731
-    return precondition(enabled)(choosing(**{CHOICE: witness})(step))
+    return precondition(enabled)(make_rule(**{CHOICE: witness})(step))
 
 
 def _doc(declaration: Declaration, name: str) -> str:
-    known = (*declaration.properties, *declaration.lemmas)
-    return next(prop.doc for prop in known if prop.name == name)
+    properties = (*declaration.properties, *declaration.lemmas)
+    return next(prop.doc for prop in properties if prop.name == name)

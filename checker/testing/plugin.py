@@ -1,9 +1,9 @@
-"""The pytest plugin: a failing `assert check(...)` shows the counterexample, or the warnings of what holds.
+"""The pytest plugin: a failing `assert check(...)` prints the counterexample, or the warnings of a pass.
 
-pytest loads this module in every run, in projects that never use Quorate too.  So it imports
-nothing of Quorate until a test has failed, and looks at `checker.api.recent` only where a test has
-imported that itself.  It changes no test's outcome: it adds a section to the failure's text, which
-pytest-xdist carries to the terminal like any other.
+pytest loads this module in every run, even in projects that never use Quorate. So it imports nothing from
+Quorate until a test fails, and reads `checker.api.recent` only if a test has already imported that module. It
+never changes a test's outcome. It only adds a section to the failure report, which pytest-xdist forwards like
+any other.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ if TYPE_CHECKING:
     from checker.result.result import Result
 
 MAX_SHOWN = 2
-"""So many results are shown, the last ones; a test with more of them can name the one it means."""
+"""Maximum number of results printed for a failed test; the most recent ones are chosen."""
 
 WIDTH = 100
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Forget the results of the test before."""
+    """Discard the results of the previous test."""
     _recent().clear()
 
 
@@ -34,20 +34,20 @@ def pytest_runtest_setup(item: pytest.Item) -> None:
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Add what was found to the report of a failed assertion."""
+    """Add the test's recent results to the report of a failed assertion."""
     report = yield
     if report.failed and call.excinfo is not None and call.excinfo.errisinstance(AssertionError):
-        told = [result for result in _recent() if not result.holds]
-        told = told or [result for result in _recent() if result.warnings]
-        for result in told[-MAX_SHOWN:]:
+        relevant = [result for result in _recent() if not result.holds]
+        relevant = relevant or [result for result in _recent() if result.warnings]
+        for result in relevant[-MAX_SHOWN:]:
             _add(report, f"quorate: {result.spec}", _text(result))
     return report
 
 
 def _recent() -> list[Result]:
-    """The results since the test began; none where nothing has imported `checker.api`."""
-    found: list[Result] = getattr(sys.modules.get("checker.api"), "recent", [])
-    return found
+    """Return the results of the current test; empty if `checker.api` has not been imported."""
+    results: list[Result] = getattr(sys.modules.get("checker.api"), "recent", [])
+    return results
 
 
 def _add(report: pytest.TestReport, title: str, text: str) -> None:
@@ -60,7 +60,7 @@ def _add(report: pytest.TestReport, title: str, text: str) -> None:
 
 
 def _text(result: Result) -> str:
-    """The report that the command line would print, a brief one of what holds; a short list where there is none."""
+    """Render the command-line report (brief for a pass), or a plain list if the report module cannot be imported."""
     try:
         report = import_module("checker.report.text")
         return str((report.render_brief if result.holds else report.render)(result, width=WIDTH))

@@ -6,10 +6,10 @@
     @given(values(Raft(nodes=3), State))
     def test_the_commit_index_is_inside_the_log(s: State) -> None: ...
 
-`values(model, annotation)` draws values of anything that may be written as a type in a spec, with
-the bounds that it has under the model's constants; `strategy(kind)` does it for a resolved type.
-Each kind of type has one row in `ROWS`.  What is drawn belongs to its type and need not be
-reachable.  Values shrink towards small ones: the lowest number, the first member, the empty set.
+`values(model, annotation)` draws values of any type annotation that a spec may use, with the bounds
+given by the model's constants. `strategy(kind)` does the same for a resolved type. `ROWS` maps each
+type class to its strategy builder. Drawn values are well-typed but not necessarily reachable. They
+shrink towards the lowest number, the first member, the empty set.
 """
 
 from __future__ import annotations
@@ -47,10 +47,10 @@ Values = SearchStrategy[Any]
 
 
 def values(model: Model[Any] | Declaration | Resolver, annotation: Any) -> Values:
-    """Values of an annotation, such as a state class or `Annotated[int, Between(0, "max_ballot")]`.
+    """Return a strategy for an annotation, such as a state class or `Annotated[int, Between(0, "max_ballot")]`.
 
-    `model` gives the constants that bounds may name.  Raises SpecError for an annotation that has
-    no finite meaning.
+    `model` supplies the constants that bounds refer to. Raises SpecError if the annotation is not a finite
+    type.
     """
     if isinstance(model, Declaration):
         model = model.model
@@ -67,7 +67,7 @@ def values(model: Model[Any] | Declaration | Resolver, annotation: Any) -> Value
 
 
 def strategy(kind: FiniteType) -> Values:
-    """Values of a finite type; an empty type gives the strategy that has nothing to draw."""
+    """Return a strategy for a finite type; `nothing()` if the type is empty."""
     return ROWS[type(kind)](kind)
 
 
@@ -116,8 +116,8 @@ def _sequence(kind: SeqType) -> Values:
 def _set(kind: SetType) -> Values:
     if kind.capacity is not None and kind.capacity < 0:
         return st.nothing()
-    item, most = strategy(kind.item), _least(kind.capacity, _how_many(kind.item))
-    return st.just(frozenset()) if item.is_empty else st.frozensets(item, max_size=most)
+    item, limit = strategy(kind.item), _least(kind.capacity, _how_many(kind.item))
+    return st.just(frozenset()) if item.is_empty else st.frozensets(item, max_size=limit)
 
 
 def _map(kind: MapType) -> Values:
@@ -130,29 +130,29 @@ def _map(kind: MapType) -> Values:
 def _bag(kind: BagType) -> Values:
     if min(kind.capacity or 0, kind.max_count or 0) < 0:
         return st.nothing()
-    item, most = strategy(kind.item), kind.max_count
+    item, limit = strategy(kind.item), kind.max_count
     if kind.capacity is not None:
-        return _lists(item, kind.capacity).map(lambda copies: _at_most(Bag(copies), most))
-    if most == 0 or item.is_empty:
+        return _lists(item, kind.capacity).map(lambda copies: _at_most(Bag(copies), limit))
+    if limit == 0 or item.is_empty:
         return st.just(Bag())
-    counts = st.integers(1, most)
+    counts = st.integers(1, limit)
     return st.dictionaries(item, counts, max_size=_how_many(kind.item)).map(Bag.of_counts)
 
 
-def _lists(item: Values, most: int | None) -> SearchStrategy[list[Any]]:
-    """Lists of at most so many items; only the empty one where there are no items to draw."""
-    return st.just([]) if item.is_empty else st.lists(item, max_size=most)
+def _lists(item: Values, limit: int | None) -> SearchStrategy[list[Any]]:
+    """Return a strategy for lists of bounded length; only the empty list if the item type is empty."""
+    return st.just([]) if item.is_empty else st.lists(item, max_size=limit)
 
 
-def _at_most(bag: Bag[Any], most: int | None) -> Bag[Any]:
-    """The bag without the copies beyond so many of each member."""
-    if most is None:
+def _at_most(bag: Bag[Any], limit: int | None) -> Bag[Any]:
+    """Cap the number of copies of each member of a bag."""
+    if limit is None:
         return bag
-    return Bag.of_counts({member: min(copies, most) for member, copies in bag.items()})
+    return Bag.of_counts({member: min(copies, limit) for member, copies in bag.items()})
 
 
 def _how_many(kind: FiniteType) -> int | None:
-    """How many values a type has; None for no end of them, or more than any collection will hold."""
+    """Return the number of values of a type; None if it is infinite or too large to matter as a size limit."""
     try:
         count = kind.count()
     except OverflowError:
@@ -178,4 +178,4 @@ ROWS: dict[type[Any], Callable[[Any], Values]] = {
     MapType: _map,
     BagType: _bag,
 }
-"""One row for each member of `FiniteType`; a test fails while one is missing."""
+"""The strategy builder for each member of `FiniteType`. A test checks that none is missing."""
