@@ -1,4 +1,4 @@
-"""Searches over a transition system: breadth first, depth first, and random behaviours.
+"""Search algorithms over a transition system: breadth-first, depth-first and random walks.
 
-A search knows no backend and no report: it asks a `System` and returns an `Exploration`.
+A search is independent of backends and reports: it takes a `System` and returns an `Exploration`.
 """

@@ -1,9 +1,9 @@
-"""Behaviours rebuilt from what a search remembers: of each stored state, the state before it.
+"""Reconstructs traces from the parent pointers that a search stores.
 
-Which action led from one to the other is found again by expanding.  With symmetry the stored states
-are the forms of orbits, and the step from one form may lead to another member of the next orbit than
-its form.  So the behaviour is built forwards from a real initial state, each next state a real
-successor that lies in the next orbit: what is shown always happens.
+The action between two states is recovered by expanding the parent again. With symmetry reduction the stored
+states are canonical forms, and a step from one may lead to a non-canonical member of the next orbit. So a
+trace is built forwards from a real initial state, choosing at each step a real successor in the next orbit.
+The result is always a behaviour of the model.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from checker.explore.system import Arguments, Predicate, State, Symmetry, System
 from checker.lang.errors import SpecError
 
 Shows = Callable[[State, State], bool]
-"""Whether a state, after the one before it, shows what the behaviour is to show."""
+"""A test on the last step (before, after) of a trace: true if it exhibits the violation or witness."""
 
 
 @contextmanager
 def uncollected() -> Iterator[None]:
-    """Without the collector of cycles, which would go through a long behaviour again and again."""
+    """Disable the cyclic garbage collector, which would otherwise traverse a long trace repeatedly."""
     enabled = gc.isenabled()
     gc.disable()
     try:
@@ -33,7 +33,7 @@ def uncollected() -> Iterator[None]:
 
 
 class Behaviours:
-    """Builds the behaviours that lead to stored states; `parents` of initial ones are negative."""
+    """Reconstructs the traces that lead to stored states. Initial states have a negative entry in `parents`."""
 
     def __init__(
         self, system: System, symmetry: Symmetry | None, states: Sequence[State], parents: Sequence[int]
@@ -44,7 +44,7 @@ class Behaviours:
         self._parents = parents
 
     def to(self, index: int, shows: Callable[[State], bool]) -> tuple[Move, ...]:
-        """A behaviour that ends in a stored state, or in a member of its orbit that shows the same."""
+        """Return a trace to a stored state, or to a member of its orbit that satisfies `shows`."""
         moves = self._follow(index)
         if self._symmetry is not None and not shows(moves[-1].state):
             raise self._symmetry.lost(self._states[index], moves[-1].state)
@@ -53,39 +53,39 @@ class Behaviours:
     def beyond(
         self, index: int, action: int, arguments: Arguments, state: State, shows: Shows
     ) -> tuple[Move, ...]:
-        """A behaviour that goes one step on from a stored state."""
+        """Return a trace to a stored state, extended by one step."""
         moves = self._follow(index)
         before = moves[-1].state
         if self._symmetry is None or before == self._states[index]:
             return (*moves, Move(state, action, arguments))
         form = self._form(state)
-        for found in self._system.successors(before):
-            if self._form(found[2]) == form and shows(before, found[2]):
-                return (*moves, Move(found[2], found[0], found[1]))
+        for step in self._system.successors(before):
+            if self._form(step[2]) == form and shows(before, step[2]):
+                return (*moves, Move(step[2], step[0], step[1]))
         raise self._symmetry.lost(self._states[index], before)
 
     def _follow(self, index: int) -> list[Move]:
-        line = [index]
-        while self._parents[line[-1]] >= 0:
-            line.append(self._parents[line[-1]])
-        forms = [self._states[place] for place in reversed(line)]
+        ancestors = [index]
+        while self._parents[ancestors[-1]] >= 0:
+            ancestors.append(self._parents[ancestors[-1]])
+        forms = [self._states[position] for position in reversed(ancestors)]
         moves = [Move(self._initial(forms[0]))]
-        for place, form in enumerate(forms[1:]):
+        for position, form in enumerate(forms[1:]):
             before = moves[-1].state
-            found = next((t for t in self._system.successors(before) if self._form(t[2]) == form), None)
-            if found is None:
-                raise self._lost(forms[place], before)
-            moves.append(Move(found[2], found[0], found[1]))
+            step = next((t for t in self._system.successors(before) if self._form(t[2]) == form), None)
+            if step is None:
+                raise self._lost(forms[position], before)
+            moves.append(Move(step[2], step[0], step[1]))
         return moves
 
     def _initial(self, form: State) -> State:
-        """A real initial state of an orbit."""
+        """Return a real initial state in the orbit of a canonical form."""
         if self._symmetry is None:
             return form
         return next((s for s in self._system.initial() if self._form(s) == form), form)
 
     def _form(self, state: State) -> State | None:
-        """The stored form of a state; None for one that leaves the bounds of its types."""
+        """Return the canonical form of a state; None if the state exceeds the bounds of its types."""
         if self._symmetry is None:
             return state
         if self._system.fault(state, None) is not None:
@@ -99,7 +99,7 @@ class Behaviours:
 
 
 def not_repeated(state: State) -> SpecError:
-    """The error to raise where a step that the search took is not there when a behaviour is rebuilt."""
+    """Return the error for a step that the search took but that cannot be reproduced when the trace is rebuilt."""
     return SpecError(
         "action/nondeterministic",
         "an action led to a state to which it does not lead when it is run again",
@@ -111,15 +111,15 @@ def not_repeated(state: State) -> SpecError:
 
 
 def refutes(predicate: Predicate) -> Shows:
-    """Showing that a predicate over states is false."""
+    """Return a test that a state predicate is false after the last step."""
     return lambda _, state: not predicate.holds(state)
 
 
 def satisfies(predicate: Predicate) -> Shows:
-    """Showing that a predicate over states is true."""
+    """Return a test that a state predicate is true after the last step."""
     return lambda _, state: predicate.holds(state)
 
 
 def refutes_step(predicate: Predicate) -> Shows:
-    """Showing that a predicate over steps is false of one that changes something."""
+    """Return a test that the last step changes the state and violates a step predicate."""
     return lambda before, after: before != after and not predicate.holds(before, after)

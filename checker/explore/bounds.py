@@ -1,4 +1,4 @@
-"""The bounds that a search has met: which, how often, and where first."""
+"""Records the bounds that a search reaches: which ones, how often, and where first."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from checker.lang.errors import SpecError
 from checker.lang.types import Fault
 
 BOUNDARY = "the declared boundary"
-"""How a result names the boundary of a model."""
+"""The name of a model's boundary (TLC's state constraint) in results."""
 
 
 def holds_out_of_bounds(predicate: Predicate, fault: Fault, *states: State) -> bool:
@@ -26,42 +26,42 @@ def holds_out_of_bounds(predicate: Predicate, fault: Fault, *states: State) -> b
 
 
 class BoundsMet:
-    """Collects what kept a search from going on, so that nothing is cut off in silence."""
+    """Records every bound that prunes the search, so that no pruning goes unreported."""
 
     def __init__(self, system: System) -> None:
         self._system = system
         self._met: dict[str, BoundReached] = {}
 
     def beyond_type(self, fault: Fault, action: int, arguments: Arguments, depth: int) -> None:
-        """A step leaves the bounds of a type; the state it leads to is not explored."""
+        """Record a step that exceeds a type bound. Its successor is not explored."""
         self._meet("type", bound_text(fault), action, arguments, depth, general_path(fault.path))
 
     def beyond_boundary(self, action: int, arguments: Arguments, depth: int) -> None:
-        """A state lies outside the declared boundary."""
+        """Record a state outside the declared boundary."""
         self._meet("boundary", BOUNDARY, action, arguments, depth)
 
     def _meet(
         self, kind: str, bound: str, action: int, arguments: Arguments, depth: int, path: str = ""
     ) -> None:
-        known = self._met.get(bound)
-        if known is None:
+        previous = self._met.get(bound)
+        if previous is None:
             first = self._system.describe(action, arguments)
             self._met[bound] = BoundReached(kind, bound, 1, first, depth, path=path)
         else:
-            self._met[bound] = evolve(known, times=known.times + 1)
+            self._met[bound] = evolve(previous, times=previous.times + 1)
 
     def reached(self) -> tuple[BoundReached, ...]:
-        """All of them, in the order in which they were met."""
+        """Return the bounds in the order in which they were first reached."""
         return tuple(self._met.values())
 
 
 def bound_text(fault: Fault) -> str:
-    """A bound that a state leaves, as it is counted: the general path, and the bound."""
+    """Return the key under which an exceeded bound is counted: the field's path without keys, and the bound."""
     return f"{general_path(fault.path)}: {fault.bound}"
 
 
 def general_path(path: str) -> str:
-    """The path to a field without the keys that lead there, so that bounds can be counted."""
+    """Strip the keys and indices from a field path, so that `nodes[n1].term` becomes `nodes[].term`."""
     out, depth = [], 0
     for character in path:
         if character in "[{":

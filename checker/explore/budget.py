@@ -1,4 +1,4 @@
-"""Budgets: what may be spent on a search, and the meter that says when something ran out."""
+"""Resource limits for a search, and the meter that enforces them."""
 
 from __future__ import annotations
 
@@ -21,10 +21,11 @@ GIB = 1 << 30
 
 @frozen
 class Budget:
-    """The most that a search may use; None is no limit, except that memory has a default.
+    """The resource limits of a search. None means unlimited, except that memory has a default limit.
 
-    With `whole_levels` a breadth-first search that has stored its states goes on to the end of the level.  So what it
-    finds does not depend on the order within a level, which differs with the engine and the number of workers.
+    With `whole_levels`, a breadth-first search that reaches `max_states` finishes the current level. Its
+    result then does not depend on the order within a level, which varies with the engine and the number of
+    workers.
     """
 
     max_states: int | None = None
@@ -36,10 +37,11 @@ class Budget:
 
 @frozen
 class Progress:
-    """How far a search has come: what a live display needs; `about` says which one it is, where there are several.
+    """A snapshot of a running search, for the live display. `about` labels the search if there are several.
 
-    `level_done` is the part of the states at this depth that is expanded, and `detail` is more text for the progress line.
-    Of `generated`, a resumed search had `generated_before` when its `seconds` began.
+    `level_done` is the fraction of the current level that has been expanded, and `detail` is extra text for
+    the progress line. For a resumed search, `generated_before` is the value that `generated` had when
+    `seconds` started counting.
     """
 
     states: int
@@ -57,7 +59,7 @@ class Progress:
 INTERRUPTED = Diagnostic(StopReason.INTERRUPTED, "interrupted")
 
 END_OF_TRIAL = Diagnostic(StopReason.PHASE_TIME_LIMIT, "the trial is over")
-"""The stop reason of a trial search, which only finds out whether a model is small."""
+"""The stop reason of a trial search, whose only purpose is to find out whether a model is small."""
 
 ProgressSink = Callable[[Progress], None]
 
@@ -69,14 +71,14 @@ class Watching(Protocol):
     rest_s: float
 
     def __call__(self) -> bool:
-        """Whether to stop."""
+        """True if the search should stop."""
 
 
 class Meter:
-    """Watches time, memory and interruption while a search runs.
+    """Monitors time, memory and interrupts during a search.
 
-    Memory is that of this process.  Without a limit of its own a search stops at 80 % of what was
-    available when it began, so that it ends with a result and not with the process.
+    Memory is measured for this process. By default a search stops at 80 % of the memory that was available at
+    its start, so that it can return a result instead of being killed.
     """
 
     CHECK_EVERY_S = 0.1
@@ -100,7 +102,7 @@ class Meter:
         self.limit_bytes = memory_limit(budget.memory_gib)
 
     def stopped(self) -> bool:
-        """Whether the user asked to stop."""
+        """True if the user asked to stop."""
         return self._stopped is not None and self._stopped()
 
     @property
@@ -109,21 +111,22 @@ class Meter:
         return time.monotonic() - self._began
 
     def for_trial(self, max_states: int, processor_s: float) -> Meter:
-        """This meter, started when it was, for a search of so many states, and seconds of the processor.
+        """Return a copy of this meter, with the same start time, limited to `max_states` and `processor_s` of
+        CPU time.
 
-        They do not pass while others use it, so that a busy machine finds the same as an idle one.
+        CPU time is used so that a busy machine gets the same result as an idle one.
         """
-        other = copy(self)
-        other.budget = evolve(self.budget, max_states=max_states, whole_levels=False)
-        other._trial_until_s = time.process_time() + processor_s
-        return other
+        trial = copy(self)
+        trial.budget = evolve(self.budget, max_states=max_states, whole_levels=False)
+        trial._trial_until_s = time.process_time() + processor_s
+        return trial
 
     def memory_left(self) -> int:
-        """How many bytes this process may still take; at least a million, to end with a result."""
+        """Return the number of bytes this process may still allocate; at least 1 MB, enough to build a result."""
         return max(1_000_000, self.limit_bytes - int(self._process.memory_info().rss))
 
     def seconds_left(self) -> float | None:
-        """The time until `poll` says that it is over, None for no limit."""
+        """Return the time until `poll` raises for a timeout; None if there is no limit."""
         timeout = self.budget.timeout_s
         if timeout is None and not self.stopped():
             return None
@@ -133,7 +136,7 @@ class Meter:
 
     @contextmanager
     def patient(self, seconds: float = inf) -> Iterator[None]:
-        """Let nothing end what is done within, for so many seconds, though the budget may run out."""
+        """Suspend budget enforcement inside the block, for at most `seconds`."""
         before = self._patient_until
         self._patient_until = time.monotonic() + seconds
         try:
@@ -144,20 +147,20 @@ class Meter:
 
     @contextmanager
     def ending_within(self, seconds: float) -> Iterator[None]:
-        """Have the watchdog of this search end the work within, so many seconds after the budget ran out."""
-        watching = self._stopped
-        if not isinstance(watching, Watching):
+        """Inside the block, make the watchdog abort the work `seconds` after the budget runs out."""
+        watchdog = self._stopped
+        if not isinstance(watchdog, Watching):
             yield
             return
-        before, watching.rest_s = watching.rest_s, seconds
+        before, watchdog.rest_s = watchdog.rest_s, seconds
         try:
             yield
         finally:
-            watching.rest_s = before
+            watchdog.rest_s = before
 
     @contextmanager
     def keeping_half(self) -> Iterator[None]:
-        """Spend only half of the time that is left on what is done within: what follows needs the other."""
+        """Limit the block to half of the remaining time, reserving the rest for the next phase."""
         timeout = self.budget.timeout_s
         self._kept_s = 0.0 if timeout is None else max(0.0, timeout - self.seconds) / 2
         try:
@@ -166,25 +169,25 @@ class Meter:
             self._kept_s = 0.0
 
     def due(self) -> bool:
-        """Whether it is time to look again; cheap enough to ask for every state."""
+        """True if the next budget check is due. Cheap enough to call for every state."""
         return time.monotonic() >= self._next
 
     def poll(self) -> None:
-        """Look again in the middle of a step, if it is time; OutOfBudget if something ran out."""
+        """Check the budget in the middle of a step, if a check is due. Raises OutOfBudget if a limit was reached."""
         if self.due():
             reason = self.look(*self._last)
             if reason is not None and time.monotonic() >= self._patient_until:
                 raise OutOfBudget(reason)
 
     def look(self, states: int, generated: int, depth: int, queue: int) -> Diagnostic | None:
-        """Report progress; the reason to stop, or None to go on."""
+        """Report progress and check the budget. Return the stop reason, or None to continue."""
         self._last = (states, generated, depth, queue)
         self._next = time.monotonic() + self.CHECK_EVERY_S
         memory = self._process.memory_info().rss
         if self._sink is not None:
-            known = Progress(states, generated, depth, queue, self.seconds, memory)
-            known = evolve(known, level_done=self.level_done, generated_before=self.generated_before)
-            self._sink(evolve(known, detail=self.detail()))
+            progress = Progress(states, generated, depth, queue, self.seconds, memory)
+            progress = evolve(progress, level_done=self.level_done, generated_before=self.generated_before)
+            self._sink(evolve(progress, detail=self.detail()))
         if self.stopped():
             return INTERRUPTED
         timeout = self.budget.timeout_s
@@ -232,7 +235,7 @@ def memory_limit(memory_gib: float | None) -> int:
 
 
 def _available() -> int:
-    """The memory that can still be had: of the machine, or of the container that this runs in."""
+    """Return the available memory of the machine, or of the container if that is less."""
     available: int = psutil.virtual_memory().available
     try:
         limit = int(Path("/sys/fs/cgroup/memory.max").read_text(encoding="ascii"))

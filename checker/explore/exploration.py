@@ -1,4 +1,4 @@
-"""What a search found, in the search's own terms; `checker.checking.judge` makes a result of it."""
+"""The raw output of a search. `checker.checking` turns it into a `Result`."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from checker.explore.system import Arguments, State
 
 @frozen
 class Move:
-    """One step of a behaviour: the state reached, and how, which is None for an initial state."""
+    """One step of a trace: the state reached and the action taken (None for an initial state)."""
 
     state: State
     action: int | None = None
@@ -19,10 +19,10 @@ class Move:
 
 @frozen
 class Violation:
-    """A property that is false, or a `sometimes` that was reached, and the behaviour that shows it.
+    """A violated property, or a reached `sometimes` property, with the trace that shows it.
 
-    `left_out` says why there is no behaviour, and `depth` how many states it would have: only a
-    `sometimes` can do without, where the time ran out in which its behaviour would have been rebuilt.
+    If time ran out before the trace could be rebuilt, `behaviour` is empty, `left_out` gives the reason, and
+    `depth` is the number of states that the trace would have had.
     """
 
     name: str
@@ -33,9 +33,9 @@ class Violation:
 
 @frozen
 class KeptAssumption:
-    """An assumption of fairness, how the loop of a lasso satisfies it, and by which steps of the loop.
+    """A fairness assumption, how the loop of a lasso satisfies it, and the loop steps that do so.
 
-    `kind` is the assumption with the names of arguments in place of their values; empty where it is not known.
+    `kind` is the assumption with parameter names in place of argument values; empty if unknown.
     """
 
     assumption: str
@@ -46,12 +46,11 @@ class KeptAssumption:
 
 @frozen
 class Finding:
-    """What was found out about one temporal property: that it holds of all fair behaviours of the graph
-    that was stored, or not, or neither (None), with the ground in words.
+    """The outcome of checking one temporal property on the fair behaviours of the stored graph.
 
-    Where it does not hold, `behaviour` is a lasso that goes on at place `loop`: see `Trace.loop`.  `hints`
-    say what more would have to be assumed; `warnings` why a pass may mean little.  `stopped` is the
-    budget that ran out before anything was known.
+    `holds` is None if undecided, and `ground` describes the evidence. For a violation, `behaviour` is a lasso
+    whose loop starts at index `loop` (see `Trace.loop`). `hints` suggest further assumptions, and `warnings`
+    say why a pass may be vacuous. `stopped` is the stop reason if a budget ran out first.
     """
 
     name: str
@@ -68,10 +67,10 @@ class Finding:
 
 @frozen
 class BoundReached:
-    """A bound that kept the search from going on: which, how often, and where first.
+    """A bound that pruned the search: which one, how often, and where first.
 
-    `kind` is "type" for the bounds of a field's type and "boundary" for a declared boundary.
-    `first` describes the first step that met it; `first_depth` counts states, the initial one 1.
+    `kind` is "type" for the bound of a field's type and "boundary" for a declared boundary. `first` describes
+    the first step that reached it, and `first_depth` is its depth (initial states are at depth 1).
     """
 
     kind: str
@@ -87,7 +86,7 @@ class BoundReached:
 
 @define
 class ActionCount:
-    """How often an action was taken, and how many states it was the first to reach."""
+    """Coverage of one action: how often it was taken, and how many new states it discovered."""
 
     taken: int = 0
     added: int = 0
@@ -95,8 +94,7 @@ class ActionCount:
 
 @frozen
 class Compaction:
-    """Fingerprints were kept instead of states: of so many bits, and how likely it is at most that a
-    state was taken for another and missed."""
+    """Hash compaction: the fingerprint size, and an upper bound on the probability that a collision hid a state."""
 
     bits: int
     missed: float
@@ -104,11 +102,10 @@ class Compaction:
 
 @frozen
 class Stuttering:
-    """States that are no deadlocks, but where all that can be taken are actions that give back the very state,
-    and where no behaviour may end.
+    """Hidden deadlocks: non-final states whose only enabled steps are self-loops.
 
-    `states` is how many there are, each state of an orbit counted, and `actions` are those that can be
-    taken there.  The first has this `depth`; `way` are the steps that lead to it, empty where they are many.
+    `states` counts them, including every member of an orbit, and `actions` are the actions enabled there. The
+    first such state is at `depth`, and `way` lists the steps to it (empty if the trace is long).
     """
 
     states: int
@@ -121,21 +118,22 @@ class Stuttering:
 class Exploration:
     """The outcome of a search.
 
-    `depth` counts levels, the initial one 1.  `complete` says that every reachable state within the
-    bounds was expanded; `stopped` which budget ran out, if one did: of a complete exploration, while
-    temporal properties were looked at.  `violations` and `reached` hold one behaviour for each property.
-    `behaviours` is how many a simulation walked, `last` the last.
-    With symmetry, `distinct` counts orbits, `represented` the states that they stand for, None for too
-    many to count, and `samples` those that were checked against the law of symmetry.  `workers` is how
-    many threads searched, and `abandoned` how many behaviours of a simulation ended where generated
-    code could not go on; `left_to_python` how often CPython ran which action in place of generated code.
-    `findings` are about temporal properties.
-
-    `levels` says of each depth, that of initial states first, how many states were first found there.  All
-    states up to `complete_depth` were found and asked every predicate, whatever ended the search; that they
-    have successors is known up to the depth before, or of all in a complete exploration.  A depth-first
-    search knows neither.  `stuttering` is looked for together with deadlocks.  `saved_in` is the folder from which
-    the search can be resumed, if it was set aside.
+    - `depth`: the number of levels; initial states are at depth 1.
+    - `complete`: true if every reachable state within the bounds was expanded.
+    - `stopped`: the stop reason, if any. In a complete exploration, it refers to the temporal phase.
+    - `violations`, `reached`: one trace per property. `findings` covers the temporal properties.
+    - `behaviours`, `last`: the number of walks in a simulation, and the last walk.
+    - `distinct`, `represented`: with symmetry reduction, the number of orbits and of the states in them (None
+      on overflow). `samples` counts the states on which symmetry was tested.
+    - `workers`: the number of search threads.
+    - `abandoned`: the number of walks that generated code could not continue.
+    - `left_to_python`: for each action, how often CPython ran it in place of generated code.
+    - `levels`: the number of new states at each depth, starting with the initial states.
+    - `complete_depth`: all states up to this depth were found and checked against every predicate, however
+      the search ended. Deadlock freedom is known up to the previous depth, or everywhere if `complete`. A
+      depth-first search reports neither this nor `levels`.
+    - `stuttering`: hidden deadlocks, which are detected along with deadlocks.
+    - `saved_in`: the folder from which a suspended search can be resumed.
     """
 
     distinct: int

@@ -1,6 +1,7 @@
-"""Connects to a cluster of Ray, on which searches and whole runs are spread.
+"""Connects to a Ray cluster, over which searches and batches of checks can be distributed.
 
-Ray is an extra, imported on first use.  A local cluster listens on loopback only, or is refused; it reports no usage.
+Ray is an optional dependency, imported on first use. A local cluster must listen on loopback only, and sends
+no usage statistics.
 """
 
 from __future__ import annotations
@@ -17,10 +18,10 @@ from checker.installation.requirements import install_advice
 from checker.lang.errors import CallError
 
 LOCAL = "local"
-"""In place of an address: a Ray of this machine alone, which ends with the command."""
+"""A pseudo-address that starts a single-machine Ray cluster for the duration of the command."""
 
 PATIENCE_S = 5.0
-"""So long the head of a cluster may take to accept a connection."""
+"""Timeout for connecting to the head node."""
 
 
 CLUSTER_MODE = "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER"
@@ -133,7 +134,7 @@ def _unauthenticated(address: str) -> CallError:
 
 
 def _must_listen(address: str) -> None:
-    """CallError where nothing listens at HOST:PORT: Ray itself would try for many minutes."""
+    """Raise CallError if nothing listens at HOST:PORT. Ray itself would keep retrying for many minutes."""
     host, colon, port = address.rpartition(":")
     if not colon or "/" in address or not port.isdecimal():
         return
@@ -153,14 +154,14 @@ def _unreachable(address: str, why: str) -> CallError:
 
 
 def disconnect() -> None:
-    """Leave the cluster, which ends what still runs for this process; a Ray that was started here ends as well."""
+    """Disconnect from the cluster, cancelling this process's tasks. A cluster that was started here is shut down."""
     import ray
 
     ray.shutdown()
 
 
 def machines() -> list[tuple[str, int]]:
-    """The machines of the cluster: how Ray names each, and its processors."""
+    """Return the Ray node id and the processor count of each live machine in the cluster."""
     import ray
 
     alive = [node for node in ray.nodes() if node["Alive"]]

@@ -1,14 +1,13 @@
-"""Exhaustive search: breadth first, which finds shortest counterexamples, or depth first.
+"""Exhaustive search: breadth-first, which finds shortest counterexamples, or depth-first.
 
-One loop serves both; they differ in which waiting state comes next.  Every state is stored in full
-and compared in full.  With symmetry, the form of each orbit is stored and expanded instead of its
-states; bounds, boundary and properties are asked of the states themselves.  The counting rules are
-those of TLC: a successor is generated once for every satisfied witness; a state beyond the boundary,
-or beyond the bounds of its types, is generated and checked, but neither stored nor counted as distinct;
-the depth counts levels, the initial one 1.
+Both use the same loop and differ only in which queued state comes next. States are stored and compared in
+full. With symmetry reduction, the canonical form of each orbit is stored and expanded, but bounds, the
+boundary and properties are evaluated on the actual states. Counting follows TLC: a successor is generated
+once per enabled choice of arguments; a state outside the boundary or its type bounds is generated and
+checked, but neither stored nor counted as distinct; initial states are at depth 1.
 
-A violation ends a depth-first search at once.  A breadth-first one finishes the level that it is
-expanding, so that what is found does not depend on the order within a level.
+A violation ends a depth-first search immediately. A breadth-first search finishes the current level, so that
+its result does not depend on the order within a level.
 """
 
 from __future__ import annotations
@@ -48,12 +47,12 @@ from checker.lang.types import Fault
 DEADLOCK = "deadlock_freedom"
 
 ALIASES = 200_000
-"""So many states are remembered to be of orbits that are known, before starting afresh."""
+"""Maximum number of cached non-canonical states whose orbit is already stored. A full cache is cleared."""
 
 
 @frozen
 class Checks:
-    """What to look for: invariants, step properties, `sometimes`, and deadlocks."""
+    """The properties to check: invariants, step properties, `sometimes` properties and deadlock freedom."""
 
     always: tuple[Predicate, ...] = ()
     steps: tuple[Predicate, ...] = ()
@@ -62,7 +61,7 @@ class Checks:
 
 
 class Search:
-    """One search over one system."""
+    """An exhaustive search of one transition system."""
 
     def __init__(
         self,
@@ -114,23 +113,23 @@ class Search:
         try:
             self._begin()
             self._explore()
-        except OutOfBudget as spent:
-            self._stop = spent.reason
+        except OutOfBudget as error:
+            self._stop = error.reason
         except MemoryError:
             self._stop = NO_MEMORY
         return self._exploration()
 
     def _begin(self) -> None:
-        """Take in the initial states."""
+        """Check and store the initial states."""
         for state in self.system.initial():
             if self._spent(len(self.states)):
                 return
             self.generated += 1
             try:
-                known = state in self._seen
+                is_seen = state in self._seen
             except TypeError:
                 raise self.system.unhashable(state, None, -1, ()) from None
-            if not known:
+            if not is_seen:
                 self._arrive(state, -1, -1, ())
             if self._done:
                 return
@@ -139,7 +138,7 @@ class Search:
             self.symmetry.begun()
 
     def _explore(self) -> None:
-        """Expand waiting states until none is left or something ends the search."""
+        """Expand queued states until the queue is empty or the search is stopped."""
         depth_first = self.order == "dfs"
         max_depth = self.meter.budget.max_depth
         while not self._done and not self._stop:
@@ -147,13 +146,13 @@ class Search:
             if queue == 0 or self._spent(queue):
                 return
             index = self._waiting.pop() if depth_first else self._expanded
-            begins, self._level = self._depths[index] > self._level, self._depths[index]
+            is_new_level, self._level = self._depths[index] > self._level, self._depths[index]
             if self._last_level is not None and self._level > self._last_level:
                 self._done = True
                 return
-            if begins or depth_first:
+            if is_new_level or depth_first:
                 self._drop_violated()
-            if begins and self._full(between_levels=True):
+            if is_new_level and self._full(between_levels=True):
                 return
             if max_depth is not None and self._level >= max_depth:
                 self._cut = out_of_depth(max_depth)
@@ -164,49 +163,49 @@ class Search:
             self._expanded += not self._stop
 
     def _spent(self, queue: int) -> bool:
-        """Whether a budget ran out that ends the search here and now."""
+        """True if a budget has run out and the search must stop now."""
         if self.meter.due():
             self._stop = self.meter.look(len(self.states), self.generated, self._deepest, queue)
         return self._stop is not None or self._full()
 
     def _full(self, *, between_levels: bool = False) -> bool:
-        """Whether as many states are stored as may be."""
+        """True if the state limit has been reached."""
         budget = self.meter.budget
-        most = budget.max_states
-        if most is None or len(self.states) < most or (budget.whole_levels and not between_levels):
+        limit = budget.max_states
+        if limit is None or len(self.states) < limit or (budget.whole_levels and not between_levels):
             return False
-        self._stop = out_of_states(most)
+        self._stop = out_of_states(limit)
         return True
 
     def _expand(self, index: int) -> None:
         """Generate every successor of a stored state."""
         state = self.states[index]
         seen, aliases, counts, steps = self._seen, self._aliases, self.counts, self._steps
-        leaves, loops = False, set[int]()
+        has_exit, loops = False, set[int]()
         for action, arguments, successor in self.system.successors(state):
             self.generated += 1
             counts[action].taken += 1
             try:
-                known = successor in seen or successor in aliases
+                is_seen = successor in seen or successor in aliases
             except TypeError:
                 raise self.system.unhashable(successor, state, action, arguments) from None
-            place = Place.INSIDE if known else self._arrive(successor, index, action, arguments)
+            place = Place.INSIDE if is_seen else self._arrive(successor, index, action, arguments)
             if self._stop:
                 return
             if place is not Place.OUTSIDE_TYPES and steps and successor != state:
                 self._check_step(index, action, arguments, successor)
             if self._done:
                 return
-            if not leaves and (place is Place.INSIDE or action not in self._faults):
-                leaves = successor != state
+            if not has_exit and (place is Place.INSIDE or action not in self._faults):
+                has_exit = successor != state
                 loops.add(action)
-        if not leaves:
+        if not has_exit:
             self._rest(index, loops)
         if self.symmetry is not None:
             self.symmetry.expanded(state)
 
     def _rest(self, index: int, loops: set[int]) -> None:
-        """No step leads from a state to another one: a deadlock, unless actions lead back to it."""
+        """Handle a state with no step to another state: a deadlock, or a hidden deadlock if it has self-loops."""
         state = self.states[index]
         matters = self.checks.deadlock if loops else self._deadlock
         if not matters or self.system.final(state):
@@ -221,9 +220,9 @@ class Search:
         self._violate(DEADLOCK, path)
 
     def _arrive(self, state: State, parent: int, action: int, arguments: Arguments) -> Place:
-        """Look at a state for the first time: its types, its boundary, its properties.
+        """Check the types, the boundary and the properties of a new state, and store it.
 
-        Only invariants and step properties are evaluated on one that leaves the bounds of its types.
+        If the state exceeds a type bound, only invariants and step properties are evaluated.
         """
         fault = self.system.fault(state, None if parent < 0 else self.states[parent])
         if fault is not None:
@@ -240,7 +239,9 @@ class Search:
         return Place.INSIDE
 
     def _orbit(self, state: State) -> tuple[State, int]:
-        """What to store for a state, and how many states it stands for: none if it is stored already."""
+        """Return the canonical form of a state and the size of its orbit; the size is 0 if the orbit is
+        already stored.
+        """
         if self.symmetry is None:
             return state, 1
         orbit = self.symmetry.orbit(state)
@@ -284,13 +285,14 @@ class Search:
                 self._violate(predicate.name, path)
 
     def _drop_violated(self) -> None:
-        """Stop evaluating the properties that a state out of bounds has violated.
+        """Stop evaluating the properties that an out-of-bounds state has violated.
 
-        They stay open until the level ends, so that an equally short counterexample within the bounds is preferred.
+        They stay active until the level ends, so that an equally short counterexample within the bounds is
+        preferred.
         """
         if self._violations:
-            self._always = [each for each in self._always if each.name not in self._violations]
-            self._steps = [each for each in self._steps if each.name not in self._violations]
+            self._always = [predicate for predicate in self._always if predicate.name not in self._violations]
+            self._steps = [predicate for predicate in self._steps if predicate.name not in self._violations]
 
     def _depth_after(self, parent: int) -> int:
         return 1 if parent < 0 else self._depths[parent] + 1
@@ -320,23 +322,23 @@ class Search:
     def _reach(
         self, predicate: Predicate, state: State, parent: int, action: int, arguments: Arguments
     ) -> None:
-        """A `sometimes` was reached; that is known also where no time is left to say how."""
+        """Record that a `sometimes` property was reached, even if there is no time left to rebuild the witness."""
         name = predicate.name
         try:
             path = self._path_to(state, parent, action, arguments, satisfies(predicate))
-        except OutOfBudget as spent:
-            self._reached[name] = Violation(name, (), spent.reason, self._depth_after(parent))
+        except OutOfBudget as error:
+            self._reached[name] = Violation(name, (), error.reason, self._depth_after(parent))
             raise
         self._reached[name] = Violation(name, path)
 
     @contextmanager
     def _known(self, name: str, depth: int) -> Iterator[None]:
-        """A property is violated, also where no time is left to find the behaviour again."""
+        """Rebuild a counterexample inside the block. If the budget runs out, record the violation without a trace."""
         try:
             with self.meter.patient():
                 yield
-        except OutOfBudget as spent:
-            self._violations[name] = Violation(name, (), spent.reason, depth)
+        except OutOfBudget as error:
+            self._violations[name] = Violation(name, (), error.reason, depth)
             raise
 
     def _violate(self, name: str, behaviour: tuple[Move, ...]) -> None:
@@ -348,7 +350,7 @@ class Search:
         else:
             self._done = True
 
-    # -- behaviours --
+    # -- traces --
 
     def _path_to(
         self, state: State, parent: int, action: int, arguments: Arguments, shows: Shows
@@ -358,7 +360,7 @@ class Search:
         return self._behaviours.beyond(parent, action, arguments, state, shows)
 
     def _complete_depth(self) -> int:
-        """Up to which depth all states were found: that of the first state that was not expanded."""
+        """Return the depth up to which all states were found, which is the depth of the first unexpanded state."""
         if self.order == "dfs" or not self._begun:
             return 0
         return self._depths[self._expanded] if self._expanded < len(self.states) else self._deepest

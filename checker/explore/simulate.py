@@ -1,7 +1,6 @@
-"""Random behaviours: many walks from the initial states, each step one of the enabled transitions.
+"""Simulation: random walks from the initial states, choosing uniformly among the enabled transitions.
 
-Every transition is equally likely.  Sampling finds violations; it never shows that a property
-holds.  The same seed gives the same behaviours.
+Sampling can find violations but cannot show that a property holds. The same seed produces the same walks.
 """
 
 from __future__ import annotations
@@ -24,11 +23,11 @@ from checker.lang.types import Fault
 
 
 class Simulation:
-    """Walks a system at random.
+    """Runs random walks over a transition system.
 
-    `behaviours` is the number of walks and `depth` the most states in each, the initial one
-    included.  A walk ends early where nothing is enabled or every successor leaves the bounds.  Successors that
-    leave the bounds of a type are never taken, so all of them are checked.
+    `behaviours` is the number of walks, and `depth` the maximum number of states in each, including the
+    initial state. A walk ends early if no action is enabled or every successor exceeds the bounds. Successors
+    that exceed a type bound are never chosen, so all of them are checked as soon as they are generated.
     """
 
     def __init__(
@@ -53,12 +52,12 @@ class Simulation:
         self._sometimes = list(checks.sometimes)
 
     def run(self) -> Exploration:
-        """Walk until the behaviours are done, a property is refuted, or a budget runs out."""
+        """Run walks until all are done, a property is violated, or a budget runs out."""
         stop: Diagnostic | None = None
         try:
             stop = self._walks()
-        except OutOfBudget as spent:
-            stop = spent.reason
+        except OutOfBudget as error:
+            stop = error.reason
         except MemoryError:
             stop = NO_MEMORY
         return Exploration(
@@ -77,7 +76,7 @@ class Simulation:
         )
 
     def _walks(self) -> Diagnostic | None:
-        """Walk again and again; the reason to stop before all behaviours are done, if there is one."""
+        """Run the walks. Return the stop reason if a budget ends them early."""
         starts = list(self.system.initial())
         for state in starts:
             self._fault(Move(state), None)
@@ -85,8 +84,8 @@ class Simulation:
             self._walk(self.random.choice(starts))
             self.walked += 1
             if self.meter.due():
-                left = self.behaviours - self.walked
-                reason = self.meter.look(len(self.seen), self.generated, self.deepest, left)
+                remaining = self.behaviours - self.walked
+                reason = self.meter.look(len(self.seen), self.generated, self.deepest, remaining)
                 if reason is not None:
                     return reason
         return None
@@ -101,16 +100,16 @@ class Simulation:
                 return
             while len(path) < self.depth and self.violation is None and self._step(path):
                 pass
-        finally:  # also of a walk that a budget ends
+        finally:  # also if a budget ends the walk
             self.deepest = max(self.deepest, len(path))
             self.last = tuple(path)
 
     def _step(self, path: list[Move]) -> bool:
-        """Take one random step; False where the walk ends."""
+        """Take one random step. Return False if the walk ends."""
         self.meter.poll()
         state = path[-1].state
         transitions = list(self.system.successors(state))
-        within = {id(step) for step in transitions if self._admit(path, step)}
+        in_bounds = {id(step) for step in transitions if self._admit(path, step)}
         if self.violation is not None:
             return False
         if all(ruled_out(self.system, self._faults, state, step) for step in transitions):
@@ -118,7 +117,7 @@ class Simulation:
                 self.violation = Violation(DEADLOCK, tuple(path))
             return False
         self.random.shuffle(transitions)
-        chosen = next((step for step in transitions if id(step) in within), None)
+        chosen = next((step for step in transitions if id(step) in in_bounds), None)
         if chosen is None:
             return False
         action, arguments, successor = chosen
@@ -148,7 +147,7 @@ class Simulation:
         return False
 
     def _fault(self, move: Move, before: State | None) -> Fault | None:
-        """The bound that a state exceeds, if any; raises an error for a value of the wrong type."""
+        """Return the bound that a state exceeds, if any. Raises an error for a value of the wrong type."""
         state, action = move.state, -1 if move.action is None else move.action
         try:
             fault = self.system.fault(state, before)

@@ -1,4 +1,4 @@
-"""Options that say where a search keeps its states: on disk or on a Ray cluster.  Does not load the native engine."""
+"""Options for storing a search's states on disk or on a Ray cluster. Does not import the native engine."""
 
 from __future__ import annotations
 
@@ -8,15 +8,16 @@ from typing import Any
 from attrs import Factory, frozen
 
 PARTS = 64
-"""Into so many parts states are divided: one of them has to fit into memory."""
+"""Default number of partitions of the state space. Each partition must fit in memory."""
 
 
 @frozen
 class DiskOptions:
-    """A folder for the states of a search, and how many bytes of the disk they may take.
+    """Options for a disk-backed search: the folder for its states and the maximum disk usage in bytes.
 
-    With `resume` the search that was set aside there goes on.  The files of a search that has a result are removed,
-    unless they are to be kept.  `arguments` are saved so that a later command can resume the search without them.
+    `resume` continues the search that was suspended in the folder. The files of a finished search are deleted
+    unless `keep` is true. `parts` is the number of partitions. `arguments` are saved so that a later command
+    can resume the search without repeating them.
     """
 
     folder: Path
@@ -29,7 +30,7 @@ class DiskOptions:
 
 @frozen(init=False)
 class RayOptions:
-    """A cluster of Ray that searches together, by its address; "local" is one of this machine alone.
+    """Options for a distributed search. `address` is that of a Ray cluster, or "local" for this machine only.
 
     `workers` is the number of processes that hold states, by default one on each machine. `keepers` is an alias.
     """

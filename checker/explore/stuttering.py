@@ -1,8 +1,8 @@
-"""States that every step leads back to: no deadlocks, and yet a behaviour that comes there goes nowhere.
+"""Detects hidden deadlocks: states whose only steps are self-loops.
 
-A self-loop, such as `return s` or a message that is sent again, hides a deadlock.  So non-final states that have only
-self-loops are counted and reported with a warning.  Temporal properties do not excuse them: they may all hold in a
-state that is stuck.
+A self-loop, such as `return s` or a retransmitted message, keeps a stuck state from counting as a deadlock.
+So non-final states with only self-loops are counted and reported in a warning. This applies to models with
+temporal properties too, since those may all hold in a stuck state.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from checker.explore.exploration import Move, Stuttering
 from checker.explore.system import OutOfBudget, System
 
 MOST = 2**64 - 1
-"""More states than this are not counted."""
+"""The state count saturates at this value."""
 
 FEW_STEPS = 6
-"""A way of no more steps than this is told; the depth has to do for a longer one."""
+"""Maximum length of a trace shown in the warning. For a longer one, only the depth is given."""
 
 GRACE_S = 1.0
-"""How long the way is looked for although no time is left."""
+"""Time allowed for rebuilding the trace after the budget has run out."""
 
 
 @define
 class StatesThatStutter:
-    """Collects them, as a search meets them: how many, by which actions, and the first with its depth."""
+    """Collects the hidden deadlocks of a search: their number, their actions, and the shallowest one."""
 
     states: int = 0
     actions: set[int] = Factory(set)
@@ -37,7 +37,7 @@ class StatesThatStutter:
     first: int = -1
 
     def add(self, index: int, depth: int, states: int, actions: Iterable[int]) -> None:
-        """One more stored state, which stands for so many, with the actions that lead back to it."""
+        """Record a stored state that represents `states` states, with the actions of its self-loops."""
         self.states += states
         self.actions.update(actions)
         if not self.depth or depth < self.depth:
@@ -46,7 +46,7 @@ class StatesThatStutter:
     def found(
         self, system: System, meter: Meter, behaviour: Callable[[], Sequence[Move]]
     ) -> Stuttering | None:
-        """What is to be told of them, None where there are none; `behaviour` rebuilds the way to the first."""
+        """Summarise the hidden deadlocks; None if there are none. `behaviour` rebuilds the trace to the first one."""
         if not self.states:
             return None
         moves: Sequence[Move] = ()
@@ -58,27 +58,27 @@ class StatesThatStutter:
         return Stuttering(min(self.states, MOST), names, self.depth, way)
 
 
-def hidden_deadlocks(found: Stuttering | None) -> tuple[Diagnostic, ...]:
-    """What a reader of a verdict on deadlocks must know of such states; nothing where there are none."""
-    if found is None:
+def hidden_deadlocks(stuttering: Stuttering | None) -> tuple[Diagnostic, ...]:
+    """Return the warning about hidden deadlocks, or an empty tuple if there are none."""
+    if stuttering is None:
         return ()
-    *others, last = [f"`{name}`" for name in found.actions]
+    *others, last = [f"`{name}`" for name in stuttering.actions]
     names = f"{', '.join(others)} and {last}" if others else last
-    nothing = "it changes nothing" if not others else "they change nothing"
-    where = "in 1 state" if found.states == 1 else f"in {found.states:,} states"
+    effect = "it changes nothing" if not others else "they change nothing"
+    where = "in 1 state" if stuttering.states == 1 else f"in {stuttering.states:,} states"
     text = (
-        f"{where} only {names} can be taken, and {nothing}: a process that waits there waits for ever, and it counts "
-        f"as no deadlock. {_reached(found)} If nothing is to happen there, return None instead of the same "
+        f"{where} only {names} can be taken, and {effect}: a process that waits there waits forever, but this does not "
+        f"count as a deadlock. {_reached(stuttering)} If nothing is to happen there, return None instead of the same "
         "state, and the deadlock is shown; if the protocol may end there, say so with @final."
     )
     return (Diagnostic(WarningCode.HIDDEN_DEADLOCK, text),)
 
 
-def _reached(found: Stuttering) -> str:
-    """How the first of the states is reached."""
-    which = "It" if found.states == 1 else "The first"
-    if found.depth == 1:
-        return f"{which} is an initial state."
-    if found.way:
-        return f"{which} is reached by {', '.join(found.way)}."
-    return f"{which} is reached in {found.depth - 1:,} steps."
+def _reached(stuttering: Stuttering) -> str:
+    """Describe how the first hidden deadlock is reached."""
+    subject = "It" if stuttering.states == 1 else "The first"
+    if stuttering.depth == 1:
+        return f"{subject} is an initial state."
+    if stuttering.way:
+        return f"{subject} is reached by {', '.join(stuttering.way)}."
+    return f"{subject} is reached in {stuttering.depth - 1:,} steps."

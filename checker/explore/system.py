@@ -1,7 +1,7 @@
-"""What a search sees of a model: a transition system, whichever backend made it.
+"""The transition-system interface between a search and a backend.
 
-The reference backend runs the spec's Python functions.  A search never asks how a successor came
-about, only which action and arguments led to it.
+The reference backend implements it by running the spec's Python functions. A search sees only each successor
+and the action and arguments that led to it.
 """
 
 from __future__ import annotations
@@ -37,10 +37,10 @@ NO_MEMORY = Diagnostic(StopReason.OUT_OF_MEMORY, "the system gave this process n
 
 
 class OutOfBudget(BaseException):
-    """Raised within a system when a budget ran out in the middle of an action's witnesses."""
+    """Raised when a budget runs out in the middle of a step, such as while enumerating an action's arguments."""
 
     not_native: Diagnostic | None = None
-    """Why generated code was wanted and did not run until then."""
+    """Why the native engine was wanted but had not run by then."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)
@@ -57,73 +57,73 @@ class System(Protocol):
 
     @property
     def action_names(self) -> Sequence[str]:
-        """The actions, in the order of the spec."""
+        """The action names, in the order of the spec."""
 
     @property
     def parameter_names(self) -> Sequence[Sequence[str]]:
         """The names of each action's parameters."""
 
     def initial(self) -> Iterator[State]:
-        """Every initial state, once for each witness."""
+        """Yield the initial state for each choice of arguments."""
 
     def successors(self, state: State) -> Iterator[Transition]:
-        """Every transition out of a state, once for each satisfied witness."""
+        """Yield every transition from a state, one for each enabled choice of arguments."""
 
     def fault(self, state: State, before: State | None) -> Fault | None:
-        """Why a state leaves its types, or None; `before` is a state known to be within them."""
+        """Return the first type or bound error in a state, or None. `before` is a state known to be valid."""
 
     def inside(self, state: State) -> bool:
-        """Whether a state lies within the boundary."""
+        """True if a state is within the boundary."""
 
     def final(self, state: State) -> bool:
-        """Whether a behaviour may end here."""
+        """True if a behaviour may end in this state."""
 
     def describe(self, action: int, arguments: Arguments) -> str:
-        """A transition as a reader wants it; a negative action is the choice of an initial state."""
+        """Format an action call for display. A negative index denotes an initial state."""
 
     def not_in_type(
         self, fault: Fault, state: State, before: State | None, action: int, arguments: Arguments
     ) -> Exception:
-        """The error to raise for a state that holds a value of the wrong type."""
+        """Return the error for a state that contains a value of the wrong type."""
 
     def unhashable(self, state: State, before: State | None, action: int, arguments: Arguments) -> Exception:
-        """The error to raise for a state that holds a value that could be changed in place."""
+        """Return the error for a state that contains a mutable value."""
 
 
 def faults_of(system: System) -> frozenset[int]:
-    """The actions that are faults that befall the protocol; none of a system without a declared model."""
+    """Return the indices of the actions that model faults; empty if the system has no declaration."""
     declaration = getattr(system, "declaration", None)
     actions = () if declaration is None else declaration.actions
     return frozenset(index for index, action in enumerate(actions) if action.fault)
 
 
 class Orbit(Protocol):
-    """All the states that a state becomes when identities are exchanged."""
+    """The set of states obtained from one state by permuting identities."""
 
     @property
     def form(self) -> State:
-        """The one of them that stands for all."""
+        """The canonical form, which represents the orbit."""
 
     @property
     def size(self) -> int:
-        """How many they are."""
+        """The number of states in the orbit."""
 
 
 class Symmetry(Protocol):
-    """What a search that stores orbits instead of states needs to know."""
+    """The interface that a search needs for symmetry reduction."""
 
     @property
     def samples(self) -> int:
-        """How many states were checked against the law that symmetry rests on."""
+        """The number of states on which the model was tested for actually being symmetric."""
 
     def orbit(self, state: State) -> Orbit:
-        """The orbit of a state that lies within its types."""
+        """Return the orbit of a state that is within its type bounds."""
 
     def begun(self) -> None:
-        """Called when all initial states are taken in; may raise an error."""
+        """Called after all initial states have been stored. May raise an error."""
 
     def expanded(self, state: State) -> None:
-        """Called for each form that was expanded; may raise an error."""
+        """Called after a canonical form has been expanded. May raise an error."""
 
     def lost(self, form: State, state: State) -> Exception:
-        """The error to raise where a step from a form is none from another state of its orbit."""
+        """Return the error for a step from a canonical form that has no counterpart from another state of its orbit."""

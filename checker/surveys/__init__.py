@@ -1,1 +1,1 @@
-"""Many checks in one table: models side by side, without each assumption, the whole library."""
+"""Batches of checks reported as one table: model comparisons, assumption audits and the whole library."""

@@ -1,4 +1,4 @@
-"""Checks whose results fill tables: many models, each with the same budget, and every property to its end."""
+"""Runs the checks behind a result table: every model gets the same budget, and no check stops at a violation."""
 
 from __future__ import annotations
 
@@ -15,12 +15,12 @@ from checker.lang.model import Model
 from checker.result.result import Result
 
 MAX_STATES = 300_000
-"""States for one model: a number of states, not of seconds, so that a table can be repeated."""
+"""Default state limit per model. Limiting states rather than time makes a table reproducible."""
 
 
 @frozen
 class Limits:
-    """What may be spent on each model."""
+    """The budget and engine settings for each model."""
 
     max_states: int | None = MAX_STATES
     timeout_s: float | None = None
@@ -34,7 +34,7 @@ class Limits:
         progress: ProgressSink | None = None,
         stopped: Callable[[], bool] | None = None,
     ) -> Result:
-        """Check a model within them, and do not end at a violation."""
+        """Check a model within these limits, continuing after violations."""
         return check(
             model,
             properties=properties,

@@ -1,4 +1,4 @@
-"""Checks several models, and puts their properties side by side."""
+"""Checks several models and tabulates their properties side by side."""
 
 from __future__ import annotations
 
@@ -25,32 +25,32 @@ def compare(
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> Comparison:
-    """What becomes of each property in each model that has it; models are given with their names.
+    """Check each (name, model) pair and return a table of the outcomes by property.
 
-    `properties` names those to look at: by default all but a `sometimes` that each model reaches which has it.  Once
-    `stopped`, what is left is undecided.
+    `properties` selects the properties. The default is all except the `sometimes` properties that are reached
+    in every model that has them. Once `stopped` returns true, the remaining models are undecided.
 
-    Raises SpecError for a mistake in a spec, and CallError where no model has a property that is named.
+    Raises SpecError for an error in a spec, and CallError if no model has one of the named properties.
     """
-    within = limits or Limits()
+    budget = limits or Limits()
     declarations = [(spec, declare(model)) for spec, model in models]
     _all_known(properties or (), [declaration for _, declaration in declarations])
 
-    def compared(spec: str, declaration: Declaration) -> Compared:
-        known = names_of(declaration)
-        asked = None if properties is None else [name for name in properties if name in known]
+    def check_model(spec: str, declaration: Declaration) -> Compared:
+        available = names_of(declaration)
+        selected = None if properties is None else [name for name in properties if name in available]
         constants = tuple((constant.name, constant.value) for constant in declaration.constants)
-        about = Compared(spec, declaration.doc.partition("\n")[0], constants)
-        if asked == []:
-            return about
+        row = Compared(spec, declaration.doc.partition("\n")[0], constants)
+        if selected == []:
+            return row
         if stopped is not None and stopped():
-            return evolve(about, cells=tuple(map(undecided, asked or known)), stopped=INTERRUPTED)
+            return evolve(row, cells=tuple(map(undecided, selected or available)), stopped=INTERRUPTED)
         try:
-            result = within.check(declaration, asked, progress, stopped)
+            result = budget.check(declaration, selected, progress, stopped)
         except SpecError as error:
-            return evolve(about, error=f"{error.problem.code}: {error.problem.what}")
+            return evolve(row, error=f"{error.problem.code}: {error.problem.what}")
         return evolve(
-            about,
+            row,
             cells=tuple(map(cell_of, result.properties)),
             states=None if result.states is None else result.states.distinct,
             stopped=result.stopped,
@@ -58,32 +58,34 @@ def compare(
             limits=result.limits,
         )
 
-    found = [compared(*each) for each in declarations]
+    rows = [check_model(*pair) for pair in declarations]
     if properties is None:
-        found = _without_reached(found, declarations)
-    return Comparison(tuple(found))
+        rows = _without_reached(rows, declarations)
+    return Comparison(tuple(rows))
 
 
 def _without_reached(
     models: Sequence[Compared], declarations: Sequence[tuple[str, Declaration]]
 ) -> list[Compared]:
-    """The models without the cells of each `sometimes` that none of them misses."""
-    sometimes = {p.name for _, each in declarations for p in each.properties if p.kind == "sometimes"}
+    """Drop the cells of each `sometimes` property that is reached in every model that has it."""
+    sometimes = {
+        p.name for _, declaration in declarations for p in declaration.properties if p.kind == "sometimes"
+    }
     missed = {cell.property for model in models for cell in model.cells if not cell.holds}
-    left_out = sometimes - missed
+    omitted = sometimes - missed
     return [
-        evolve(model, cells=tuple(cell for cell in model.cells if cell.property not in left_out))
+        evolve(model, cells=tuple(cell for cell in model.cells if cell.property not in omitted))
         for model in models
     ]
 
 
 def _all_known(names: Sequence[str], declarations: Sequence[Declaration]) -> None:
-    """Raises CallError for a name that no model has."""
-    known = {name for declaration in declarations for name in names_of(declaration)}
+    """Raise CallError if a name is not a property of any model."""
+    available = {name for declaration in declarations for name in names_of(declaration)}
     for name in names:
-        if name not in known:
+        if name not in available:
             raise CallError(
                 "call/unknown-property",
                 f"none of these specs has a property `{name}`",
-                instead=suggestion(name, known),
+                instead=suggestion(name, available),
             )

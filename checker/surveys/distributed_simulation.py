@@ -1,6 +1,6 @@
-"""Random behaviours on the machines of a cluster, each of which walks some of them.
+"""Distributes the random walks of a simulation over a Ray cluster.
 
-Behaviour number n is the same wherever it is walked, so the result does not depend on the number of machines.
+Walk number n is the same on every machine, so the result does not depend on the size of the cluster.
 """
 
 from __future__ import annotations
@@ -23,18 +23,18 @@ from checker.result.result import Result
 from checker.surveys.processes import side_by_side
 
 SHARES = 4
-"""For each processor: so a slow one holds up the others for a quarter of the time at most."""
+"""Number of batches per processor. A straggler then delays the others by at most a quarter of the run time."""
 
 
 @frozen
 class SimulationRequest:
-    """What is to be simulated, in the words of the command line, which every machine understands."""
+    """A simulation, identified by command-line strings so that any machine can load it."""
 
     spec: str
     constants: tuple[str, ...]
     options: CheckOptions
     deadline: float | None = None
-    """As time.time() counts, which machines have in common."""
+    """The deadline as a `time.time()` value, which is comparable across machines."""
 
     @property
     def walks(self) -> Walks:
@@ -43,7 +43,7 @@ class SimulationRequest:
         return self.options.walks
 
     def behaviours(self, sink: ProgressSink | None, stopped: Callable[[], bool] | None) -> RandomBehaviours:
-        """The behaviours, on this machine."""
+        """Prepare the simulation on this machine."""
         left_s = None if self.deadline is None else max(0.01, self.deadline - time.time())
         budget = evolve(self.options.budget, timeout_s=left_s)
         options = evolve(
@@ -53,37 +53,37 @@ class SimulationRequest:
 
 
 def simulate_on_cluster(
-    asked: SimulationRequest,
+    request: SimulationRequest,
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> Result:
-    """Walk random behaviours on the cluster to which this process is connected: see `processes.on_cluster`."""
-    here = asked.behaviours(progress, stopped)
-    meter, total = here.task.meter, asked.walks.behaviours
+    """Run a simulation on the connected Ray cluster (see `processes.on_cluster`)."""
+    simulation = request.behaviours(progress, stopped)
+    meter, total = simulation.task.meter, request.walks.behaviours
     processors = max(1, sum(count for _, count in machines()))
-    found = unexplored(here.task)
-    together = found.exploration
-    for found in side_by_side(_walk, shares(asked, SHARES * processors), processors, meter.stopped):
-        together = _merge((together, found.exploration))
-        meter.look(0, together.generated, together.depth, total - together.behaviours)
-        if together.violations or together.stopped:
+    batch = unexplored(simulation.task)
+    merged = batch.exploration
+    for batch in side_by_side(_walk, shares(request, SHARES * processors), processors, meter.stopped):
+        merged = _merge((merged, batch.exploration))
+        meter.look(0, merged.generated, merged.depth, total - merged.behaviours)
+        if merged.violations or merged.stopped:
             break
-    if together.behaviours < total and not together.violations:
-        reason = meter.look(0, together.generated, together.depth, total - together.behaviours)
-        together = evolve(together, stopped=reason or together.stopped)
-    together = evolve(together, seconds=meter.seconds, workers=processors)
-    return here.judged(evolve(found, exploration=together))
+    if merged.behaviours < total and not merged.violations:
+        reason = meter.look(0, merged.generated, merged.depth, total - merged.behaviours)
+        merged = evolve(merged, stopped=reason or merged.stopped)
+    merged = evolve(merged, seconds=meter.seconds, workers=processors)
+    return simulation.judged(evolve(batch, exploration=merged))
 
 
-def shares(asked: SimulationRequest, most: int) -> Sequence[SimulationRequest]:
-    """The same behaviours in at most so many requests, in their order."""
-    walks = asked.walks
-    size = -(-walks.behaviours // most)
+def shares(request: SimulationRequest, max_batches: int) -> Sequence[SimulationRequest]:
+    """Split a simulation into at most `max_batches` requests, in walk order."""
+    walks = request.walks
+    size = -(-walks.behaviours // max_batches)
     parts = [
         Walks(min(size, walks.behaviours - before), walks.depth, before)
         for before in range(0, walks.behaviours, size)
     ]
-    return [evolve(asked, options=evolve(asked.options, walks=part)) for part in parts]
+    return [evolve(request, options=evolve(request.options, walks=part)) for part in parts]
 
 
 def _walk(share: SimulationRequest, stopped: Callable[[], bool]) -> Explored:
@@ -91,9 +91,9 @@ def _walk(share: SimulationRequest, stopped: Callable[[], bool]) -> Explored:
 
 
 def _merge(parts: Sequence[Exploration]) -> Exploration:
-    """One exploration for several, in the order of their behaviours: the first violation counts, as in one process."""
-    first = next((place for place, part in enumerate(parts) if part.violations), len(parts) - 1)
-    parts = parts[: first + 1]  # one process ends with the first violation
+    """Merge the explorations of consecutive batches. As in a single process, the first violation wins."""
+    first = next((index for index, part in enumerate(parts) if part.violations), len(parts) - 1)
+    parts = parts[: first + 1]  # a single process would stop at the first violation
     actions = {name: ActionCount() for name in parts[0].actions}
     left_to_python = Counter[str]()
     for part in parts:
@@ -116,22 +116,22 @@ def _merge(parts: Sequence[Exploration]) -> Exploration:
     )
 
 
-def _first_of_each(found: Iterable[Sequence[Violation]]) -> tuple[Violation, ...]:
+def _first_of_each(groups: Iterable[Sequence[Violation]]) -> tuple[Violation, ...]:
     first: dict[str, Violation] = {}
-    for violations in found:
+    for violations in groups:
         for violation in violations:
             first.setdefault(violation.name, violation)
     return tuple(first.values())
 
 
 def _bounds(parts: Sequence[Exploration]) -> tuple[BoundReached, ...]:
-    """Each bound once, with the nearest step that met it."""
-    met: dict[tuple[str, str], BoundReached] = {}
+    """Merge the reached bounds, keeping the shallowest step that reached each one."""
+    merged: dict[tuple[str, str], BoundReached] = {}
     for bound in (bound for part in parts for bound in part.bounds):
-        before = met.get((bound.kind, bound.bound))
+        before = merged.get((bound.kind, bound.bound))
         if before is None:
-            met[bound.kind, bound.bound] = bound
+            merged[bound.kind, bound.bound] = bound
             continue
-        nearest = min(before, bound, key=lambda one: one.first_depth)
-        met[bound.kind, bound.bound] = evolve(nearest, times=before.times + bound.times)
-    return tuple(met.values())
+        nearest = min(before, bound, key=lambda candidate: candidate.first_depth)
+        merged[bound.kind, bound.bound] = evolve(nearest, times=before.times + bound.times)
+    return tuple(merged.values())

@@ -1,6 +1,6 @@
-"""Runs one function on many inputs, several at a time, each in a process of its own, here or on a cluster of Ray.
+"""A parallel map over worker processes, on this machine or on a Ray cluster.
 
-The rule it keeps: results come in the order of the inputs, and a caller that stops early has all results so far.
+Invariant: results are yielded in input order, so a caller that stops early has a complete prefix.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _spread: ContextVar[bool] = ContextVar("spread", default=False)
 
 @contextmanager
 def on_cluster(address: str | None) -> Iterator[None]:
-    """Let what runs side by side meanwhile run on a cluster of Ray, at this address; None changes nothing."""
+    """Inside the block, run `side_by_side` on the Ray cluster at this address. None means run locally."""
     if address is not None:
         connect(address)
     before = _spread.set(address is not None)
@@ -37,7 +37,7 @@ def on_cluster(address: str | None) -> Iterator[None]:
 
 
 def is_spread() -> bool:
-    """Whether runs go to a cluster."""
+    """True if `side_by_side` currently runs on a Ray cluster."""
     return _spread.get()
 
 
@@ -50,32 +50,32 @@ def side_by_side(
     at_once: int,
     stopped: Callable[[], bool] | None = None,
 ) -> Iterator[R]:
-    """What a function gives for each input, `at_once` of them at a time; everything must pickle.
+    """Yield the function's result for each input, using `at_once` processes. Functions and data must be picklable.
 
-    The function is also given a predicate that turns true once `stopped` does: what runs then should end soon,
-    and its result comes too; what has not begun is left out.
+    The function's second argument is a stop callback that turns true once `stopped` does. Running calls
+    should then finish soon, and their results are still yielded; calls that have not started are skipped.
     """
     if is_spread():
         yield from _on_cluster(function, inputs, stopped)
         return
-    context = get_context("spawn")  # a fork would copy threads in the middle of something
+    context = get_context("spawn")  # forking is unsafe while other threads are running
     with ExitStack() as stack:
         # Workers and the resource tracker start as `python -c`, which would search the current folder first.
         with environment(PYTHONSAFEPATH="1"):
-            told = context.Event()
-            pool = stack.enter_context(ProcessPoolExecutor(at_once, context, _begin, (told,)))
-            futures = [pool.submit(_run, function, one) for one in inputs]
+            stop_event = context.Event()
+            pool = stack.enter_context(ProcessPoolExecutor(at_once, context, _begin, (stop_event,)))
+            futures = [pool.submit(_run, function, item) for item in inputs]
         try:
             for future in futures:
                 while not future.done():
                     wait([future], LOOK_EVERY_S)
                     if stopped is not None and stopped():
-                        _stop(futures, told)
+                        _stop(futures, stop_event)
                 if future.cancelled():
                     return
                 yield future.result()
         finally:
-            _stop(futures, told)
+            _stop(futures, stop_event)
 
 
 def _on_cluster(
@@ -83,43 +83,45 @@ def _on_cluster(
     inputs: Sequence[T],
     stopped: Callable[[], bool] | None,
 ) -> Iterator[R]:
-    """The same on the processors of a cluster.
+    """Run the map on the processors of a Ray cluster.
 
-    What runs when the caller stops has no result, and ends when this process leaves the cluster: `ray.cancel` ends the whole
-    process if a task has just been done.
+    If the caller stops, running tasks yield no result and end when this process disconnects. They are not
+    cancelled, because `ray.cancel` kills the whole process if a task has just finished.
     """
     import ray
 
-    far = ray.remote(num_cpus=1)(_run_far)
-    for one in [far.remote(function, one) for one in inputs]:
-        while not ray.wait([one], timeout=LOOK_EVERY_S)[0]:
+    remote = ray.remote(num_cpus=1)(_run_far)
+    for item in [remote.remote(function, item) for item in inputs]:
+        while not ray.wait([item], timeout=LOOK_EVERY_S)[0]:
             if stopped is not None and stopped():
                 return
-        yield ray.get(one)
+        yield ray.get(item)
 
 
-def _stop(futures: Sequence[Future[R]], told: Event) -> None:
-    told.set()
+def _stop(futures: Sequence[Future[R]], stop_event: Event) -> None:
+    stop_event.set()
     for future in futures:
         future.cancel()
 
 
-# -- in the processes --
+# -- in the worker processes --
 
 _told: list[Event] = []
 
 
-def _begin(told: Event) -> None:
-    """Ctrl-C reaches every process of a terminal; only the first one acts on it, and tells the others."""
+def _begin(stop_event: Event) -> None:
+    """Initialise a worker. Ctrl-C reaches every process in the terminal, so workers ignore it and wait for
+    the stop event.
+    """
     import signal
 
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    _told.append(told)
+    _told.append(stop_event)
 
 
-def _run_far(function: Callable[[T, Callable[[], bool]], R], one: T) -> R:
-    return function(one, lambda: False)
+def _run_far(function: Callable[[T, Callable[[], bool]], R], item: T) -> R:
+    return function(item, lambda: False)
 
 
-def _run(function: Callable[[T, Callable[[], bool]], R], one: T) -> R:
-    return function(one, _told[-1].is_set)
+def _run(function: Callable[[T, Callable[[], bool]], R], item: T) -> R:
+    return function(item, _told[-1].is_set)

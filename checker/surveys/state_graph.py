@@ -1,6 +1,6 @@
-"""All states of a small model, with the steps between them, for a picture.
+"""Builds the state graph of a small model, for drawing.
 
-The rule it keeps: the graph is whole.  A model with more states than a picture can show has no graph.
+The graph is always complete: a model that is too large to draw gets no graph rather than a partial one.
 """
 
 from __future__ import annotations
@@ -16,30 +16,30 @@ from checker.lang.model import identify
 from checker.result.state_graph import StateGraph, StateNode
 
 MOST = 150
-"""States in a picture: with more, nobody can follow an arrow."""
+"""Maximum number of states in a graph. A larger drawing is unreadable."""
 
 
 @in_time
 def state_graph(declaration: Declaration, *, timeout_s: float | None = None) -> StateGraph | None:
-    """The graph of a model, breadth first; None where it has more than `MOST` states.
+    """Build a model's state graph breadth-first; None if it has more than `MAX_STATES` states.
 
-    A state outside the boundary is there, and has no steps.
+    States outside the boundary are included, without outgoing edges.
     """
     system = ReferenceSystem(declaration)
-    promised = system.predicates([prop.name for prop in declaration.properties if prop.kind == "always"])
-    places: dict[Any, int] = dict.fromkeys(system.initial(), 0)
+    invariants = system.predicates([prop.name for prop in declaration.properties if prop.kind == "always"])
+    depths: dict[Any, int] = dict.fromkeys(system.initial(), 0)
     steps: dict[tuple[int, int], dict[str, None]] = {}
-    numbers = {state: number for number, state in enumerate(places)}
+    numbers = {state: number for number, state in enumerate(depths)}
     nodes: list[StateNode] = []
     beyond = 0
-    for state in (waiting := list(places)):
-        if len(waiting) > MOST:
+    for state in (queue := list(depths)):
+        if len(queue) > MOST:
             return None
-        wrong = [predicate.name for predicate in promised if not predicate.holds(state)]
+        violated = [predicate.name for predicate in invariants if not predicate.holds(state)]
         inside = system.inside(state)
         if inside and is_deadlock(system, state):
-            wrong.append(DEADLOCK)
-        nodes.append(StateNode(state, places[state], tuple(wrong)))
+            violated.append(DEADLOCK)
+        nodes.append(StateNode(state, depths[state], tuple(violated)))
         for index, arguments, after in system.successors(state) if inside else ():
             if system.fault(after, state) is not None:
                 beyond += 1
@@ -47,9 +47,9 @@ def state_graph(declaration: Declaration, *, timeout_s: float | None = None) -> 
             if after == state:
                 continue
             if after not in numbers:
-                numbers[after], places[after] = len(waiting), places[state] + 1
-                waiting.append(after)
-            words = steps.setdefault((numbers[state], numbers[after]), {})
-            words[system.describe(index, arguments)] = None
-    found = tuple((start, end, tuple(words)) for (start, end), words in steps.items())
-    return StateGraph(identify(type(declaration.model)), tuple(nodes), found, beyond)
+                numbers[after], depths[after] = len(queue), depths[state] + 1
+                queue.append(after)
+            labels = steps.setdefault((numbers[state], numbers[after]), {})
+            labels[system.describe(index, arguments)] = None
+    edges = tuple((start, end, tuple(labels)) for (start, end), labels in steps.items())
+    return StateGraph(identify(type(declaration.model)), tuple(nodes), edges, beyond)

@@ -1,4 +1,4 @@
-"""Checks every model of the library and compares what comes out with the manifest."""
+"""Checks every model in the library and compares the results with the manifest."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from checker.surveys.processes import is_spread, side_by_side
 
 @frozen
 class _Task:
-    """One model of the library, and what it is checked with."""
+    """One library model and the settings for checking it."""
 
     entry: Entry
     expected: Expected | None
@@ -30,7 +30,7 @@ class _Task:
     workers: int | None
 
     def run(self, progress: ProgressSink | None, stopped: Callable[[], bool] | None) -> Checked:
-        """Check it; an error stands in its line, and ends no other."""
+        """Check the model. An error is reported in its result and does not affect the other models."""
         if self.expected is None:
             return Checked(self.entry.id, None, "the manifest lacks it")
         try:
@@ -57,10 +57,10 @@ def check_all(
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> Iterator[Checked]:
-    """Every model of the library, in the order of the families; so many `at_once`, each in a process of its own.
+    """Check every model in the library, in family order, with up to `at_once` processes.
 
-    Each is checked with its default constants, or those of the manifest's first instance.  There is no progress of
-    those that run side by side.  Raises SpecError for a module of the library that does not import.
+    Each model uses its default constants, or those of its first instance in the manifest. Parallel checks
+    report no progress. Raises SpecError if a library module fails to import.
     """
     entries, broken = library()
     if broken:
@@ -83,10 +83,10 @@ def _in_process(task: _Task, stopped: Callable[[], bool]) -> Checked:
 
 
 def difference(expected: Expected, result: Result) -> str | None:
-    """How a result differs from what the manifest says, in words; None where it does not."""
-    for what, wanted, found in _compared(expected, result):
-        if wanted != found:
-            return f"{what}: expected {wanted}, found {found}" + (
+    """Describe how a result differs from the manifest; None if it matches."""
+    for aspect, wanted, actual in _compared(expected, result):
+        if wanted != actual:
+            return f"{aspect}: expected {wanted}, found {actual}" + (
                 f" ({result.stopped})" if result.stopped else ""
             )
     return None
@@ -96,8 +96,8 @@ def _compared(expected: Expected, result: Result) -> Iterator[tuple[str, object,
     yield "verdict", expected.verdict, str(result.verdict)
     if expected.property is None:
         assert result.states is not None
-        found = result.states.distinct if result.symmetry is None else result.states.represented
-        yield "states", expected.distinct, found
+        count = result.states.distinct if result.symmetry is None else result.states.represented
+        yield "states", expected.distinct, count
         return
     yield "violated", [expected.property], [prop.name for prop in result.violated]
     (violated,) = result.violated

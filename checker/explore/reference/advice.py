@@ -1,4 +1,4 @@
-"""What to write instead, for the exceptions that a spec raises most."""
+"""Suggested fixes for the exceptions that specs raise most often."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _INSTEAD_OF_METHOD = {
     (
         "Map",
         "pop",
-    ): "A map keeps its keys: give the key a value that stands for none, by s.table.set(key, None).",
+    ): "A map keeps its keys: give the key a value that means absent, as in s.table.set(key, None).",
     ("Map", "setdefault"): "A map has a value for each key from the start: read s.table[key].",
     ("Bag", "append"): "Write bag.add(x), which gives another bag.",
 }
@@ -47,30 +47,30 @@ _INSTEAD_OF_ASSIGNMENT = {
 
 _COMPARED = re.compile(r"'(?:[<>]=?)' not supported between instances of '(\w+)' and '(\w+)'")
 _AS_NUMBER = re.compile(r"unsupported operand|indices must be|between instances of '(\w+)' and '(?!\1')")
-"""A value is added, is an index, or is compared with one of another type."""
+"""Matches errors from using a value in arithmetic, as an index, or in a comparison with another type."""
 _NAMED = re.compile(r"\b([A-Z]\w*)\b")
-"""What may be the name of a class in such a message, which quotes some of them."""
+"""Matches possible class names in an error message, quoted or not."""
 _CONSTRUCTED = re.compile(r"(\w+)\.__init__\(\) (?:got an unexpected keyword argument '(\w+)'|takes|missing)")
 
 _NO_FIELD = re.compile(r"`(\w+)` has no field `(\w+)`")
 
 
 def advice(error: Exception) -> str:
-    """The remedy for an exception, or none where Python's own message must do."""
+    """Return a suggested fix for an exception; empty if there is nothing to add to Python's message."""
     if isinstance(error, FrozenInstanceError):
         return _frozen(error)
     if isinstance(error, AttributeError) and error.name is not None:
         owner = type(error.obj).__name__
         if isinstance(error.obj, type) and error.name in own_annotations(error.obj):
             return f"`{error.name}` has a type and no value in `{error.obj.__name__}`: write {error.name} = ... there."
-        known = _INSTEAD_OF_METHOD.get((owner, error.name))
-        return known or suggestion(error.name, [n for n in dir(error.obj) if not n.startswith("_")])
+        fix = _INSTEAD_OF_METHOD.get((owner, error.name))
+        return fix or suggestion(error.name, [n for n in dir(error.obj) if not n.startswith("_")])
     if isinstance(error, NameError) and error.name is not None:
         return f"Define or import `{error.name}`."
     if isinstance(error, ZeroDivisionError):
-        return "Test first whether the number is 0 by which you divide."
+        return "Check that the divisor is not 0 first."
     if isinstance(error, RecursionError):
-        return "Let the function end: test first for the case in which it need not call itself."
+        return "Add a base case, so that the recursion terminates."
     if isinstance(error, TypeError):
         return _of_types(error)
     return ""
@@ -82,7 +82,7 @@ def _of_types(error: TypeError) -> str:
     member = next((name for name in names if _is_sort(_named_in(error, name))), None)
     if member is not None:
         return (
-            f"A member of `{member}` is no number, and can be exchanged for another one: keep what belongs to each in a "
+            f"A member of `{member}` is an interchangeable identity, not a number: store its data in a "
             f"map of the state, as table: Map[{member}, ...], and read s.table[x]."
         )
     if (
@@ -115,7 +115,7 @@ def _of_types(error: TypeError) -> str:
 
 
 def _frozen(error: FrozenInstanceError) -> str:
-    """The remedy for an assignment to an attribute of a model or a record."""
+    """Return the fix for an assignment to an attribute of a model or record."""
     frame = _innermost(error)
     names = frame.f_locals if frame is not None else {}
     if isinstance(names.get("self"), Universe):
@@ -132,23 +132,23 @@ def _is_sort(value: Any) -> bool:
 
 
 def _innermost(error: Exception) -> FrameType | None:
-    step = error.__traceback__
-    while step is not None and step.tb_next is not None:
-        step = step.tb_next
-    return None if step is None else step.tb_frame
+    traceback = error.__traceback__
+    while traceback is not None and traceback.tb_next is not None:
+        traceback = traceback.tb_next
+    return None if traceback is None else traceback.tb_frame
 
 
 def _named_in(error: Exception, name: str) -> Any:
-    """What a name stands for where an exception was raised."""
+    """Look up a name in the frame that raised the exception."""
     frame = _innermost(error)
     return None if frame is None else {**frame.f_globals, **frame.f_locals}.get(name)
 
 
-def _of_fields(cls: Any, given: str | None) -> str:
-    """The remedy for a record that is made with other fields than it has."""
+def _of_fields(cls: Any, keyword: str | None) -> str:
+    """Return the fix for a record constructed with the wrong fields."""
     if not (isinstance(cls, type) and attrs.has(cls)):
         return ""
     names = [field.alias or field.name for field in attrs.fields(cls)]
-    if given and given in vars(cls):
-        return f"`{given}` has no type in `{cls.__name__}`, so it is no field: write {given}: ... there, with its type."
-    return suggestion(given, names) if given else f"`{cls.__name__}` has the fields {', '.join(names)}."
+    if keyword and keyword in vars(cls):
+        return f"`{keyword}` has no type in `{cls.__name__}`, so it is not a field: write {keyword}: ... there, with its type."
+    return suggestion(keyword, names) if keyword else f"`{cls.__name__}` has the fields {', '.join(names)}."

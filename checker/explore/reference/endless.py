@@ -62,7 +62,7 @@ class _Opaque(Exception):
 
 @define
 class _Checkpoint:
-    """An earlier iteration to compare with.  It is kept twice as long each time (Brent's algorithm)."""
+    """An earlier iteration to compare with. Each checkpoint is kept twice as long as the last (Brent's algorithm)."""
 
     state: object = None
     offset: int = 0
@@ -89,7 +89,7 @@ class LoopDetector:
 
     @property
     def is_active(self) -> bool:
-        """True while the attempt lasts."""
+        """True until the detection attempt ends."""
         return time.monotonic() < self._deadline
 
     def start(self, frames: list[FrameType]) -> None:
@@ -128,7 +128,8 @@ class LoopDetector:
             elif event == _STEP and (line := frame.f_lineno) is not None:
                 offset = frame.f_lasti
                 if offset >= iterators.get(line, sys.maxsize):
-                    # An iterator is in no variable.  It matters if its `for` may enclose the checkpoint.
+                    # A `for` loop's iterator is not stored in a variable. It matters if the loop may enclose
+                    # the checkpoint.
                     if iterators[line] <= checkpoint.offset:
                         checkpoint.state = None
                 elif offset <= last_offset:
@@ -164,7 +165,7 @@ class _Snapshot:
         self._size = 0
 
     def of_frame(self, frame: FrameType) -> object:
-        """The variables of a frame and the globals of the functions; raises _Opaque."""
+        """Snapshot a frame's variables and the globals that the functions use. Raises _Opaque if that is impossible."""
         used = [
             scope.get(name, frame.f_builtins.get(name))
             for code, scope in self._functions.items()

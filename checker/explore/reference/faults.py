@@ -1,6 +1,6 @@
-"""What a running spec can do wrong, as located errors.
+"""Builds the errors, with source locations, for mistakes that show up while a spec runs.
 
-Each function returns the error to raise; it may run the spec once more to find the place.
+Each function returns the error for the caller to raise. It may rerun the spec's code to find the location.
 """
 
 from __future__ import annotations
@@ -50,31 +50,31 @@ def _where(state: State, arguments: Arguments, action: Action) -> tuple[str, ...
 
 
 def _in_state(state: State, error: SpecError) -> SpecError:
-    """An error with the state in which it came up; `way_to_error` adds the steps that lead there."""
+    """Attach the current state to an error, so that the trace leading to it can be added later."""
     error.state = state
     return error
 
 
 def _said(error: Exception) -> str:
-    """An exception as Python shows it; one like that of a bare `assert` has no text."""
+    """Format an exception as Python does. Some, such as a bare `assert`, have no message."""
     return f"{type(error).__name__}: {error}".removesuffix(": ")
 
 
 def said_where(error: Exception) -> str:
-    """An exception as Python shows it, and the line of the spec that it comes from."""
+    """Format an exception, followed by the line of the spec that raised it."""
     at = place_of(error)
     return _said(error) if at is None else f"{_said(error)} ({Path(at.file).name}, line {at.line})"
 
 
 def place_of(error: Exception) -> Location | None:
-    """The innermost place of the spec in a traceback."""
+    """Return the innermost location in a traceback that belongs to the spec."""
     return source.at_raise(error, is_spec_file)
 
 
 def raised(
     declaration: Declaration, action: Action, error: Exception, state: State, arguments: Arguments
 ) -> SpecError:
-    """An action, or the domain of one of its parameters, raised an exception."""
+    """Return the error for an exception in an action or in the domain of one of its parameters."""
     if isinstance(error, InternalError | MemoryError):
         raise error
     at = source.at_raise(error, is_spec_file)
@@ -87,7 +87,7 @@ def raised(
             f"the action `{action.name}` of `{declaration.name}` raised {_said(error)}",
             why="An action returns the next state, or None where it is not enabled; it never raises.",
             instead=advice(error)
-            or "Test for the case first and return None, or mend the expression shown here.",
+            or "Test for the case first and return None, or fix the expression shown here.",
             at=at or source.at_function(action.function),
             notes=_where(state, arguments, action),
         ),
@@ -105,17 +105,17 @@ _BEGUN: dict[type[Any], str] = {Firing: "timeout", Starting: "start", Asking: "r
 
 
 def _handler(declaration: Declaration, action: Action, arguments: Arguments) -> Callable[..., Any]:
-    """The handler of a node protocol that an action of the environment runs; `boot` where that is not the spec's."""
-    begun = next((_BEGUN[type(value)] for value in arguments if type(value) in _BEGUN), "receive")
+    """Return the node protocol handler that an environment action runs; `boot` if the spec does not define it."""
+    default = next((_BEGUN[type(value)] for value in arguments if type(value) in _BEGUN), "receive")
     cls: Any = type(declaration.model)
-    handler: Callable[..., Any] = getattr(cls, _HANDLERS.get(action.name, begun))
+    handler: Callable[..., Any] = getattr(cls, _HANDLERS.get(action.name, default))
     return handler if is_spec_file(handler.__code__.co_filename) else cls.boot
 
 
 def _bad_step(
     declaration: Declaration, action: Action, error: Exception, state: State, arguments: Arguments
 ) -> SpecError:
-    """A handler of a node protocol returned what the environment cannot use."""
+    """Return the error for a node protocol handler with an invalid return value."""
     handler = _handler(declaration, action, arguments)
     return _in_state(
         state,
@@ -133,54 +133,59 @@ def _bad_step(
 def _giver(
     declaration: Declaration, action: Action | None, field: str, arguments: Arguments
 ) -> Callable[..., Any] | None:
-    """The method of a spec that gave the environment what it put into a field; None where the spec put it there."""
-    made_by = action or declaration.initial[0]
-    if not isinstance(declaration.model, Cluster) or is_spec_file(made_by.function.__code__.co_filename):
+    """Return the spec method that produced the value which the environment stored in a field.
+
+    None if the spec assigned the field directly.
+    """
+    source_action = action or declaration.initial[0]
+    if not isinstance(declaration.model, Cluster) or is_spec_file(
+        source_action.function.__code__.co_filename
+    ):
         return None
     cls = type(declaration.model)
     if field == "history":
         return cls.begin_history if action is None else cls.remember
     if field == "nodes" and action is None:
         return cls.boot
-    return _handler(declaration, made_by, arguments)
+    return _handler(declaration, source_action, arguments)
 
 
 def outside_parameter(
     declaration: Declaration, action: Action, parameter: Parameter, fault: Fault
 ) -> SpecError:
-    """The collection that a parameter ranges over has a member that is not of the parameter's type."""
+    """Return the error for a parameter whose domain contains a value of the wrong type."""
     at = f" at `{fault.path}`" if fault.path else ""
     return SpecError(
         "action/outside-parameter",
         f"`{parameter.name}` of `{action.name}` ranges over a collection that holds {show(fault.value)}{at}, "
         f"which should be: {fault.bound or fault.expected}",
-        why="Every witness belongs to the type of its parameter.",
+        why="Every argument must belong to the type of its parameter.",
         instead="Widen the annotation of the parameter, or leave the value out of the collection.",
         at=source.at_parameter(action.function, parameter.name),
     )
 
 
 def no_initial_state(declaration: Declaration) -> SpecError:
-    """Every choice of parameters makes the methods marked @initial return None."""
+    """Return the error for a model whose @initial methods return None for all arguments."""
     return SpecError(
         "model/no-initial-state",
         f"`{declaration.name}` has no initial state: its @initial methods return None for every choice",
-        why="A check of nothing would hold.",
+        why="Without an initial state, every property would hold vacuously.",
         instead="Return a state for at least one choice of the parameters.",
         at=source.at_function(declaration.initial[0].function),
     )
 
 
 def not_a_collection(declaration: Declaration, parameter: Parameter, value: Any) -> SpecError:
-    """The method that computes the domain of a parameter returned no collection."""
+    """Return the error for a parameter domain that is not a collection."""
     domain = parameter.function
     assert domain is not None
     return SpecError(
         "action/bad-domain",
         f"`{domain.__name__}` of `{declaration.name}`, over which `{parameter.name}` ranges, returned "
-        f"{show(value)}, which is no collection",
+        f"{show(value)}, which is not a collection",
         why="A parameter takes each member of its domain in turn.",
-        instead="Return a set, a bag, a sequence, a range or a map; an empty one where there is nothing.",
+        instead="Return a set, a bag, a sequence, a range or a map; it may be empty.",
         at=source.at_returns(domain),
     )
 
@@ -188,7 +193,7 @@ def not_a_collection(declaration: Declaration, parameter: Parameter, value: Any)
 def predicate_raised(
     declaration: Declaration, prop: Property, error: Exception, states: tuple[State, ...]
 ) -> SpecError:
-    """A property, boundary or final predicate raised an exception."""
+    """Return the error for an exception in a property, a boundary or a @final predicate."""
     if isinstance(error, InternalError | MemoryError):
         raise error
     return _in_state(
@@ -205,13 +210,13 @@ def predicate_raised(
 
 
 def undecided(declaration: Declaration, prop: Property, states: tuple[State, ...]) -> SpecError:
-    """Two runs of one predicate on the same state gave different answers."""
+    """Return the error for a predicate that gave two different results for the same state."""
     return SpecError(
         "property/nondeterministic",
         f"`{prop.name}` of `{declaration.name}` gave two different answers for one state",
         why="A predicate is a function of the state alone: no randomness, clock, file or variable that "
         "outlives the call.",
-        instead="Compute the answer from the state; put what it has to know of the past into the state.",
+        instead="Compute the answer from the state; record any history it needs in the state.",
         at=source.at_function(prop.function),
         notes=(f"It happened in the state {show(states[-1])}.",),
     )
@@ -220,12 +225,12 @@ def undecided(declaration: Declaration, prop: Property, states: tuple[State, ...
 def not_a_truth_value(
     declaration: Declaration, prop: Property, value: Any, states: tuple[State, ...]
 ) -> SpecError:
-    """A predicate returned something other than True or False."""
+    """Return the error for a predicate that returned something other than True or False."""
     return SpecError(
         "property/not-a-bool",
         f"`{prop.name}` of `{declaration.name}` returned {show(value)}, not True or False",
         why="A value that merely counts as true hides mistakes: an empty set would be a violation.",
-        instead="Return the condition, on every way through the function: `return s.free`."
+        instead="Return the condition, on every path through the function: `return s.free`."
         if value is None
         else "Return a comparison: `len(x) > 0`, `x is not None`.",
         at=source.at_last_line(prop.function, declaration.model, *states),
@@ -235,9 +240,9 @@ def not_a_truth_value(
 def wrong_type(
     declaration: Declaration, action: Action, value: Any, state: State, arguments: Arguments
 ) -> SpecError:
-    """An action returned something that is no state."""
+    """Return the error for an action that returned something other than a state."""
     expected = declaration.state.cls.__name__
-    given = (declaration.model, *(() if state is None else (state,)), *arguments)
+    call_arguments = (declaration.model, *(() if state is None else (state,)), *arguments)
     hint = "a value" if isinstance(value, bool) or not attrs.has(type(value)) else "a record"
     return SpecError(
         "action/wrong-type",
@@ -247,7 +252,7 @@ def wrong_type(
         instead=f"Return one {expected}, and let a parameter of the action range over the choices."
         if isinstance(value, list | tuple | set | frozenset)
         else f"Return evolve(s, ...) or a new {expected}(...).",
-        at=source.at_last_line(action.function, *given),
+        at=source.at_last_line(action.function, *call_arguments),
         notes=_where(state, arguments, action),
     )
 
@@ -259,21 +264,21 @@ def outside_type(
     state: State,
     arguments: Arguments,
 ) -> SpecError:
-    """A successor, or an initial state, holds a value that is not of the declared type."""
+    """Return the error for a successor or initial state with a value that is not of its declared type."""
     field = fault.path.partition("[")[0].partition("{")[0].partition(".")[0]
     at: Location | None = source.at_field(declaration.state.cls, field)
     notes = _where(state, arguments, action) if action and state is not None else ()
     name = f"`{action.name}`" if action else "an initial state"
     declared = f"The field is declared in {at}." if at else ""
-    instead = "Mend the value, or the annotation of the field."
-    giver = _giver(declaration, action, field, arguments)
-    if giver is not None:
-        name, declared, at = f"`{giver.__name__}`", "", source.at_function(giver)
+    instead = "Fix the value, or the annotation of the field."
+    producer = _giver(declaration, action, field, arguments)
+    if producer is not None:
+        name, declared, at = f"`{producer.__name__}`", "", source.at_function(producer)
         if field != "nodes":
-            instead = "Mend the value, or the types in the brackets after NodeProtocol and Cluster."
+            instead = "Fix the value, or the types in the brackets after NodeProtocol and Cluster."
     if action is not None:
-        given = (declaration.model, *(() if state is None else (state,)), *arguments)
-        at = source.at_last_line(action.function, *given, of=giver) or at
+        call_arguments = (declaration.model, *(() if state is None else (state,)), *arguments)
+        at = source.at_last_line(action.function, *call_arguments, of=producer) or at
     return SpecError(
         "state/wrong-type" if fault.bound is None else "state/outside-bounds",
         f"{name} puts {show(fault.value)} ({type(fault.value).__name__}) into `{fault.path}`, "
@@ -288,19 +293,19 @@ def outside_type(
 def unhashable(
     declaration: Declaration, action: Action | None, state: State, before: State, arguments: Arguments
 ) -> SpecError:
-    """A state holds a list, a dict, a set or another value that could be changed in place."""
+    """Return the error for a state that contains a mutable value, such as a list, dict or set."""
     path, culprit = _mutable(state, "") or ("", state)
     name = f"`{action.name}`" if action else "an initial state"
     at = source.at_field(declaration.state.cls, path.lstrip(".").partition(".")[0].partition("[")[0])
     if action is not None:
-        given = (declaration.model, *(() if before is None else (before,)), *arguments)
-        at = source.at_last_line(action.function, *given) or at
+        call_arguments = (declaration.model, *(() if before is None else (before,)), *arguments)
+        at = source.at_last_line(action.function, *call_arguments) or at
     kind = type(culprit).__name__
     instead = {"list": "tuple(...)", "set": "frozenset(...)", "dict": "Map(...)"}.get(kind)
     return SpecError(
         "state/mutable",
         f"{name} puts a {kind} into `{path.lstrip('.')}`, a value that can be changed in place",
-        why="A state is remembered and compared later, so nothing may change it.",
+        why="States are stored and compared later, so they must be immutable.",
         instead=f"Write {instead} around it." if instead else "Use the immutable values of the language.",
         at=at,
         notes=_where(before, arguments, action) if action and before is not None else (),
@@ -308,7 +313,7 @@ def unhashable(
 
 
 def _mutable(value: Any, path: str) -> tuple[str, Any] | None:
-    """The innermost value that cannot be hashed, with the way to it."""
+    """Return the path to the innermost unhashable value, and that value."""
     try:
         hash(value)
     except TypeError:
@@ -316,13 +321,13 @@ def _mutable(value: Any, path: str) -> tuple[str, Any] | None:
         if attrs.has(type(value)):
             inner = [(f"{path}.{a.name}", getattr(value, a.name)) for a in attrs.fields(type(value))]
         elif isinstance(value, tuple):
-            inner = [(f"{path}[{place}]", item) for place, item in enumerate(value)]
+            inner = [(f"{path}[{position}]", item) for position, item in enumerate(value)]
         elif hasattr(value, "items"):
             inner = [(f"{path}[{key!r}]", item) for key, item in value.items()]
-        for place, item in inner:
-            found = _mutable(item, place)
-            if found is not None:
-                return found
+        for position, item in inner:
+            culprit = _mutable(item, position)
+            if culprit is not None:
+                return culprit
         return path, value
     return None
 
@@ -334,7 +339,7 @@ def nondeterministic(
     arguments: Arguments,
     domain: Callable[..., Any] | None = None,
 ) -> SpecError:
-    """Two runs of one action, or of a parameter's domain, gave different answers in one state."""
+    """Return the error for an action or parameter domain that gave two different results in the same state."""
     name = f"the action `{action.name}`" if domain is None else f"the domain `{domain.__name__}`"
     return SpecError(
         "action/nondeterministic",

@@ -113,7 +113,9 @@ def _c_callback() -> tuple[Any, Any]:
 
 @cache
 def _c_function(name: str, result: Any) -> Any:
-    """A function of the C API.  The attributes of `ctypes.pythonapi` are shared with other libraries."""
+    """Return a private handle to a C API function. The attributes of `ctypes.pythonapi` are shared with other
+    libraries.
+    """
     function = ctypes.pythonapi[name]
     function.restype = result
     return function

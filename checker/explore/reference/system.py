@@ -1,9 +1,8 @@
-"""The reference backend: CPython running the spec is the definition of its meaning.
+"""The reference backend. Running a spec in CPython defines its semantics.
 
-`ReferenceSystem` is the transition system of a declared model.  It enumerates witnesses in
-canonical order, so that every run visits the states in the same order.  It trusts nothing: what an
-action returns is checked against its type, and actions are run a second time (always at first, then
-in samples) to see that they give the same answer.
+`ReferenceSystem` is the transition system of a declared model. It enumerates action arguments in canonical
+order, so every run visits the states in the same order. It does not trust the spec: it type-checks each
+action's result, and reruns actions (always at first, then on a sample) to detect nondeterminism.
 """
 
 from __future__ import annotations
@@ -23,14 +22,14 @@ from checker.lang.show import call
 from checker.lang.types import Fault
 
 POLL_MASK = 63
-"""Budgets are looked at after so many runs of an action plus one."""
+"""The budget is checked once every `POLL_MASK + 1` calls of an action."""
 
 
 class ReferenceSystem:
-    """The transition system of a model, by running its functions.
+    """The transition system of a model, computed by calling its Python functions.
 
-    Raises SpecError for whatever the spec does that the language does not allow, with the action,
-    its arguments and the place in the source.
+    If the spec does something that the language forbids, raises SpecError with the action, its arguments and
+    the source location.
     """
 
     def __init__(
@@ -63,24 +62,24 @@ class ReferenceSystem:
     # -- states and transitions --
 
     def initial(self) -> Iterator[State]:
-        """Every initial state, once for each witness; SpecError where there is none at all."""
+        """Yield the initial state for each choice of arguments. Raises SpecError if there is none."""
         if self.declaration.first is not None:
             yield self.declaration.first
             return
-        found = False
+        has_initial = False
         for source in self.declaration.initial:
             for count, arguments in enumerate(self._enumerator.of(source)(None), start=1):
                 if not count & POLL_MASK:
                     self._poll()
                 state = self.begun(source, arguments)
                 if state is not None:
-                    found = True
+                    has_initial = True
                     yield state
-        if not found:
+        if not has_initial:
             raise faults.no_initial_state(self.declaration)
 
     def begun(self, source: Action, arguments: Arguments) -> State | None:
-        """The initial state for some arguments, if they give one; SpecError where the spec fails to make it."""
+        """Return the initial state for these arguments, or None. Raises SpecError if the @initial method is faulty."""
         try:
             state = source.function(self.model, *arguments)
             again = source.function(self.model, *arguments)
@@ -93,7 +92,9 @@ class ReferenceSystem:
         return state
 
     def begin(self) -> None:
-        """Make every initial state; raises where one cannot be made, leaves its types or has no boundary."""
+        """Validate all initial states. Raises if one cannot be built, is ill-typed, or makes the boundary
+        predicate fail with an error.
+        """
         for state in self.initial():
             fault = self.fault(state, None)
             if fault is not None:
@@ -101,24 +102,23 @@ class ReferenceSystem:
             self.inside(state)
 
     def successors(self, state: State) -> Iterator[Transition]:
-        """Every transition out of a state, once for each satisfied witness."""
+        """Yield every transition from a state, one for each enabled choice of arguments."""
         for index, function, witnesses in self._plan:
             yield from self._taken(index, function, witnesses, state)
 
     def transitions(
         self, action: int, state: State, meant: Callable[[Arguments], bool] | None = None
     ) -> Iterator[tuple[Arguments, State]]:
-        """The transitions of one action out of a state, once for each satisfied witness; with `meant`, only
-        for arguments of which that is true."""
+        """Yield the arguments and successor of each transition of one action. `meant` filters the arguments."""
         index, function, witnesses = next(planned for planned in self._plan if planned[0] == action)
-        chosen = witnesses if meant is None else lambda state: filter(meant, witnesses(state))
-        for _, arguments, successor in self._taken(index, function, chosen, state):
+        filtered = witnesses if meant is None else lambda state: filter(meant, witnesses(state))
+        for _, arguments, successor in self._taken(index, function, filtered, state):
             yield arguments, successor
 
     def _taken(
         self, index: int, function: Callable[..., State | None], witnesses: Witnesses, state: State
     ) -> Iterator[Transition]:
-        """The transitions of one action."""
+        """Yield the transitions of one action."""
         model, runs, cls = self.model, self._runs, self.declaration.state.cls
         for arguments in witnesses(state):
             try:
@@ -141,7 +141,7 @@ class ReferenceSystem:
             yield index, arguments, successor
 
     def _repeat(self, index: int, state: State, arguments: Arguments, first: State) -> None:
-        """Run an action once more and see that it gives the same successor."""
+        """Rerun an action and check that it returns the same successor."""
         action = self.declaration.actions[index]
         self.repeated += 1
         if action.function(self.model, state, *arguments) != first:
@@ -150,54 +150,56 @@ class ReferenceSystem:
             self._type_check(action, state, arguments, first)
 
     def _type_check(self, action: Action, state: State, arguments: Arguments, first: State) -> None:
-        """See that a value is of the very type, also where Python calls it equal to one that is.
+        """Check the exact types in a successor, even if it compares equal to a valid state.
 
-        True == 1, so a state that holds True where 1 was seen would pass as known.
+        True == 1, so a state with True in place of 1 would otherwise pass as already visited.
         """
         fault = self.declaration.state.fault(first)
         if fault is not None and fault.bound is None:
             index = self.declaration.actions.index(action)
-            here = evolve(fault, path=fault.path.lstrip("."))
-            raise self.not_in_type(here, first, state, index, arguments)
+            relative = evolve(fault, path=fault.path.lstrip("."))
+            raise self.not_in_type(relative, first, state, index, arguments)
 
     def apply(self, index: int, state: State, arguments: Arguments) -> State | None:
-        """The successor of a state by one action with these arguments, or None."""
+        """Return the successor for one action and its arguments; None if the action is not enabled."""
         return self.declaration.actions[index].function(self.model, state, *arguments)
 
     def available(self, index: int, state: State) -> list[Arguments]:
-        """The arguments that an action's parameters may take in a state, enabled or not."""
+        """Return all argument tuples of an action in a state, whether enabled or not."""
         return list(self._enumerator.of(self.declaration.actions[index])(state))
 
     # -- types --
 
     def fault(self, state: State, before: State | None) -> Fault | None:
-        """Why a state leaves its types, or None; `before` is a state known to be within them."""
+        """Return the first type or bound error in a state, or None. Fields shared with the valid state
+        `before` are skipped.
+        """
         for name, fault_of in self._fields:
             value = getattr(state, name)
             if before is not None and getattr(before, name) is value:
                 continue
-            found = fault_of(value)
-            if found is not None:
-                return found.under(name)
+            error = fault_of(value)
+            if error is not None:
+                return error.under(name)
         return None
 
     # -- predicates --
 
     def predicates(self, names: Sequence[str]) -> list[Predicate]:
-        """The properties and lemmas with these names, ready to be asked."""
-        known = {prop.name: prop for prop in (*self.declaration.properties, *self.declaration.lemmas)}
-        return [Predicate(name, self._asked(known[name])) for name in names]
+        """Return the named properties and lemmas as predicates."""
+        properties = {prop.name: prop for prop in (*self.declaration.properties, *self.declaration.lemmas)}
+        return [Predicate(name, self._asked(properties[name])) for name in names]
 
     def inside(self, state: State) -> bool:
-        """Whether a state lies within the boundary."""
+        """True if a state is within the boundary."""
         return all(holds(state) for holds in self._boundary)
 
     def final(self, state: State) -> bool:
-        """Whether a behaviour may end here."""
+        """True if a behaviour may end in this state."""
         return any(holds(state) for holds in self._final)
 
     def _asked(self, prop: Property) -> Callable[..., bool]:
-        """A predicate that answers True or False, or raises a located error."""
+        """Wrap a property so that it returns a bool or raises an error with a source location."""
         declaration, model, function = self.declaration, self.model, prop.function
 
         runs = 0
@@ -222,7 +224,7 @@ class ReferenceSystem:
     # -- errors --
 
     def describe(self, action: int, arguments: Arguments) -> str:
-        """A transition as a reader wants it; a negative action is the choice of an initial state."""
+        """Format an action call for display. A negative index denotes an initial state."""
         if action < 0:
             return "an initial state"
         names = self.parameter_names[action]
@@ -231,7 +233,7 @@ class ReferenceSystem:
     def not_in_type(
         self, fault: Fault, state: State, before: State | None, action: int, arguments: Arguments
     ) -> Exception:
-        """The error to raise for a state that holds a value of the wrong type."""
+        """Return the error for a state that contains a value of the wrong type."""
         try:
             hash(state)
         except TypeError:
@@ -240,6 +242,6 @@ class ReferenceSystem:
         return faults.outside_type(self.declaration, culprit, fault, before, arguments)
 
     def unhashable(self, state: State, before: State | None, action: int, arguments: Arguments) -> Exception:
-        """The error to raise for a state that holds a value that could be changed in place."""
+        """Return the error for a state that contains a mutable value."""
         culprit = self.declaration.actions[action] if action >= 0 else None
         return faults.unhashable(self.declaration, culprit, state, before, arguments)

@@ -1,12 +1,12 @@
-"""Properties of states and steps that hold because nothing tests them.
+"""Detects invariants and step properties that hold vacuously.
 
-`not P or Q`, `all(Q for x in xs if P)`, `not any(P and Q for x in xs)` and `Q if P else True` say something only
-where Q is asked.  A property is run again with a probe at each such conclusion, over the states that a search has
-stored; as soon as one conclusion is asked it is tested, mostly after a few states.  Where none ever is, the
-premises are true nowhere, and the property holds for nothing.
+`not P or Q`, `all(Q for x in xs if P)`, `not any(P and Q for x in xs)` and `Q if P else True` constrain a
+state only if the conclusion Q is evaluated. So the property is instrumented with a probe at each conclusion
+and rerun over the stored states. It is non-vacuous as soon as any probe fires, which usually takes only a few
+states. If none fires, the premises are never true.
 
-Only what the source of the property itself shows is looked at: where it has no conclusion, calls another predicate
-for it, or cannot be read, nothing is said.
+Only the property's own source is analysed. Nothing is reported if it has no conclusion, delegates to another
+predicate, or has no readable source.
 """
 
 from __future__ import annotations
@@ -26,48 +26,50 @@ from checker.lang.declarations import Property
 from checker.lang.introspection import type_parameters_in_scope
 
 PROBE = "__quorate_asked__"
-"""What a probe is called in the code of a property."""
+"""The name of the probe function in instrumented code."""
 
 
 def untested_properties(
     system: ReferenceSystem, names: Collection[str], states: Sequence[State]
 ) -> tuple[Diagnostic, ...]:
-    """Return a warning for each of the properties with these names that holds because nothing tests it.
+    """Return a warning for each named property that holds vacuously.
 
-    `states` are all that the model reaches, one for each orbit at least, and no bound kept others away: of a
-    part of them nothing follows.
+    `states` must include a state from every reachable orbit, with none pruned by a bound. A partial search
+    cannot show vacuity.
     """
-    found = []
+    warnings = []
     for prop in system.declaration.properties:
         if prop.name in names and prop.kind in ("always", "step"):
             conclusion = _never_asked(system, prop, states)
             if conclusion is not None:
                 where = "state" if prop.kind == "always" else "step"
-                text = f"`{conclusion}` is asked of no reachable {where}, so nothing tests `{prop.name}`."
-                found.append(Diagnostic(WarningCode.VACUOUS_PROPERTY, text, name=prop.name))
-    return tuple(found)
+                text = f"`{conclusion}` is not evaluated in any reachable {where}, so nothing tests `{prop.name}`."
+                warnings.append(Diagnostic(WarningCode.VACUOUS_PROPERTY, text, name=prop.name))
+    return tuple(warnings)
 
 
 def _never_asked(system: ReferenceSystem, prop: Property, states: Sequence[State]) -> str | None:
-    """The conclusion that a property never comes to, as its source has it; None if it is tested, or not known."""
-    asked: set[int] = set()
-    made = _probed(prop.function, asked.add)
-    if made is None:
+    """Return the source of a conclusion that is never evaluated; None if the property is non-vacuous or
+    cannot be analysed.
+    """
+    evaluated: set[int] = set()
+    instrumented = _probed(prop.function, evaluated.add)
+    if instrumented is None:
         return None
-    probed, conclusions = made
-    looked_at: Iterable[tuple[State, ...]] = ((state,) for state in states)
-    for arguments in _steps(system, states) if prop.kind == "step" else looked_at:
+    probed, conclusions = instrumented
+    single_states: Iterable[tuple[State, ...]] = ((state,) for state in states)
+    for arguments in _steps(system, states) if prop.kind == "step" else single_states:
         try:
             probed(system.model, *arguments)
         except Exception:
-            return None  # the function is more than its source
-        if asked:
+            return None  # the function's behaviour cannot be reproduced from its source
+        if evaluated:
             return None
     return conclusions[0]
 
 
 def _steps(system: ReferenceSystem, states: Sequence[State]) -> Iterator[tuple[State, State]]:
-    """The steps between states within their types that change something."""
+    """Yield the non-stuttering steps whose successors are within the type bounds."""
     for state in states:
         for _, _, after in system.successors(state):
             if after != state and system.fault(after, state) is None:
@@ -75,27 +77,27 @@ def _steps(system: ReferenceSystem, states: Sequence[State]) -> Iterator[tuple[S
 
 
 def _probed(
-    function: Callable[..., bool], told: Callable[[int], None]
+    function: Callable[..., bool], on_probe: Callable[[int], None]
 ) -> tuple[Callable[..., bool], list[str]] | None:
-    """The same function with a probe at each innermost conclusion, and what these are in the source."""
-    made = _with_probes(function)
-    if made is None:
+    """Return a copy of the function with a probe at each innermost conclusion, and the source of those conclusions."""
+    compiled = _with_probes(function)
+    if compiled is None:
         return None
-    code, conclusions = made
-    namespace = {**function.__globals__, **type_parameters_in_scope(function), PROBE: told}
+    code, conclusions = compiled
+    namespace = {**function.__globals__, **type_parameters_in_scope(function), PROBE: on_probe}
     exec(code, namespace)  # noqa: S102 - the spec's own text
     return namespace[function.__name__], conclusions
 
 
 @lru_cache(maxsize=1024)
 def _with_probes(function: Callable[..., bool]) -> tuple[CodeType, list[str]] | None:
-    """The definition of a function with probes, compiled, and its conclusions; None where it has none."""
-    known = source.function_node(function)
-    if known is None or not isinstance(function, FunctionType):
+    """Compile an instrumented definition of the function and list its conclusions; None if it has none."""
+    definition = source.function_node(function)
+    if definition is None or not isinstance(function, FunctionType):
         return None
     if set(function.__code__.co_freevars) - type_parameters_in_scope(function).keys():
         return None
-    node = deepcopy(known[1])
+    node = deepcopy(definition[1])
     node.decorator_list, node.returns = [], None
     for argument in ast.walk(node.args):
         if isinstance(argument, ast.arg):
@@ -107,17 +109,17 @@ def _with_probes(function: Callable[..., bool]) -> tuple[CodeType, list[str]] | 
     module = ast.fix_missing_locations(ast.Module([node], []))
     node.name = function.__name__
     flags = __future__.annotations.compiler_flag
-    return compile(module, known[0], "exec", flags, dont_inherit=True), probes.conclusions
+    return compile(module, definition[0], "exec", flags, dont_inherit=True), probes.conclusions
 
 
 class _Probes(ast.NodeTransformer):
-    """Puts a probe at each conclusion in which there is no other."""
+    """Inserts a probe at each innermost conclusion."""
 
     def __init__(self) -> None:
         self.conclusions: list[str] = []
 
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
-        """`if not P: return True`, and what is returned in the end."""
+        """After `if not P: return True`, the conclusion is the final return value."""
         last = node.body[-1]
         if any(map(_lets_pass, node.body)) and isinstance(last, ast.Return) and last.value is not None:
             last.value = self._conclusion(last.value)
@@ -125,53 +127,53 @@ class _Probes(ast.NodeTransformer):
         return self.generic_visit(node)
 
     def visit_BoolOp(self, node: ast.BoolOp) -> ast.AST:
-        """`not P or Q`: the last of the alternatives."""
+        """In `not P or Q`, the conclusion is the last operand."""
         if isinstance(node.op, ast.Or) and _is_not(node.values[0]):
             node.values[-1] = self._conclusion(node.values[-1])
             return node
         return self.generic_visit(node)
 
     def visit_UnaryOp(self, node: ast.UnaryOp) -> ast.AST:
-        """`not (P and Q)`, and the same of something in a collection."""
+        """In `not (P and Q)` and `not any(P and Q for ...)`, the conclusion is Q."""
         match node:
             case ast.UnaryOp(ast.Not(), ast.BoolOp(ast.And(), parts)) | ast.UnaryOp(
                 ast.Not(), ast.Call(ast.Name("any"), [ast.GeneratorExp(ast.BoolOp(ast.And(), parts))])
             ):
                 parts[-1] = self._conclusion(parts[-1])
                 return node
-            case ast.UnaryOp(ast.Not(), ast.Call(ast.Name("any"), [ast.GeneratorExp() as each])):
-                each.elt = self._conclusion(each.elt)
+            case ast.UnaryOp(ast.Not(), ast.Call(ast.Name("any"), [ast.GeneratorExp() as generator])):
+                generator.elt = self._conclusion(generator.elt)
                 return node
         return self.generic_visit(node)
 
     def visit_IfExp(self, node: ast.IfExp) -> ast.AST:
-        """`Q if P else True`."""
+        """In `Q if P else True`, the conclusion is Q."""
         if _is_true(node.orelse):
             node.body = self._conclusion(node.body)
             return node
         return self.generic_visit(node)
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
-        """`all(Q for x in xs if P)`."""
+        """In `all(Q for x in xs if P)`, the conclusion is Q."""
         match node:
-            case ast.Call(ast.Name("all"), [ast.GeneratorExp() as each]):
-                each.elt = self._conclusion(each.elt)
+            case ast.Call(ast.Name("all"), [ast.GeneratorExp() as generator]):
+                generator.elt = self._conclusion(generator.elt)
                 return node
         return self.generic_visit(node)
 
     def _conclusion(self, node: ast.expr) -> ast.expr:
-        """A conclusion with a probe, unless one lies inside."""
+        """Add a probe to a conclusion, unless it contains a nested conclusion."""
         text, before = ast.unparse(node), len(self.conclusions)
         inner: ast.expr = self.visit(node)
         if len(self.conclusions) > before:
             return inner
         self.conclusions.append(text)
-        told = ast.Call(ast.Name(PROBE, ast.Load()), [ast.Constant(before)], [])
-        return ast.Subscript(ast.Tuple([told, inner], ast.Load()), ast.Constant(1), ast.Load())
+        probe = ast.Call(ast.Name(PROBE, ast.Load()), [ast.Constant(before)], [])
+        return ast.Subscript(ast.Tuple([probe, inner], ast.Load()), ast.Constant(1), ast.Load())
 
 
 def _is_not(node: ast.expr) -> bool:
-    """`not P`, or `x != y`, which is how `not x == y` is mostly written."""
+    """True for a negation: `not P`, `x != y`, `x is not y` or `x not in y`."""
     match node:
         case ast.UnaryOp(ast.Not()) | ast.Compare(ops=[ast.NotEq() | ast.IsNot() | ast.NotIn()]):
             return True
@@ -183,7 +185,7 @@ def _is_true(node: ast.expr | None) -> bool:
 
 
 def _lets_pass(node: ast.stmt) -> bool:
-    """`if ...: return True`."""
+    """True for a statement of the form `if ...: return True`."""
     match node:
         case ast.If(body=[ast.Return(value=value)]):
             return _is_true(value)

@@ -1,7 +1,7 @@
-"""Checks that values belong to their types, with a cache for the repeated checks of a search.
+"""Cached type checks for the values that a search produces.
 
-`checker_of(kind)` gives the same answer as `kind.fault`, and remembers the parts of values that it
-has seen to be valid: from one state to the next, most records and sets are the same.
+`checker_of(kind)` is equivalent to `kind.fault`, but caches the subvalues that it has found valid. Most
+records and sets do not change from one state to the next.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ from checker.lang.values import Bag, Map
 Check = Callable[[Any], Fault | None]
 
 CACHE_LIMIT = 100_000
-"""So many valid values of one type are remembered before starting afresh."""
+"""Maximum number of cached values per type. A full cache is cleared."""
 
 
 def checker_of(kind: FiniteType) -> Check:
-    """A function that says why a value does not belong to a type; None where it does."""
+    """Return a function that gives a value's type or bound error, or None if the value is valid."""
     match kind:
         case RecordType():
             return _remembering(_record(kind))
@@ -49,17 +49,17 @@ def checker_of(kind: FiniteType) -> Check:
 def _remembering(check: Check) -> Check:
     valid: set[Any] = set()
 
-    def remembered(value: Any) -> Fault | None:
+    def cached_check(value: Any) -> Fault | None:
         if value in valid:
             return None
-        found = check(value)
-        if found is None:
+        fault = check(value)
+        if fault is None:
             if len(valid) >= CACHE_LIMIT:
                 valid.clear()
             valid.add(value)
-        return found
+        return fault
 
-    return remembered
+    return cached_check
 
 
 def _record(kind: RecordType) -> Check:
@@ -69,9 +69,9 @@ def _record(kind: RecordType) -> Check:
         if type(value) is not kind.cls:
             return kind.fault(value)
         for name, inner in fields:
-            found = inner(getattr(value, name))
-            if found is not None:
-                return found.under(f".{name}")
+            fault = inner(getattr(value, name))
+            if fault is not None:
+                return fault.under(f".{name}")
         return None
 
     return check
@@ -79,18 +79,18 @@ def _record(kind: RecordType) -> Check:
 
 def _map(kind: MapType) -> Check:
     inner = checker_of(kind.value)
-    known: list[Map[Any, Any]] = []
+    valid_maps: list[Map[Any, Any]] = []
 
     def check(value: Any) -> Fault | None:
-        if type(value) is not Map or not known or not value.has_keys_of(known[0]):
-            found = kind.fault(value)
-            if found is None and not known:
-                known.append(value)
-            return found
+        if type(value) is not Map or not valid_maps or not value.has_keys_of(valid_maps[0]):
+            fault = kind.fault(value)
+            if fault is None and not valid_maps:
+                valid_maps.append(value)
+            return fault
         for key, item in value.pairs():
-            found = inner(item)
-            if found is not None:
-                return found.under(f"[{key!r}]")
+            fault = inner(item)
+            if fault is not None:
+                return fault.under(f"[{key!r}]")
         return None
 
     return check

@@ -1,4 +1,4 @@
-"""Ends work that does not end by itself: a spec function that never returns, an explanation that takes too long.
+"""Aborts work that overruns its budget, such as a spec function that never returns or a slow explanation.
 
 Searches check their budgets between steps, and a function that loops forever never reaches the next step.  So when a search
 has not checked for a while, a timer thread interrupts it (`interrupt.py`).  Everything else happens in the interrupted thread:
@@ -39,30 +39,30 @@ R = TypeVar("R")
 LOOK_EVERY_S = 0.1
 
 CALL_S = 1.0
-"""How long one call of a spec function may last once the time is up."""
+"""Maximum duration of one call of a spec function after the time limit."""
 
 AGAIN_S = 0.25
-"""The same, after another call had to be ended."""
+"""Replaces `CALL_S` once a call has had to be aborted."""
 
 REST_S = 30.0
-"""How long everything else may take then, unless a search says otherwise: the results still have to be reported."""
+"""Default grace period after the time limit for work outside the spec, such as reporting the results."""
 
 SUSPICIOUS_S = 0.9
 """A call that lasts this long is checked for an infinite loop.  The threshold doubles after each attempt that finds none."""
 
 
 alive: list[Callable[[float | None], None]] = []
-"""Called again and again while Python runs, with the seconds that are left of the budget; and with None at the end."""
+"""Heartbeat callbacks, called periodically with the remaining seconds while Python runs, and with None at the end."""
 
 
 class Overdue(OutOfBudget):
-    """Raised in the middle of a function; its traceback says where that was."""
+    """Raised asynchronously in the interrupted function, whose location the traceback records."""
 
     def __init__(self, watchdog: Watchdog, why: Diagnostic | None) -> None:
         super().__init__("")
         self.watchdog = watchdog
         self.why = why
-        """What ran out; None if a function never returns."""
+        """The limit that was reached; None for an infinite loop."""
 
     @property
     def reason(self) -> Diagnostic:
@@ -82,30 +82,31 @@ class Overdue(OutOfBudget):
 
 
 def in_time(function: Callable[P, R]) -> Callable[P, R]:
-    """A function that ends soon after `timeout_s`, or after `stopped` turned true, whatever a spec does in it.
+    """Decorate a function so that it returns soon after `timeout_s`, or after `stopped()` turns true,
+    whatever the spec does.
 
-    Both are read from its keyword arguments.  Raises SpecError where a function of the spec never returns, unless
-    a violation was found before; and another one, `run/unfinished`, where there is nothing to report.
+    Both are read from the function's keyword arguments. Raises SpecError if a spec function never returns,
+    unless a violation was already found, and SpecError `run/unfinished` if there is no result to report.
     """
 
-    listens = "stopped" in signature(function).parameters
+    accepts_stopped = "stopped" in signature(function).parameters
 
     @wraps(function)
-    def ending(*args: P.args, **given: P.kwargs) -> R:
-        stopped = cast("Callable[[], bool] | None", given.get("stopped"))
-        watchdog = Watchdog(cast("float | None", given.get("timeout_s")), stopped, given.values())
-        if listens:
-            given["stopped"] = watchdog
-        return watchdog.run(lambda: function(*args, **given))
+    def watched(*args: P.args, **kwargs: P.kwargs) -> R:
+        stopped = cast("Callable[[], bool] | None", kwargs.get("stopped"))
+        watchdog = Watchdog(cast("float | None", kwargs.get("timeout_s")), stopped, kwargs.values())
+        if accepts_stopped:
+            kwargs["stopped"] = watchdog
+        return watchdog.run(lambda: function(*args, **kwargs))
 
-    return ending
+    return watched
 
 
 class Watchdog:
-    """Watches the thread that made it while `run` lasts.
+    """Monitors the thread that created it for the duration of `run`.
 
-    It is also what a search asks whether to stop, in place of the function that it was given; and `rest_s` is how long
-    the search may go on after its time, but for single calls of the spec.
+    The watchdog also replaces the search's `stopped` callback. `rest_s` is how long the search may continue
+    after its time limit; individual calls of the spec have a shorter limit.
     """
 
     def __init__(
@@ -116,12 +117,12 @@ class Watchdog:
     ) -> None:
         self._timeout_s = timeout_s
         self._until = None if timeout_s is None else time.monotonic() + timeout_s
-        self._ask = stopped
-        self._asked = time.monotonic()
-        self._asking = False
-        self._told = False
+        self._should_stop = stopped
+        self._last_poll = time.monotonic()
+        self._polling = False
+        self._stop_requested = False
         self._rest_s = REST_S
-        # A caller's callback lies in a user's file as a spec does, but it may wait for another thread.
+        # Like a spec, a callback is user code, but it may legitimately block on another thread.
         self._callbacks = {_code_of(callback) for callback in (stopped, *callbacks) if callable(callback)}
         self.stuck: Stuck | None = None
         """Where the spec was when it was first interrupted."""
@@ -132,55 +133,55 @@ class Watchdog:
         self._call_since = 0.0
         self._detector: LoopDetector | None = None
         self._suspicious_s = SUSPICIOUS_S
-        self._patience_s = CALL_S
+        self._call_limit_s = CALL_S
         self._over_since: float | None = None
         self._inspecting = False
 
     @property
     def rest_s(self) -> float:
-        """Seconds for everything that is no call of the spec."""
+        """The grace period in seconds for work outside calls of the spec."""
         return self._rest_s
 
     @rest_s.setter
     def rest_s(self, seconds: float) -> None:
         self._rest_s = seconds
-        if isinstance(self._ask, Watchdog):
-            self._ask.rest_s = seconds
+        if isinstance(self._should_stop, Watchdog):
+            self._should_stop.rest_s = seconds
 
     def __call__(self) -> bool:
-        """Whether the user asked to stop."""
-        self._asked = time.monotonic()
+        """True if the user asked to stop."""
+        self._last_poll = time.monotonic()
         return self._poll()
 
     def _poll(self) -> bool:
-        if not self._told and not self._asking and self._ask is not None:
-            self._asking = True  # an interruption of the callback must not call it again
+        if not self._stop_requested and not self._polling and self._should_stop is not None:
+            self._polling = True  # an interruption of the callback must not call it again
             try:
-                self._told = self._ask()
+                self._stop_requested = self._should_stop()
             finally:
-                self._asking = False
-        return self._told
+                self._polling = False
+        return self._stop_requested
 
     def run(self, work: Callable[[], R]) -> R:
-        """What a piece of work gives, with a note on where the spec was if it was ended."""
+        """Run `work` and return its result, adding a note on where the spec was if it had to be interrupted."""
         try:
             # A browser has no threads; there the page stops a check by terminating the worker.
-            found = work() if sys.platform == "emscripten" else self._run_watched(work)
-        except OutOfBudget as spent:
+            result = work() if sys.platform == "emscripten" else self._run_watched(work)
+        except OutOfBudget as error:
             if self._endless is not None:
                 raise self._endless from None
-            raise unfinished(spent.reason, self.stuck) from None
+            raise unfinished(error.reason, self.stuck) from None
         except MemoryError:
             raise unfinished(NO_MEMORY, self.stuck) from None
-        if self._endless is not None and getattr(found, "exit_code", None) != 1:
+        if self._endless is not None and getattr(result, "exit_code", None) != 1:
             raise self._endless
-        return self._noted(found)
+        return self._noted(result)
 
-    def _noted(self, found: R) -> R:
-        notes = getattr(found, "notes", None)
+    def _noted(self, outcome: R) -> R:
+        notes = getattr(outcome, "notes", None)
         if self.stuck is None or not self.stuck.note or not isinstance(notes, tuple):
-            return found
-        result: Any = found
+            return outcome
+        result: Any = outcome
         note = Diagnostic(NoteCode.CALL_INTERRUPTED, self.stuck.note, self.stuck.at)
         return cast("R", attrs.evolve(result, notes=(*notes, note)))
 
@@ -215,7 +216,9 @@ class Watchdog:
                 left = inf if self._until is None else max(0.0, self._until - now)
                 for listener in listeners:
                     listener(left)
-                responsive = now - self._asked < 2 * LOOK_EVERY_S and left > 0 and not self._told
+                responsive = (
+                    now - self._last_poll < 2 * LOOK_EVERY_S and left > 0 and not self._stop_requested
+                )
                 detector = self._detector
                 if not responsive and not self._inspecting and not (detector and detector.is_active):
                     interrupter.request()
@@ -257,7 +260,7 @@ class Watchdog:
         elif (why := self._over()) is not None:
             if self._over_since is None or self._rest_s == inf:
                 self._over_since = time.monotonic()
-            if age >= self._patience_s or time.monotonic() - self._over_since >= self._rest_s:
+            if age >= self._call_limit_s or time.monotonic() - self._over_since >= self._rest_s:
                 raise self._overdue(why)
 
     def _track(self, call: FrameType | None) -> None:
@@ -267,15 +270,15 @@ class Watchdog:
 
     def _overdue(self, why: Diagnostic | None) -> Overdue:
         self._track(None)
-        self._over_since, self._patience_s = time.monotonic(), AGAIN_S
+        self._over_since, self._call_limit_s = time.monotonic(), AGAIN_S
         return Overdue(self, why)
 
     def _over(self) -> Diagnostic | None:
-        """What ran out: the time, or the patience of a user who asked to stop."""
+        """Return the stop reason if the time limit has passed or the user asked to stop; otherwise None."""
         now = time.monotonic()
         if self._until is not None and now >= self._until:
             return out_of_time(self._timeout_s or 0)
-        if self._told or (now - self._asked >= CALL_S and self._poll()):
+        if self._stop_requested or (now - self._last_poll >= CALL_S and self._poll()):
             return INTERRUPTED
         return None
 

@@ -1,4 +1,4 @@
-"""Where a spec was when it was interrupted: the function, the line, and the values that it was working with."""
+"""Describes where a spec was interrupted: the function, the line and the local variables."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ from checker.lang.show import show
 from checker.lang.spec_files import is_spec_file
 
 LONGEST_VALUE = 1000
-"""Longer values are cut."""
+"""Maximum length of a formatted value; longer ones are truncated."""
 
 
 @frozen
 class Stuck:
-    """A call of a spec that had not returned: what was called, where it was, and its values."""
+    """An interrupted call of a spec function: its name, location and local variables."""
 
     name: str
     at: Location
@@ -37,39 +37,43 @@ class Stuck:
 
     @property
     def note(self) -> str:
-        """The values, as a sentence."""
+        """A sentence that lists the local variables; empty if there are none."""
         return f"{self.name} had not returned, with {self.values}" if self.values else ""
 
 
 def stuck_at(error: BaseException) -> Stuck | None:
-    """The call of a spec in which an exception came up; None if it was in none."""
+    """Return the spec call in which an exception was raised; None if it was raised outside the spec."""
     at = source.at_raise(error, is_spec_file)
     calls = [frame for frame in _frames(error.__traceback__) if is_spec_file(frame.f_code.co_filename)]
     return Stuck(_named(calls[0]), at, _values(calls[0])) if calls and at is not None else None
 
 
-def unfinished(why: str, place: Stuck | None) -> SpecError:
-    """The error to raise where something ran out, and there is nothing to report."""
+def unfinished(why: str, call: Stuck | None) -> SpecError:
+    """Return the error for a budget that ran out before there was any result."""
     return SpecError(
         "run/unfinished",
         f"nothing was found out: {why}",
         instead="Ask for a smaller model, or for more time with --timeout.",
-        at=None if place is None else place.at,
-        notes=[place.note] if place is not None and place.note else [],
+        at=None if call is None else call.at,
+        notes=[call.note] if call is not None and call.note else [],
     )
 
 
-def never_returns(call: FrameType, found: EndlessLoop) -> SpecError:
-    """The error to raise for a call that stays in a loop for ever."""
-    name, given = _named(call), _values(call)
-    kept = _values(found.frame)
+def never_returns(call: FrameType, loop: EndlessLoop) -> SpecError:
+    """Return the error for a call that is in an infinite loop."""
+    name, arguments = _named(call), _values(call)
+    variables = _values(loop.frame)
     return SpecError(
         "spec/never-returns",
         f"{name} never returns: it comes back to this line again and again, and nothing has changed",
-        why="A function of a spec gives an answer for every state.",
-        instead="Change in the loop what it waits for, or write a `for` over a range.",
-        at=found.at,
-        notes=[f"Each time it has {kept or given}." if kept or given else "It has no variables."],
+        why="Spec functions must terminate in every state.",
+        instead="Update the loop's condition in its body, or write a `for` over a range.",
+        at=loop.at,
+        notes=[
+            f"Each time it has {variables or arguments}."
+            if variables or arguments
+            else "It has no variables."
+        ],
     )
 
 
@@ -78,23 +82,25 @@ def _named(frame: FrameType) -> str:
     return {"<lambda>": "a lambda", "<module>": "the module"}.get(name, f"`{name}`")
 
 
-def _frames(step: TracebackType | None) -> Iterable[FrameType]:
-    while step is not None:
-        yield step.tb_frame
-        step = step.tb_next
+def _frames(traceback: TracebackType | None) -> Iterable[FrameType]:
+    while traceback is not None:
+        yield traceback.tb_frame
+        traceback = traceback.tb_next
 
 
 def _values(frame: FrameType) -> str:
-    """The variables of a call, but for the model itself."""
+    """Format a frame's local variables, except the model itself."""
     if frame.f_code.co_name == "<module>":
         return ""
-    own = [(name, value) for name, value in frame.f_locals.items() if name not in ("self", "_", "__class__")]
-    return ", ".join(f"{name} = {_shown(value)}" for name, value in own)
+    variables = [
+        (name, value) for name, value in frame.f_locals.items() if name not in ("self", "_", "__class__")
+    ]
+    return ", ".join(f"{name} = {_shown(value)}" for name, value in variables)
 
 
 def _shown(value: Any) -> str:
     try:
         text = show(value)
-    except Exception:  # half of a value may be there
+    except Exception:  # the value may be only partly constructed
         return "?"
     return text if len(text) <= LONGEST_VALUE else f"{text[:LONGEST_VALUE]}…"

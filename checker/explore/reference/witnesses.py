@@ -1,6 +1,6 @@
-"""Every choice of an action's parameters, in an order that does not depend on hashes.
+"""Enumerates the argument tuples (witnesses) of an action, in an order that does not depend on hashes.
 
-Witnesses are made one by one, so that a budget can end an action in the middle of them.
+They are generated lazily, so that a budget can interrupt an action with many of them.
 """
 
 from __future__ import annotations
@@ -22,20 +22,20 @@ Witnesses = Callable[[State], Iterable[Arguments]]
 Domain = Callable[[State, Arguments], Iterable[Any]]
 
 ALWAYS_TWICE = 500
-"""So many runs of each function are all repeated, to see that they agree; later ones are sampled."""
+"""Number of initial calls of each function that are all repeated to detect nondeterminism."""
 
 SAMPLE_MASK = 15
-"""After those, one run in so many plus one is repeated."""
+"""After `ALWAYS_TWICE` calls, one call in `SAMPLE_MASK + 1` is repeated."""
 
 CACHE_LIMIT = 100_000
-"""So many orders of sets are remembered before starting afresh."""
+"""Maximum number of sorted sets in the cache. A full cache is cleared."""
 
 LISTED = 10_000
-"""The values of a type are listed once if they are no more than this, and made anew otherwise."""
+"""Maximum number of values of a type to precompute. Larger types are enumerated on demand."""
 
 
 class Enumerator:
-    """Makes the function that enumerates an action's witnesses in a state."""
+    """Builds the functions that enumerate an action's argument tuples in a state."""
 
     def __init__(self, declaration: Declaration, random: Random | None) -> None:
         self._declaration = declaration
@@ -43,7 +43,7 @@ class Enumerator:
         self._orders: dict[frozenset[Any], tuple[Any, ...]] = {}
 
     def of(self, action: Action) -> Witnesses:
-        """Every choice of the parameters of one action."""
+        """Return a function from a state to all argument tuples of the action."""
         if all(_is_listed(parameter) for parameter in action.parameters):
             fixed = list(product(*[list(p.type.members()) for p in action.parameters]))
             if len(fixed) <= LISTED:
@@ -57,72 +57,72 @@ class Enumerator:
         return lambda state: _nested(domains, state, ())
 
     def _domain(self, action: Action, parameter: Parameter) -> Domain:
-        """How to enumerate one parameter, given the state and the earlier arguments."""
+        """Return a function that enumerates one parameter, given the state and the preceding arguments."""
         if parameter.over_type:
             if not _is_listed(parameter):
-                return lambda state, known: parameter.type.members()
+                return lambda state, earlier: parameter.type.members()
             members = tuple(parameter.type.members())
-            return lambda state, known: members
+            return lambda state, earlier: members
         collect = self._checked(action, parameter, self._collection(action, parameter))
         if parameter.subsets:
-            return lambda state, known: _subsets(self._ordered(collect(state, known)))
-        return lambda state, known: self._ordered(collect(state, known))
+            return lambda state, earlier: _subsets(self._ordered(collect(state, earlier)))
+        return lambda state, earlier: self._ordered(collect(state, earlier))
 
     def _collection(self, action: Action, parameter: Parameter) -> Domain:
-        """The collection that a parameter ranges over: a field of the state, or computed."""
+        """Return a function that gives the collection a parameter ranges over: a state field or a method's result."""
         if parameter.field is not None:
             name = parameter.field
-            return lambda state, known: getattr(state, name)
+            return lambda state, earlier: getattr(state, name)
         function, model = parameter.function, self._declaration.model
         assert function is not None
-        names = [known.name for known in action.parameters]
-        places = [-1 if name == "" else names.index(name) for name in parameter.arguments]
+        names = [earlier.name for earlier in action.parameters]
+        positions = [-1 if name == "" else names.index(name) for name in parameter.arguments]
         runs = 0
 
-        def collect(state: State, known: Arguments) -> Any:
+        def collect(state: State, earlier: Arguments) -> Any:
             nonlocal runs
             runs += 1
-            given = [state if place < 0 else known[place] for place in places]
+            arguments = [state if position < 0 else earlier[position] for position in positions]
             try:
-                found = function(model, *given)
+                domain = function(model, *arguments)
                 twice = runs <= ALWAYS_TWICE or not runs & SAMPLE_MASK
-                again = function(model, *given) if twice else found
+                again = function(model, *arguments) if twice else domain
             except Exception as error:
-                raise faults.raised(self._declaration, action, error, state, known) from error
-            if not isinstance(found, Collection):
-                raise faults.not_a_collection(self._declaration, parameter, found)
-            if again != found:
-                raise faults.nondeterministic(self._declaration, action, state, known, function)
-            return found
+                raise faults.raised(self._declaration, action, error, state, earlier) from error
+            if not isinstance(domain, Collection):
+                raise faults.not_a_collection(self._declaration, parameter, domain)
+            if again != domain:
+                raise faults.nondeterministic(self._declaration, action, state, earlier, function)
+            return domain
 
         return collect
 
     def _checked(self, action: Action, parameter: Parameter, collect: Domain) -> Domain:
-        """A domain whose members are checked against the parameter's type; a map over some of the keys is a fine argument."""
+        """Wrap a domain so that its members are checked against the parameter's type. Partial maps are allowed."""
         fault_of = checker_of(_item(parameter))
 
-        def checked(state: State, known: Arguments) -> Any:
-            found = collect(state, known)
-            for value in found:
+        def checked(state: State, earlier: Arguments) -> Any:
+            domain = collect(state, earlier)
+            for value in domain:
                 fault = fault_of(value)
                 if fault is not None and not fault.partial:
                     raise faults.outside_parameter(self._declaration, action, parameter, fault)
-            return found
+            return domain
 
         return checked
 
     def _ordered(self, collection: Any) -> Sequence[Any]:
-        """The members of a collection, in an order that does not depend on hashes."""
+        """Return the members of a collection in an order that does not depend on hashes."""
         kind = type(collection)
         if kind is frozenset:
             if len(collection) < 2:
                 return tuple(collection)
-            found = self._orders.get(collection)
-            if found is None:
+            members = self._orders.get(collection)
+            if members is None:
                 if len(self._orders) >= CACHE_LIMIT:
                     self._orders.clear()
-                found = self._orders[collection] = tuple(sorted(collection, key=order))
-            return found
+                members = self._orders[collection] = tuple(sorted(collection, key=order))
+            return members
         if kind is tuple or kind is range or kind is list:
             return cast(Sequence[Any], collection)
         if kind is Map:
@@ -137,27 +137,27 @@ def _is_listed(parameter: Parameter) -> bool:
 
 
 def _item(parameter: Parameter) -> FiniteType:
-    """The type of the members of a parameter's domain."""
+    """Return the element type of a parameter's domain."""
     if parameter.subsets:
         assert isinstance(parameter.type, SetType)
         return parameter.type.item
     return parameter.type
 
 
-def _nested(domains: Sequence[Domain], state: State, known: Arguments) -> Iterator[Arguments]:
-    place = len(known)
-    if place == len(domains):
-        yield known
-    elif place == len(domains) - 1:
-        for value in domains[place](state, known):
-            yield (*known, value)
+def _nested(domains: Sequence[Domain], state: State, earlier: Arguments) -> Iterator[Arguments]:
+    position = len(earlier)
+    if position == len(domains):
+        yield earlier
+    elif position == len(domains) - 1:
+        for value in domains[position](state, earlier):
+            yield (*earlier, value)
     else:
-        for value in domains[place](state, known):
-            yield from _nested(domains, state, (*known, value))
+        for value in domains[position](state, earlier):
+            yield from _nested(domains, state, (*earlier, value))
 
 
 def _subsets(items: Sequence[Any]) -> Iterator[frozenset[Any]]:
     unique = list(dict.fromkeys(items))
     for size in range(len(unique) + 1):
-        for chosen in combinations(unique, size):
-            yield frozenset(chosen)
+        for subset in combinations(unique, size):
+            yield frozenset(subset)

@@ -1,4 +1,4 @@
-"""Which assumption each property needs: the model without one of them at a time, checked.
+"""Finds the assumptions that each property needs, by dropping one assumption at a time.
 
-`relax` makes the models, `audit` checks them, and `checker.report.assumptions` draws the table.
+`relax` builds the relaxed models, `audit` checks them, and `checker.report.assumptions` renders the table.
 """

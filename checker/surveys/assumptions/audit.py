@@ -1,4 +1,4 @@
-"""Checks a model as it is, and without each of its assumptions, within a budget for each."""
+"""Checks a model unchanged and then with each assumption dropped, with a separate budget for each check."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from checker.surveys.assumptions.relax import Assumption, assumptions_of, waived
 from checker.surveys.budgeted import Limits
 
 Others = Callable[[Sequence[Assumption], Sequence[str]], Iterable[WithoutOne]]
-"""Checks the named properties of a model without each of these assumptions, in their order."""
+"""A function that checks the named properties with each of the given assumptions dropped, in order."""
 
 
 def audit(
@@ -30,41 +30,41 @@ def audit(
     stopped: Callable[[], bool] | None = None,
     others: Others | None = None,
 ) -> Audit:
-    """Each property of a model, with each of its assumptions left out.
+    """Check the properties of a model with each of its assumptions dropped in turn.
 
-    `properties` names those to look at: by default all but a `sometimes` that the model reaches, since without an
-    assumption that only becomes easier.
-    Once `stopped`, what is left is undecided.  `others` checks the models without an assumption; by default this process
-    does, one after the other.
+    `properties` selects the properties. The default is all except the `sometimes` properties that the model
+    reaches, since dropping an assumption only makes those easier to reach. Once `stopped` returns true, the
+    remaining rows are undecided. `others` checks the relaxed models; by default they are checked sequentially
+    in this process.
 
-    Raises SpecError for a mistake in the spec and CallError for one in the call.
+    Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
-    within = limits or Limits()
+    budget = limits or Limits()
     declaration = declare(model)
-    first = within.check(declaration, properties, progress, stopped)
-    asked = [
+    first = budget.check(declaration, properties, progress, stopped)
+    selected = [
         prop
         for prop in first.properties
         if prop.kind != "sometimes" or not prop.holds or properties is not None
     ]
-    names = [prop.name for prop in asked]
+    names = [prop.name for prop in selected]
 
-    made = assumptions_of(model)
+    assumptions = assumptions_of(model)
     if others is None:
         is_over = stopped or (lambda: False)
-        left = takewhile(lambda _: not is_over(), made)
-        rows = [without_one(one, names, within, progress, stopped) for one in left]
+        remaining = takewhile(lambda _: not is_over(), assumptions)
+        rows = [without_one(assumption, names, budget, progress, stopped) for assumption in remaining]
     else:
-        rows = [*others(made, names)]
-    rows += [_left_open(one, names, stopped=INTERRUPTED) for one in made[len(rows) :]]
+        rows = [*others(assumptions, names)]
+    rows += [_left_open(assumption, names, stopped=INTERRUPTED) for assumption in assumptions[len(rows) :]]
     return Audit(
         spec=name or identify(type(model)),
         constants=first.constants,
-        properties=tuple((prop.name, prop.kind) for prop in asked),
-        waived=tuple((one.name, one.without) for one in waived_by(model)),
+        properties=tuple((prop.name, prop.kind) for prop in selected),
+        waived=tuple((assumption.name, assumption.without) for assumption in waived_by(model)),
         as_it_is=_row((None, "", ""), names, first),
         rows=tuple(rows),
-        max_states=within.max_states,
+        max_states=budget.max_states,
     )
 
 
@@ -75,18 +75,18 @@ def without_one(
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> WithoutOne:
-    """These properties of a model without one of its assumptions."""
-    about = (assumption.kind, assumption.name, assumption.without)
+    """Check the named properties with one assumption dropped."""
+    label = (assumption.kind, assumption.name, assumption.without)
     try:
-        return _row(about, names, limits.check(assumption.declaration, names, progress, stopped))
+        return _row(label, names, limits.check(assumption.declaration, names, progress, stopped))
     except SpecError as error:
         return _left_open(assumption, names, error=f"{error.problem.code}: {error.problem.what}")
 
 
-def _row(about: tuple[AssumptionKind | None, str, str], names: Sequence[str], result: Result) -> WithoutOne:
+def _row(label: tuple[AssumptionKind | None, str, str], names: Sequence[str], result: Result) -> WithoutOne:
     return WithoutOne(
-        *about,
-        tuple(cell_of(result[each]) for each in names),
+        *label,
+        tuple(cell_of(result[name]) for name in names),
         None if result.states is None else result.states.distinct,
         result.stopped,
         warnings=result.warnings,
@@ -96,6 +96,6 @@ def _row(about: tuple[AssumptionKind | None, str, str], names: Sequence[str], re
 def _left_open(
     assumption: Assumption, names: Sequence[str], *, stopped: str | None = None, error: str | None = None
 ) -> WithoutOne:
-    """A model that was not looked at: there was no time left, or it has a mistake without the assumption."""
-    about = (assumption.kind, assumption.name, assumption.without)
-    return WithoutOne(*about, tuple(map(undecided, names)), stopped=stopped, error=error)
+    """Return the row for a relaxed model that was not checked, because time ran out or it has a spec error."""
+    label = (assumption.kind, assumption.name, assumption.without)
+    return WithoutOne(*label, tuple(map(undecided, names)), stopped=stopped, error=error)

@@ -1,14 +1,14 @@
-"""What a model assumes, and the models that do not assume it, each without one assumption.
+"""Lists a model's assumptions and builds, for each, the model without it.
 
-Three kinds of assumptions are found without being told:
+Three kinds of assumption are detected automatically:
 
-    constant   a constant marked `Relaxed`, whose value in the model is not the relaxed one
-    fairness   an action's own fairness, a part of a `@fairness` method, or a premise of a temporal
-               property: each method that returns one of these is an assumption under its own name
-    durable    a field of a node's state that survives a crash
+- constant: a constant marked `Relaxed` that does not already have its relaxed value
+- fairness: an action's fairness, part of a `@fairness` method, or a premise of a temporal property; each
+  method that returns one of these is a separate assumption, named after the method
+- durable: a field of a node's state that survives a crash
 
-A field is made volatile in a model in which nodes crash and come back.  What is made is a declaration, so that
-the engines see nothing new.
+A field is made volatile in a variant of the model in which nodes crash and restart. Each relaxed model is an
+ordinary declaration, so the engines need no special support.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ Kind = Literal["constant", "fairness", "durable"]
 
 @frozen
 class Assumption:
-    """Something that a model assumes: its name, what is the case without it, and the model without it."""
+    """An assumption of a model: its name, a description of what dropping it allows, and the relaxed model."""
 
     kind: Kind
     name: str
@@ -50,35 +50,35 @@ class Assumption:
 
 @frozen
 class Waived:
-    """An assumption that could be made and is not: what happens all the same, and the constant that says so."""
+    """An optional assumption that the model does not make: the constant's setting, and the behaviour this allows."""
 
     name: str
     without: str
 
 
 def assumptions_of(model: Model[Any]) -> list[Assumption]:
-    """Everything that a model assumes, in a fixed order: constants, fairness, durable fields.
+    """Return all assumptions of a model, in a fixed order: constants, fairness, durable fields.
 
-    Raises SpecError for a mistake in the spec.
+    Raises SpecError for an error in the spec.
     """
     declaration = declare(model)
-    found = [
+    assumptions = [
         *_constants(model, declaration),
         *_fairness_of_actions(declaration),
         *_fairness_of_methods(declaration),
         *_premises(model, declaration),
         *_durable(model, declaration),
     ]
-    taken: set[str] = set()
-    for place, one in enumerate(found):
-        if one.name in taken:
-            found[place] = evolve(one, name=f"{one.kind}-{one.name}")
-        taken.add(one.name)
-    return found
+    names: set[str] = set()
+    for index, assumption in enumerate(assumptions):
+        if assumption.name in names:
+            assumptions[index] = evolve(assumption, name=f"{assumption.kind}-{assumption.name}")
+        names.add(assumption.name)
+    return assumptions
 
 
 def waived_by(model: Model[Any]) -> list[Waived]:
-    """The marked assumptions that a model does not make."""
+    """Return the assumptions marked `Relaxed` that a model does not make."""
     marks = relaxed_constants(type(model))
     values = {constant.name: constant.value for constant in declare(model).constants}
     return [
@@ -90,16 +90,16 @@ def waived_by(model: Model[Any]) -> list[Waived]:
 
 
 def without(model: Model[Any], name: str) -> Assumption:
-    """The assumption of a name.  Raises CallError where the model makes none of that name."""
-    known = {assumption.name: assumption for assumption in assumptions_of(model)}
-    if name not in known:
+    """Return the assumption with this name. Raises CallError if the model has none."""
+    assumptions = {assumption.name: assumption for assumption in assumptions_of(model)}
+    if name not in assumptions:
         raise CallError(
             "call/unknown-assumption",
             f"`{type(model).__name__}` makes no assumption `{name}`",
             why="`quorate assumptions` shows those that it makes.",
-            instead=suggestion(name, known) if known else "Leave --without out.",
+            instead=suggestion(name, assumptions) if assumptions else "Leave --without out.",
         )
-    return known[name]
+    return assumptions[name]
 
 
 # -- constants ------------------------------------------------------------------------------------
@@ -123,7 +123,7 @@ def _changes(changes: dict[str, Any]) -> str:
 
 
 def _shown(value: Any) -> str:
-    """A constant as it is written after -c."""
+    """Format a constant as it would be written after `-c`."""
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
@@ -134,7 +134,7 @@ def _fairness_of_actions(declaration: Declaration) -> Iterator[Assumption]:
     for action in declaration.actions:
         if action.fair is None:
             continue
-        actions = tuple(_unfair(each) if each is action else each for each in declaration.actions)
+        actions = tuple(_unfair(other) if other is action else other for other in declaration.actions)
         yield Assumption(
             "fairness",
             action.name,
@@ -148,42 +148,46 @@ def _unfair(action: Action) -> Action:
 
 
 def _fairness_of_methods(declaration: Declaration) -> Iterator[Assumption]:
-    """Parts of `@fairness` methods: one for each helper method that returns some, and for each that is inline."""
+    """Yield the assumptions in `@fairness` methods: one per helper method used, and one per kind of inline
+    condition.
+    """
     helpers = _helpers(declaration.model)
     for method in declaration.fairness:
-        named = [name for name in helpers if _uses(declaration, method, name)]
-        for name in named:
+        used = [name for name in helpers if _uses(declaration, method, name)]
+        for name in used:
             yield _dropped(declaration, name)
-        rest = _made(declaration.model, {name: lambda _: all_of() for name in named})
+        rest = _made(declaration.model, {name: lambda _: all_of() for name in used})
         inline = [part for part in conjuncts(method.function(rest)) if isinstance(part, Fair)]
         for kind in dict.fromkeys(map(_kind, inline)):
-            fewer = evolve(method, function=partial(_but, method.function, kind))
-            fairness = tuple(fewer if each is method else each for each in declaration.fairness)
-            several = len({*map(_kind, inline)}) > 1 or named
+            reduced = evolve(method, function=partial(_but, method.function, kind))
+            fairness = tuple(reduced if other is method else other for other in declaration.fairness)
+            several = len({*map(_kind, inline)}) > 1 or used
             title = next(formula_title(part) for part in inline if _kind(part) == kind)
-            words = f"no {title}" if several else _denied(method.function)
+            description = f"no {title}" if several else _denied(method.function)
             yield Assumption(
                 "fairness",
                 f"{method.name}: {kind[0]} {', '.join(kind[1])}" if several else method.name,
-                words,
+                description,
                 evolve(declaration, fairness=fairness),
             )
 
 
 def _kind(part: Fair[Any]) -> tuple[str, tuple[str, ...], str]:
-    """What parts have in common that differ in arguments only."""
+    """Return a key shared by fairness conditions that differ only in their arguments."""
     actions = tuple(pattern.action or "any step" for pattern in part.steps.patterns)
     return part.strength, actions, part.title
 
 
 def _but(function: Callable[..., Formula[Any]], kind: tuple[Any, ...], model: Model[Any]) -> Formula[Any]:
-    """What a `@fairness` method returns, without the parts of a kind."""
+    """Return the formula of a `@fairness` method without the conditions of one kind."""
     parts = conjuncts(function(model))
     return all_of(*(part for part in parts if not (isinstance(part, Fair) and _kind(part) == kind)))
 
 
 def _premises(model: Model[Any], declaration: Declaration) -> Iterator[Assumption]:
-    """Helper methods whose formulas some temporal property assumes, and no `@fairness` method has."""
+    """Yield an assumption for each helper method that is a premise of a temporal property and is in no
+    `@fairness` method.
+    """
     fair = {
         name for name in _helpers(model) if any(_uses(declaration, m, name) for m in declaration.fairness)
     }
@@ -193,8 +197,8 @@ def _premises(model: Model[Any], declaration: Declaration) -> Iterator[Assumptio
 
 
 def _helpers(model: Model[Any]) -> list[str]:
-    """Unmarked methods of a model that take nothing and return a formula."""
-    found = []
+    """Return the names of the undecorated methods that take no arguments and return a formula."""
+    names = []
     for name in dict.fromkeys(name for owner in reversed(type(model).__mro__) for name in vars(owner)):
         function = inspect.getattr_static(type(model), name)
         if not inspect.isfunction(function) or hasattr(function, ROLE) or name.startswith("__"):
@@ -208,12 +212,12 @@ def _helpers(model: Model[Any]) -> list[str]:
                 raise
             continue  # an unrelated helper may use a name that only type checkers know
         if (get_origin(hint) or hint) is Formula:
-            found.append(name)
-    return found
+            names.append(name)
+    return names
 
 
 def _uses(declaration: Declaration, method: Fairness, name: str) -> bool:
-    """Whether a `@fairness` method has the formula of a helper among its parts."""
+    """True if a helper's formula is a conjunct of a `@fairness` method."""
     mark: Formula[Any] = now(lambda _: True)
     model = _made(declaration.model, {name: lambda _: mark})
     return any(part is mark for part in conjuncts(method.function(model)))
@@ -232,16 +236,16 @@ def _is_premise(declaration: Declaration, name: str) -> bool:
 
 
 def _dropped(declaration: Declaration, name: str) -> Assumption:
-    """The assumption that a helper method states."""
+    """Return the assumption that a helper method states, with the model in which that method is trivially true."""
     function = inspect.getattr_static(type(declaration.model), name)
     model = _made(declaration.model, {name: lambda _: all_of()})
     return Assumption("fairness", name, _denied(function), declare(model))
 
 
 def _denied(function: Callable[..., Any]) -> str:
-    """That what a method says does not hold, in its own words."""
-    said = inspect.cleandoc(function.__doc__ or "").partition("\n")[0]
-    return f"not: {said or function.__name__.replace('_', ' ')}"
+    """Describe the absence of an assumption, using the method's docstring or name."""
+    summary = inspect.cleandoc(function.__doc__ or "").partition("\n")[0]
+    return f"not: {summary or function.__name__.replace('_', ' ')}"
 
 
 # -- durable fields -------------------------------------------------------------------------------
@@ -263,16 +267,16 @@ def _durable(model: Model[Any], declaration: Declaration) -> Iterator[Assumption
 
 
 def _node_type(cls: type[Model[Any]]) -> type[Any] | None:
-    """The class of a node's state, if the model is made of nodes."""
-    given = {
+    """Return the class of a node's state; None if the model is not a node protocol."""
+    arguments = {
         parameter.__name__: argument for parameter, argument in type_arguments(cls, NodeProtocol).items()
     }
-    node = given.get("S")
+    node = arguments.get("S")
     return None if node is None else cast("type[Any]", get_origin(node) or node)
 
 
 def _crashing(model: Model[Any], constants: dict[str, Constant]) -> Model[Any]:
-    """The model in which at least one node crashes, and comes back."""
+    """Return a variant of the model in which at least one node crashes and restarts."""
     changes: dict[str, Any] = {"crashes": max(1, constants["crashes"].value)}
     if "restarts" in constants:
         changes["restarts"] = True
@@ -295,9 +299,9 @@ class {name}(Original):
 
 
 def _forgetting(model: Model[Any], field: str) -> Model[Any]:
-    """The model whose nodes lose a field in a crash.
+    """Return a variant of the model whose nodes lose a field in a crash.
 
-    The class is source text, as everything has to be that the compiler reads.
+    The subclass is generated as source text, because the compiler reads source.
     """
     cls = type(model)
     file = f"<{cls.__name__} without {field} {next(_serial)}>"
@@ -305,14 +309,14 @@ def _forgetting(model: Model[Any], field: str) -> Model[Any]:
     linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
     names: dict[str, Any] = {"__name__": cls.__module__, "Original": cls, "evolve": records.evolve}
     exec(compile(text, file, "exec", dont_inherit=True), names)  # noqa: S102 - our text, and names of the spec
-    made: type[Model[Any]] = names[cls.__name__]
-    made.__doc__ = cls.__doc__
-    return with_shared_constants(made, constants_of(model))
+    subclass: type[Model[Any]] = names[cls.__name__]
+    subclass.__doc__ = cls.__doc__
+    return with_shared_constants(subclass, constants_of(model))
 
 
 def _made(model: Model[Any], methods: dict[str, Any]) -> Model[Any]:
-    """A model of a class that differs in some methods, with the same constants and the same name."""
+    """Return a copy of the model with some methods overridden, keeping its name and constants."""
     cls = type(model)
-    same = {"__module__": cls.__module__, "__doc__": cls.__doc__, "__slots__": ()}
-    made: type[Model[Any]] = type(cls.__name__, (cls,), {**same, **methods})
-    return with_shared_constants(made, constants_of(model))
+    namespace = {"__module__": cls.__module__, "__doc__": cls.__doc__, "__slots__": ()}
+    subclass: type[Model[Any]] = type(cls.__name__, (cls,), {**namespace, **methods})
+    return with_shared_constants(subclass, constants_of(model))

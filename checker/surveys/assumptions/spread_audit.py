@@ -1,4 +1,4 @@
-"""The models without an assumption, each checked on a processor of its own, here or on a cluster."""
+"""Checks the relaxed models of an audit in parallel, in local processes or on a Ray cluster."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from checker.surveys.processes import side_by_side
 
 @frozen
 class _Task:
-    """One model, in the words of the command line, which every machine understands."""
+    """One relaxed model, identified by command-line strings so that any machine can load it."""
 
     spec: str
     constants: tuple[str, ...]
@@ -28,10 +28,10 @@ class _Task:
 
 
 def spread(spec: str, constants: tuple[str, ...], limits: Limits, stopped: Callable[[], bool]) -> Others:
-    """A function that checks this spec's models in parallel processes, on a cluster if this process is connected to one."""
+    """Return a function that checks this spec's relaxed models in parallel, on a Ray cluster if one is connected."""
 
     def others(assumptions: Sequence[Assumption], names: Sequence[str]) -> Iterator[WithoutOne]:
-        tasks = [_Task(spec, constants, one.name, tuple(names), limits) for one in assumptions]
+        tasks = [_Task(spec, constants, assumption.name, tuple(names), limits) for assumption in assumptions]
         return side_by_side(_check, tasks, cpu_count() or 1, stopped)
 
     return others

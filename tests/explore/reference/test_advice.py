@@ -34,9 +34,9 @@ def told(folder: Path, text: str) -> str:
         ("self.top = 3", "A model has constants only."),
         ("s.x = 3", "A record is immutable: return evolve(s, x=...)."),
         ("s.x += 1", "A record is immutable: return evolve(s, x=...)."),
-        ("return s if a < 1 else None", "A member of `Client` is no number"),
-        ("return evolve(s, x=a + 1)", "A member of `Client` is no number"),
-        ("return evolve(s, x=(1, 2)[a])", "A member of `Client` is no number"),
+        ("return s if a < 1 else None", "A member of `Client` is an interchangeable identity"),
+        ("return evolve(s, x=a + 1)", "A member of `Client` is an interchangeable identity"),
+        ("return evolve(s, x=(1, 2)[a])", "A member of `Client` is an interchangeable identity"),
         ("return s if max(a, b) == a else None", "Values of `Client` have no order, only == and !=."),
         ("frozenset({a}).append(b)", "A set is immutable, and has no order: write s.members | {x}."),
         ("(a,).remove(b)", "A sequence is immutable: write tuple(y for y in s.items if y != x)."),
@@ -47,7 +47,7 @@ def told(folder: Path, text: str) -> str:
             "return [s, State(1)]",
             "Return one State, and let a parameter of the action range over the choices.",
         ),
-        ("return self.errs(s, a, b)", "Let the function end: test first for the case in which it need not"),
+        ("return self.errs(s, a, b)", "Add a base case, so that the recursion terminates"),
     ],
 )
 def test_the_remedy_fits_the_line(tmp_path: Path, line: str, instead: str) -> None:
@@ -58,7 +58,7 @@ def test_the_remedy_fits_the_line(tmp_path: Path, line: str, instead: str) -> No
 def test_a_property_without_return_is_told_so(tmp_path: Path) -> None:
     """As one that asserts in place of answering."""
     text = counter("@always\ndef low(self, s: State) -> bool:\n    assert s.x < 9")
-    assert told(tmp_path, text).startswith("Return the condition, on every way through the function")
+    assert told(tmp_path, text).startswith("Return the condition, on every path through the function")
 
 
 FIELD = """
@@ -88,7 +88,7 @@ class Made(Model[Lock]):
     [
         (
             "Lock(free=True, owner=None)",
-            "`owner` has no type in `Lock`, so it is no field: write owner: ... there",
+            "`owner` has no type in `Lock`, so it is not a field: write owner: ... there",
         ),
         ("Lock(free=True)", "Name a field that `Lock` has, or add `owner` to it, with its type."),
         ("Lock(Phase.IDLE)", "`IDLE` has a type and no value in `Phase`: write IDLE = ... there."),

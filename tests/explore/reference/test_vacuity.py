@@ -85,12 +85,14 @@ def told(*names: str, states: list[Door] = STATES) -> tuple[str, ...]:
 def test_a_conclusion_that_is_never_asked_is_named() -> None:
     """In each of the forms in which an implication is written."""
     for name in ("implied", "for_all", "chosen", "passed"):
-        assert told(name) == (f"`s.open == 9` is asked of no reachable state, so nothing tests `{name}`.",)
+        assert told(name) == (
+            f"`s.open == 9` is not evaluated in any reachable state, so nothing tests `{name}`.",
+        )
     assert told("never_both") == (
-        "`s.open < 9` is asked of no reachable state, so nothing tests `never_both`.",
+        "`s.open < 9` is not evaluated in any reachable state, so nothing tests `never_both`.",
     )
     assert told("of_steps") == (
-        "`after.open == 0` is asked of no reachable step, so nothing tests `of_steps`.",
+        "`after.open == 0` is not evaluated in any reachable step, so nothing tests `of_steps`.",
     )
 
 
