@@ -1,5 +1,5 @@
-"""Temporal properties of fair behaviours: formulas, automata, fair cycles, and lassos that explain.
+"""LTL model checking under fairness: formulas, Büchi automata, fair cycles and lasso counterexamples.
 
-An engine builds a graph of states; this package searches the graph for a fair lasso that satisfies the
-negation of a property.  It knows no engine and no report.
+An engine builds the state graph, and this package searches it for a fair lasso that satisfies the negation of
+a property. It is independent of engines and reports.
 """

@@ -1,11 +1,11 @@
-"""Letters: what formulas and fairness can see of a state and of a step, as bits.
+"""The alphabet of the automata: states and steps labelled with bit sets (letters).
 
-An atom is a predicate over a state, a mark a choice of steps.  A state has a bit for each atom, and one for
-each mark: that such a step is enabled.  A step has a bit for each mark.  Every engine computes the same
-bits; the meaning is here, by CPython.
+An atom is a state predicate, and a mark is a set of steps, as in `taken(...)`. A state's letter has one bit
+per atom, and one per mark that says whether such a step is enabled. A step's letter has one bit per mark.
+This module defines the labelling in CPython, and every engine must compute the same bits.
 
-A step that changes nothing has no letter.  A step that leaves the bounds of types, or the boundary,
-makes its marks enabled, though no behaviour takes it: to stop before it is not fair.
+A stuttering step has no letter. A step that exceeds a type bound or the boundary is never taken, but its
+marks count as enabled, so stopping in front of a bound is not fair.
 """
 
 from __future__ import annotations
@@ -30,18 +30,18 @@ from checker.temporal.identity import identity, identity_of_steps
 from checker.temporal.titles import predicate_title, steps_title, whole_title
 
 MOST_MARKS = 4096
-"""Marks of one model: each is computed for every step."""
+"""Maximum number of marks in a model. Each one is evaluated on every step."""
 
 
 @define(eq=False)
 class Letters:
-    """The atoms and marks of one run, numbered; the first marks are those of the actions, in their order."""
+    """The numbered atoms and marks of one check. The first marks correspond to the actions, in order."""
 
     declaration: Declaration
     atoms: list[Atom] = field(factory=list)
     marks: list[Mark] = field(factory=list)
     asker: Callable[[str], str] = lambda title: f"`{title}`"
-    """Words for the property or the assumption that needs the next letter, given its title."""
+    """Given the title of a new atom or mark, describes the property or assumption that needs it."""
     _known: dict[Any, int] = field(factory=dict)
     _by_action: list[list[tuple[int, Chosen, str]]] = field(factory=list)
     _indexed: int = -1
@@ -53,15 +53,17 @@ class Letters:
 
     @property
     def beyond(self) -> int:
-        """The number of a mark that no choice of steps has: that of steps which leave the bounds of types, or
-        the boundary.  This mark is the last: from now on no letter can be added."""
+        """The reserved mark for steps that exceed a type bound or the boundary.
+
+        It is always the last mark, so no mark can be added once this property has been read.
+        """
         self._complete = True
         return len(self.marks)
 
-    # -- making them --
+    # -- registration --
 
     def atom(self, predicate: Callable[..., bool]) -> int:
-        """The number of an atom.  Raises SpecError for a function that does not take one state."""
+        """Register a state predicate and return its number. Raises SpecError unless it takes exactly one state."""
         key = ("atom", identity(predicate))
         if key not in self._known:
             must_see_the_same(predicate)
@@ -72,12 +74,14 @@ class Letters:
         return self._known[key]
 
     def mark(self, steps: Taken[Any]) -> int:
-        """The number of a mark.  Raises SpecError for an action, parameter or argument that is unknown."""
+        """Register a set of steps and return its number. Raises SpecError for an unknown action, parameter or
+        argument.
+        """
         key = ("mark", tuple(identity_of_steps(pattern) for pattern in steps.patterns))
         if key not in self._known:
             if self._complete:
                 raise InternalError(f"steps are asked for after the graph was made: {steps_title(steps)}")
-            chosen = tuple(one for pattern in steps.patterns for one in self._chosen(pattern))
+            chosen = tuple(match for pattern in steps.patterns for match in self._chosen(pattern))
             self._known[key] = len(self.marks)
             title = steps_title(steps)
             self.marks.append(Mark(chosen, title, self.asker(title)))
@@ -85,8 +89,8 @@ class Letters:
                 raise SpecError(
                     "temporal/too-many-steps",
                     f"fairness and formulas tell more than {MOST_MARKS} kinds of steps apart",
-                    why="Each of them is looked for in every step of every state.",
-                    instead="Ask fairness of fewer values, or of steps together: taken(self.act, where=...).",
+                    why="Each kind is tested on every step from every state.",
+                    instead="Require fairness for fewer values, or for a group of steps: taken(self.act, where=...).",
                 )
         return self._known[key]
 
@@ -106,7 +110,7 @@ class Letters:
         return [self._of_action(names.index(pattern.action), pattern)]
 
     def _left_out(self, name: str) -> bool:
-        """Whether an action exists, though not under these constants."""
+        """True if the model defines the action, but the current constants disable it."""
         role = getattr(
             inspect.getattr_static(type(self.declaration.model), name, None), "__quorate_role__", None
         )
@@ -119,17 +123,20 @@ class Letters:
         wanted = () if pattern.where is None else _wanted(action, pattern.where, any_=pattern.action is None)
         return Chosen(number, arguments, pattern.where, wanted)
 
-    # -- reading them --
+    # -- labelling --
 
     def atoms_of(self, state: State) -> int:
-        """The bits of the atoms that are true of a state."""
-        return sum(1 << place for place, atom in enumerate(self.atoms) if self._true(atom, state))
+        """Return the bit set of the atoms that are true in a state."""
+        return sum(1 << index for index, atom in enumerate(self.atoms) if self._true(atom, state))
 
     def step(
         self, before: State, action: int, arguments: Arguments, after: State, *, inside: bool = True
     ) -> int:
-        """The marks that a step has from one action; one that is not `inside` is asked nothing about where it
-        leads.  What a step has from all actions that make it is `checker.temporal.steps`' work."""
+        """Return the marks that one action gives a step. Unless `inside`, conditions on the successor are not
+        evaluated.
+
+        `checker.temporal.steps` combines the marks of all actions that produce the same step.
+        """
         marks = 0
         for bit, chosen, title in self._of(action):
             if not marks & bit and self._matches(chosen, title, before, arguments, after if inside else None):
@@ -137,7 +144,7 @@ class Letters:
         return marks
 
     def _of(self, action: int) -> list[tuple[int, Chosen, str]]:
-        """The choices that steps of an action may match, each with its bit."""
+        """Return the patterns that steps of an action may match, each with its mark's bit."""
         if len(self.marks) != self._indexed:
             self._indexed = len(self.marks)
             self._by_action = [self._listed(number) for number in range(len(self.declaration.actions))]
@@ -145,8 +152,8 @@ class Letters:
 
     def _listed(self, action: int) -> list[tuple[int, Chosen, str]]:
         return [
-            (1 << place, chosen, mark.title)
-            for place, mark in enumerate(self.marks)
+            (1 << index, chosen, mark.title)
+            for index, mark in enumerate(self.marks)
             for chosen in mark.chosen
             if chosen.action == action
         ]
@@ -154,50 +161,52 @@ class Letters:
     def _matches(
         self, chosen: Chosen, title: str, before: State, arguments: Arguments, after: State | None
     ) -> bool:
-        """Whether a choice has a step of its action; `after` is None where that is not to be asked about."""
-        if any(arguments[place] != value for place, value in chosen.arguments):
+        """True if a step of the pattern's action matches it. If `after` is None, conditions on the successor
+        count as true.
+        """
+        if any(arguments[position] != value for position, value in chosen.arguments):
             return False
         if chosen.where is None or (chosen.looks_ahead and after is None):
             return True
-        named = {name: after if place < 0 else arguments[place] for name, place in chosen.wanted}
-        return self._asked(chosen.where, title, (before,), named)
+        keywords = {name: after if position < 0 else arguments[position] for name, position in chosen.wanted}
+        return self._asked(chosen.where, title, (before,), keywords)
 
     def _true(self, atom: Atom, state: State) -> bool:
         return self._asked(atom.predicate, atom.title, (state,), {})
 
     def _asked(
-        self, function: Callable[..., bool], title: str, states: tuple[State, ...], named: dict[str, Any]
+        self, function: Callable[..., bool], title: str, states: tuple[State, ...], keywords: dict[str, Any]
     ) -> bool:
-        """What a predicate answers; SpecError where it raises, or answers neither True nor False."""
+        """Evaluate a predicate. Raises SpecError if it raises or returns something other than a bool."""
         value: Any
         try:
-            value = function(*states, **named)
+            value = function(*states, **keywords)
         except (InternalError, OutOfBudget, SpecError):
-            raise  # it speaks of its own place: a refinement mapping, for one
+            raise  # already has a location, for example in a refinement mapping
         except Exception as error:
-            shown = Property(title, "always", function, "")
-            raise faults.predicate_raised(self.declaration, shown, error, states) from error
+            prop = Property(title, "always", function, "")
+            raise faults.predicate_raised(self.declaration, prop, error, states) from error
         if value is True or value is False:
             return value
 
-        @wraps(function)  # so that the text of the spec is found, not this
+        @wraps(function)  # so that errors point at the spec's source, not at this wrapper
         def again(_: Any, state: State) -> bool:
-            return function(state, **named)
+            return function(state, **keywords)
 
-        shown = Property(title, "always", again, "")
-        raise faults.not_a_truth_value(self.declaration, shown, value, states)
+        prop = Property(title, "always", again, "")
+        raise faults.not_a_truth_value(self.declaration, prop, value, states)
 
 
-# -- what a reader may have got wrong -------------------------------------------------------------
+# -- validation -----------------------------------------------------------------------------------
 
 
 def _takes_a_state(predicate: Callable[..., bool]) -> None:
-    needed, most = _arity(predicate)
-    if not needed <= 1 <= most:
+    needed, accepted = _arity(predicate)
+    if not needed <= 1 <= accepted:
         raise SpecError(
             "temporal/predicate",
             f"`{whole_title(predicate)}` does not take one state",
-            why="The predicates of a temporal formula are asked of one state at a time.",
+            why="The predicates of a temporal formula are evaluated on one state at a time.",
             instead="Write lambda s: ..., and name whatever else it needs inside; for steps, taken(...).",
             at=source.at_function(predicate),
         )
@@ -210,7 +219,7 @@ def _arity(function: Callable[..., Any]) -> tuple[int, int]:
 
 
 def _arguments(action: Action, pattern: Pattern) -> tuple[tuple[int, Any], ...]:
-    """The arguments of a pattern by their places."""
+    """Return a pattern's fixed arguments as (position, value) pairs."""
     names = [parameter.name for parameter in action.parameters]
     if len(pattern.positional) > len(names):
         raise SpecError(
@@ -218,7 +227,7 @@ def _arguments(action: Action, pattern: Pattern) -> tuple[tuple[int, Any], ...]:
             f"`{action.name}` has {len(names)} parameters, and {len(pattern.positional)} arguments are given",
             instead=f"Give values for {', '.join(names) or 'none'}, in this order or by name.",
         )
-    given: dict[int, Any] = dict(enumerate(pattern.positional))
+    fixed: dict[int, Any] = dict(enumerate(pattern.positional))
     for name, value in pattern.arguments:
         if name not in names:
             raise SpecError(
@@ -226,36 +235,36 @@ def _arguments(action: Action, pattern: Pattern) -> tuple[tuple[int, Any], ...]:
                 f"`{action.name}` has no parameter `{name}`",
                 instead=suggestion(name, names) if names else "Leave the argument out.",
             )
-        if names.index(name) in given:
+        if names.index(name) in fixed:
             raise SpecError("temporal/arguments", f"`{name}` of `{action.name}` is given twice")
-        given[names.index(name)] = value
-    for place, value in given.items():
-        fault = action.parameters[place].type.fault(value)
+        fixed[names.index(name)] = value
+    for position, value in fixed.items():
+        fault = action.parameters[position].type.fault(value)
         if fault is not None:
             raise SpecError(
                 "temporal/outside-type",
-                f"`{names[place]}` of `{action.name}` is never {fault.value!r}",
-                why=f"It ranges over {action.parameters[place].type}, so no such step can be taken.",
+                f"`{names[position]}` of `{action.name}` is never {fault.value!r}",
+                why=f"It ranges over {action.parameters[position].type}, so no such step can be taken.",
                 instead="Give one of its values, or leave the argument out: then it is any of them.",
             )
-    return tuple(sorted(given.items(), key=lambda one: one[0]))
+    return tuple(sorted(fixed.items(), key=lambda pair: pair[0]))
 
 
 def _wanted(action: Action, where: Callable[..., bool], *, any_: bool) -> tuple[tuple[str, int], ...]:
-    """Which parameters of an action a `where` takes, after the state."""
+    """Return the name and position of each action parameter that a `where` function takes after the state."""
     names = [parameter.name for parameter in action.parameters]
-    known = ["after"] if any_ else ["after", *names]
+    allowed = ["after"] if any_ else ["after", *names]
     parameters = signature(where).parameters.values()
-    taken = [one.name for one in parameters if one.default is one.empty or one.name in known]
-    unknown = next((name for name in taken[1:] if name not in known), None)
+    taken = [one.name for one in parameters if one.default is one.empty or one.name in allowed]
+    unknown = next((name for name in taken[1:] if name not in allowed), None)
     if not taken or unknown is not None:
-        what = f"takes `{unknown}`, which is none of them" if unknown else "takes no state"
+        problem = f"takes `{unknown}`, which is not a known parameter" if unknown else "takes no state"
         raise SpecError(
             "temporal/where",
-            f"`where` is asked about steps of {'any action' if any_ else f'`{action.name}`'}, and {what}",
+            f"`where` is asked about steps of {'any action' if any_ else f'`{action.name}`'}, and {problem}",
             why="It takes the state before the step and, by their names, parameters of the action, or `after`: "
             "the state after the step.",
-            instead=f"After the state, name some of: {', '.join(known)}.",
+            instead=f"After the state, name some of: {', '.join(allowed)}.",
             at=source.at_function(where),
         )
     return tuple(

@@ -1,9 +1,10 @@
-"""Which sorts claims and fairness tell apart: over these, a search for lassos may not use symmetry.
+"""Finds the sorts whose members temporal properties or fairness distinguish. Symmetry reduction is unsound
+for these.
 
-A predicate that names no identity is true of a state whenever it is of the same state with identities
-exchanged.  One that takes an identity from around it, a property's parameter say, or names one in its code or in
-what it calls, is not; nor is fairness to an action with a certain argument.  Where we cannot look inside, every
-sort counts as told apart.
+A predicate that mentions no identity is invariant under permutation. It is not invariant if it captures an
+identity (a property's parameter, for example) or names one in its own code or in a function it calls; nor is
+fairness of an action with a specific argument. If code cannot be inspected, every sort is treated as
+asymmetric.
 """
 
 from __future__ import annotations
@@ -18,20 +19,20 @@ from checker.temporal.alphabet import Letters
 
 
 def sorts_told_apart(letters: Letters) -> dict[type[Sort], str]:
-    """The sorts of which some letter names members, each with the words for what needs the first such letter."""
+    """Return the sorts whose members an atom or mark names, each with a description of the first cause."""
     naming = Naming.of(letters.declaration)
-    found: dict[type[Sort], str] = {}
+    causes: dict[type[Sort], str] = {}
     for atom in letters.atoms:
         naming.look(atom.predicate, atom.asker)
-        _tell(naming, atom.asker, found)
+        _tell(naming, atom.asker, causes)
     for mark in letters.marks:
         _look_at_mark(naming, mark)
-        _tell(naming, mark.asker, found)
-    return found
+        _tell(naming, mark.asker, causes)
+    return causes
 
 
 def sorts_of_mark(mark: Mark, declaration: Declaration | None = None) -> Iterator[type[Sort]]:
-    """The sorts of which a choice of steps names members; `declaration` is the model whose steps they are."""
+    """Yield the sorts whose members a mark names. `declaration` is the model that the steps belong to."""
     naming = Naming() if declaration is None else Naming.of(declaration)
     _look_at_mark(naming, mark)
     yield from naming.found
@@ -45,13 +46,13 @@ def _look_at_mark(naming: Naming, mark: Mark) -> None:
             naming.look(chosen.where, mark.asker)
 
 
-def _tell(naming: Naming, asker: str, found: dict[type[Sort], str]) -> None:
-    """Words for the sorts that are new since the last time."""
+def _tell(naming: Naming, asker: str, causes: dict[type[Sort], str]) -> None:
+    """Record a description for each sort found since the last call."""
     for sort, named in naming.found.items():
-        if sort not in found:
-            found[sort] = _words(asker, named)
+        if sort not in causes:
+            causes[sort] = _words(asker, named)
 
 
 def _words(asker: str, named: Named) -> str:
-    """Names the code that tells members apart; what a closure or an argument holds stands in the title already."""
+    """Describe the code that distinguishes members. Captured values and arguments are already in the title."""
     return f"{asker.removesuffix(',')}, which {named.how}{named.at}," if named.at else asker

@@ -1,13 +1,13 @@
-"""From a formula in normal form to a generalised Büchi automaton that accepts its behaviours.
+"""Translates an LTL formula in negation normal form to a generalised Büchi automaton.
 
-States are sets of formulas that are still to hold; a transition reads one letter, the state and the step
-that leaves it, and says what remains to be shown afterwards (Couvreur, "On-the-fly verification of linear
-temporal logic", FM 1999).  Each Until has an acceptance set: the transitions that do not put its goal off.
-A behaviour is accepted by a run that takes transitions of every set again and again.
+A state is a set of formulas that still have to hold. A transition reads one letter (a model state and its
+outgoing step) and leads to the remaining obligations (Couvreur, "On-the-fly verification of linear temporal
+logic", FM 1999). Each Until has an acceptance set: the transitions that do not postpone its goal. A run is
+accepting if it visits every acceptance set infinitely often.
 
-Two simplifications keep automata small.  Where something is to hold for ever it need not also be asked
-once.  And a transition that asks less, promises no more and leaves fewer formulas stands for the others:
-fewer formulas accept more, transition by transition.
+Two simplifications keep automata small. `p` is dropped from a state that contains `always p`. And a
+transition subsumes any other that requires more literals, postpones more goals and leaves more obligations,
+since fewer obligations accept more behaviours.
 """
 
 from __future__ import annotations
@@ -31,12 +31,12 @@ from checker.temporal.normal_form import (
 )
 
 MOST_STATES = 2000
-"""An automaton with more states than this is refused: the product with a model would be hopeless."""
+"""Maximum number of automaton states. The product of a larger automaton with a model would be intractable."""
 
 
 @frozen
 class Edge:
-    """A transition: the bits that it needs, the state that it leads to, and its acceptance sets."""
+    """A transition: the literals it requires, its target state, and its acceptance sets as a bit mask."""
 
     bits: frozenset[Bit]
     target: int
@@ -45,14 +45,14 @@ class Edge:
 
 @frozen
 class Automaton:
-    """A generalised Büchi automaton; state 0 is where it begins, `sets` how many acceptance sets it has."""
+    """A generalised Büchi automaton with initial state 0 and `sets` acceptance sets."""
 
     edges: tuple[tuple[Edge, ...], ...]
     sets: int
 
     @property
     def states(self) -> int:
-        """How many states it has."""
+        """The number of states."""
         return len(self.edges)
 
 
@@ -62,14 +62,16 @@ ANYTHING = Automaton(((Edge(frozenset(), 0, 0),),), 0)
 
 @frozen(cache_hash=True)
 class _Move:
-    """One way to satisfy some formulas: what is needed now, what remains, which Untils are put off."""
+    """One way to satisfy a set of formulas: the literals required now, the remaining obligations, and the
+    postponed Untils.
+    """
 
     bits: frozenset[Bit]
     rest: frozenset[Normal]
     put_off: frozenset[StrongUntil]
 
     def covers(self, other: _Move) -> bool:
-        """Whether this asks no more than another in every respect."""
+        """True if this move subsumes the other: it requires no more in any respect."""
         return self.bits <= other.bits and self.rest <= other.rest and self.put_off <= other.put_off
 
 
@@ -77,19 +79,19 @@ _NOTHING: frozenset[Normal] = frozenset()
 _DONE = _Move(frozenset(), _NOTHING, frozenset())
 
 
-@lru_cache(maxsize=1000)  # each is asked for before there is a graph, and then again
+@lru_cache(maxsize=1000)  # each automaton is built before the search and needed again after it
 def automaton_of(formula: Normal) -> Automaton:
-    """The automaton of a formula.  Raises SpecError for one that has too many states."""
+    """Build the automaton for a formula. Raises SpecError if it has too many states."""
     start = _tidied(_conjuncts(formula))
     numbers: dict[frozenset[Normal], int] = {start: 0}
-    waiting = [start]
+    queue = [start]
     moves: list[list[_Move]] = []
-    while waiting:
-        moves.append(_fewest(_moves(waiting.pop(0))))
+    while queue:
+        moves.append(_fewest(_moves(queue.pop(0))))
         for move in moves[-1]:
             if move.rest not in numbers:
                 numbers[move.rest] = len(numbers)
-                waiting.append(move.rest)
+                queue.append(move.rest)
         if len(numbers) > MOST_STATES:
             raise SpecError(
                 "temporal/too-large",
@@ -101,24 +103,24 @@ def automaton_of(formula: Normal) -> Automaton:
     untils = _untils(moves)
     return Automaton(
         tuple(
-            tuple(Edge(move.bits, numbers[move.rest], _accepts(move, untils)) for move in found)
-            for found in moves
+            tuple(Edge(move.bits, numbers[move.rest], _accepts(move, untils)) for move in outgoing)
+            for outgoing in moves
         ),
         len(untils),
     )
 
 
 def _untils(moves: Iterable[Iterable[_Move]]) -> list[StrongUntil]:
-    """The Untils that anything puts off: all others are accepted anyway."""
-    found: dict[StrongUntil, None] = {}
+    """Return the Untils that some move postpones. The others need no acceptance set."""
+    postponed: dict[StrongUntil, None] = {}
     for group in moves:
         for move in group:
-            found.update(dict.fromkeys(sorted(move.put_off, key=repr)))
-    return list(found)
+            postponed.update(dict.fromkeys(sorted(move.put_off, key=repr)))
+    return list(postponed)
 
 
 def _accepts(move: _Move, untils: list[StrongUntil]) -> int:
-    return sum(1 << place for place, one in enumerate(untils) if one not in move.put_off)
+    return sum(1 << index for index, until in enumerate(untils) if until not in move.put_off)
 
 
 def _conjuncts(formula: Normal) -> frozenset[Normal]:
@@ -126,24 +128,24 @@ def _conjuncts(formula: Normal) -> frozenset[Normal]:
 
 
 def _tidied(formulas: frozenset[Normal]) -> frozenset[Normal]:
-    """Without what another formula says anyway: p beside always p."""
-    for_ever = {part for one in formulas if isinstance(one, Release) and one.releasing == FALSE
-                for part in _conjuncts(one.goal)}  # fmt: skip
-    return frozenset(one for one in formulas if one not in for_ever)
+    """Drop each formula `p` that an `always p` in the set implies."""
+    implied = {part for formula in formulas if isinstance(formula, Release) and formula.releasing == FALSE
+                for part in _conjuncts(formula.goal)}  # fmt: skip
+    return frozenset(formula for formula in formulas if formula not in implied)
 
 
 def _moves(formulas: frozenset[Normal]) -> Iterator[_Move]:
-    """All ways to satisfy all of some formulas."""
-    found = [_DONE]
+    """Yield the moves that satisfy all the formulas."""
+    combined = [_DONE]
     for formula in sorted(formulas, key=repr):
         ways = _fewest(_ways(formula))
-        found = _fewest(joined for move in found for way in ways for joined in _joined(move, way))
-    for move in found:
+        combined = _fewest(joined for move in combined for way in ways for joined in _joined(move, way))
+    for move in combined:
         yield _Move(move.bits, _tidied(move.rest), move.put_off)
 
 
 def _ways(formula: Normal) -> Iterator[_Move]:
-    """All ways to satisfy one formula."""
+    """Yield the moves that satisfy one formula."""
     match formula:
         case Bit():
             yield _Move(frozenset({formula}), _NOTHING, frozenset())
@@ -166,14 +168,14 @@ def _ways(formula: Normal) -> Iterator[_Move]:
 
 
 def _joined(left: _Move, right: _Move) -> Iterator[_Move]:
-    """Both moves as one, unless they contradict each other."""
+    """Yield the conjunction of two moves, unless they are contradictory."""
     bits = left.bits | right.bits
     if not any(Bit(bit.kind, bit.number, not bit.true) in bits for bit in bits):
         yield _Move(bits, left.rest | right.rest, left.put_off | right.put_off)
 
 
 def _fewest(moves: Iterable[_Move]) -> list[_Move]:
-    """Without the moves that another one covers."""
+    """Drop the moves that another move subsumes."""
     kept: list[_Move] = []
     for move in moves:
         if not any(other.covers(move) for other in kept):

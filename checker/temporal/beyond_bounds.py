@@ -1,7 +1,7 @@
-"""How the lasso search reads the steps that leave the bounds.
+"""How the lasso search treats steps that exceed the bounds.
 
-In a graph such a step is an edge back to its own state, with the mark `Letters.beyond`.  The search for violations never
-takes one.  `checker.temporal.cut_loops` asks for lassos that do.
+In the graph, such a step is a self-loop with the mark `Letters.beyond`. The search for violations never takes
+one; `checker.temporal.cut_loops` searches for lassos that do.
 """
 
 from __future__ import annotations
@@ -14,9 +14,10 @@ from checker.temporal.normal_form import Bit
 
 
 def reading_beyond(automaton: Automaton, letters: Letters, beyond: bool) -> Automaton:
-    """The automaton that reads steps beyond the bounds only if it should.
+    """Restrict an automaton so that it reads out-of-bounds steps only if `beyond` is true.
 
-    What a choice of steps asks about the state after them is not known there: it is neither so nor not so.
+    A mark that depends on the successor state is undefined on such a step, so an edge that tests one never
+    reads it.
     """
     stays = Bit("taken", letters.beyond, False)
 

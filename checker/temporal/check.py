@@ -1,10 +1,10 @@
-"""Temporal properties checked on the graph of an exploration: the way into this package for engines.
+"""The engines' entry point for checking temporal properties on a state graph.
 
-`Liveness` is made before a search, for it says which letters the graph must have and which sorts symmetry
-has to leave alone.  `look_for_lassos` is the step after the search.  A claim holds where no fair lasso of the
-graph refutes it; `checker.checking.judge` weighs that against bounds and budgets.  A refutation is believed
-only when the lasso was rebuilt by the spec's own functions, is fair, and makes the claim false by the
-definition.
+`Liveness` is built before the search, because it determines the graph's labels and the sorts to exclude from
+symmetry reduction. `check_liveness` runs after the search. A claim holds if no fair lasso in the graph
+violates it; `checker.checking` then qualifies that by the bounds and budgets. A violation is reported only
+after the lasso has been replayed with the spec's own functions and confirmed, by direct evaluation, to be
+fair and to falsify the claim.
 """
 
 from __future__ import annotations
@@ -35,29 +35,29 @@ from checker.temporal.lasso import Lasso, real_lasso
 from checker.temporal.vacuity import Untested, no_cause, no_premise, vacuity_warnings, what_tests
 
 LEAST_HINT_S = 2.0
-"""Hints are looked for at least so long, and no longer than a few times what the refutation took."""
+"""Minimum time limit for finding hints. The limit is otherwise a small multiple of the time to find the violation."""
 
 
 @frozen(eq=False)
 class Liveness:
-    """The temporal claims of one run, and the letters that they need."""
+    """The temporal claims of one check, and the atoms and marks that they use."""
 
     letters: Letters
     claims: tuple[Claim, ...]
     apart: dict[type[Sort], str]
-    """Sorts whose members some claim tells apart, with the words that do."""
+    """The sorts whose members a claim distinguishes, each with a description of the cause."""
     offered: tuple[Candidate, ...] = field(factory=tuple)
     cut_loops: bool = True
-    """Whether to warn about claims that may hold only because of a bound."""
+    """If true, warn about claims that may hold only because of a bound."""
 
 
 def liveness_of(
     declaration: Declaration, properties: Sequence[Temporal], *, symmetry: bool = True, cut_loops: bool = True
 ) -> Liveness | None:
-    """What is to be checked for some temporal properties; None for none.
+    """Prepare the given temporal properties for checking; None if there are none.
 
-    With `symmetry` the search may exchange the members of all sorts that nothing here tells apart.
-    Raises SpecError for what is wrong with their formulas, or with fairness.
+    With `symmetry`, the search may permute every sort whose members the claims do not distinguish. Raises
+    SpecError for an invalid formula or fairness condition.
     """
     if not properties:
         return None
@@ -70,43 +70,45 @@ def liveness_of(
 
 
 def look_for_lassos(
-    found: Exploration, liveness: Liveness, source: Source, graph: AbstractContextManager[StateGraph]
+    exploration: Exploration, liveness: Liveness, source: Source, graph: AbstractContextManager[StateGraph]
 ) -> Exploration:
-    """What a search found, with what the graph of its states says of temporal properties.
+    """Build the state graph, check the temporal properties on it, and add the outcomes to the exploration.
 
-    The graph is made here: the time that this takes counts, and where a budget runs out the properties are undecided.
+    Building the graph counts towards the time limit. If a budget runs out, the properties are undecided.
     """
     began = time.monotonic()
     try:
         with graph as states:
-            known = findings(liveness, states, source, whole=found.complete, bounds=found.bounds)
-    except OutOfBudget as spent:
-        known = undecided(liveness, spent.reason)
-    seconds = found.seconds + time.monotonic() - began
-    stopped = found.stopped or next((one.stopped for one in known if one.stopped), None)
-    return evolve(found, findings=known, stopped=stopped, seconds=seconds)
+            outcomes = findings(
+                liveness, states, source, whole=exploration.complete, bounds=exploration.bounds
+            )
+    except OutOfBudget as error:
+        outcomes = undecided(liveness, error.reason)
+    seconds = exploration.seconds + time.monotonic() - began
+    stopped = exploration.stopped or next((outcome.stopped for outcome in outcomes if outcome.stopped), None)
+    return evolve(exploration, findings=outcomes, stopped=stopped, seconds=seconds)
 
 
 def findings(
     liveness: Liveness, graph: StateGraph, source: Source, *, whole: bool, bounds: Sequence[BoundReached] = ()
 ) -> tuple[Finding, ...]:
-    """What a graph says of every property; `whole` says that no state of the model is missing but for `bounds`.
+    """Check every property on a graph. `whole` means that the graph has all reachable states within `bounds`.
 
-    Raises OutOfBudget where it runs out before anything is known.
+    Raises OutOfBudget if the budget runs out before anything is decided.
     """
     by_name: dict[str, list[Claim]] = {}
     for claim in liveness.claims:
         by_name.setdefault(claim.name, []).append(claim)
-    fair = sum({1 << each.mark for claim in liveness.claims for each in claim.constraints})
+    fair = sum({1 << constraint.mark for claim in liveness.claims for constraint in claim.constraints})
     cut_loops = CutLoops(graph, source, bounds if whole and liveness.cut_loops else (), fair)
     return tuple(
-        _Property(liveness, graph, source, whole, cut_loops).finding(name, own)
-        for name, own in by_name.items()
+        _Property(liveness, graph, source, whole, cut_loops).finding(name, claims)
+        for name, claims in by_name.items()
     )
 
 
 def undecided(liveness: Liveness, reason: Diagnostic) -> tuple[Finding, ...]:
-    """What is known of every property where a budget ran out before there was a graph."""
+    """Return an undecided outcome for every property, for when a budget ran out before the graph was built."""
     return tuple(_undecided(name, reason) for name in dict.fromkeys(claim.name for claim in liveness.claims))
 
 
@@ -116,7 +118,7 @@ def _undecided(name: str, reason: Diagnostic) -> Finding:
 
 @frozen
 class _Property:
-    """Checks the claims of one property after the other."""
+    """Checks the claims of one property in turn."""
 
     liveness: Liveness
     graph: StateGraph
@@ -125,47 +127,49 @@ class _Property:
     cut_loops: CutLoops
 
     def finding(self, name: str, claims: Sequence[Claim]) -> Finding:
-        """What is found out about a property: the first refutation ends it."""
+        """Return the outcome for a property, stopping at the first violated claim."""
         untested: list[Untested] = []
         empty: str | None = None
         try:
-            for place, claim in enumerate(claims):
+            for index, claim in enumerate(claims):
                 began = time.monotonic()
                 path = self.graph.find(automaton_of(claim.counter), claim.constraints)
                 if path is not None:
                     forms = [self.graph.state(number) for number in path.states]
                     lasso = real_lasso(self.source, path, forms)
-                    return self._violated(claims[place:], lasso, time.monotonic() - began)
-                empty = empty or self._empty(claim)  # another claim may be refuted all the same
+                    return self._violated(claims[index:], lasso, time.monotonic() - began)
+                empty = empty or self._empty(claim)  # a later claim may still be violated
                 untested += () if empty else self._untested(claim)
             if empty is not None:
                 return Finding(name, None, empty)
-            tested = [claim for claim in claims if all(claim is not each.claim for each in untested)]
+            tested = [claim for claim in claims if all(claim is not vacuous.claim for vacuous in untested)]
             at_start = next(filter(None, (first_state_warning(claim, self.source) for claim in tested)), None)
             hidden = next(filter(None, map(self.cut_loops.warning, claims)), None)
-        except OutOfBudget as spent:
-            return _undecided(name, spent.reason)
-        seen = f"{counted(self.graph.states, 'state')} and {counted(self.graph.edges, 'step')}"
+        except OutOfBudget as error:
+            return _undecided(name, error.reason)
+        size = f"{counted(self.graph.states, 'state')} and {counted(self.graph.edges, 'step')}"
         warnings = (*vacuity_warnings(claims, untested), *filter(None, (at_start, hidden)))
-        return Finding(name, True, f"no fair lasso in {seen} refutes it", warnings=warnings)
+        return Finding(name, True, f"no fair lasso in {size} refutes it", warnings=warnings)
 
     def _violated(self, claims: Sequence[Claim], lasso: Lasso, seconds: float) -> Finding:
-        """What to say of the first of these claims; the others were not looked at yet."""
+        """Return the outcome for a lasso that violates `claims[0]`. The remaining claims have not been checked yet."""
         claim = claims[0]
         evaluation = Evaluation(lasso, self.liveness.letters)
-        if evaluation.of(claim.formula)[0] or not all(evaluation.fair(one) for one in claim.constraints):
+        if evaluation.of(claim.formula)[0] or not all(
+            evaluation.fair(constraint) for constraint in claim.constraints
+        ):
             raise InternalError(
                 f"a lasso that was found for `{claim.name}` does not refute it: {lasso.moves!r}"
             )
-        stem, round_ = lasso.loop, len(lasso.round)
+        stem, loop_length = lasso.loop, len(lasso.round)
         steps = f"{stem} step{'s' * (stem != 1)}"
-        ground = f"a fair lasso: {steps}, then a loop of {round_}"
+        evidence = f"a fair lasso: {steps}, then a loop of {loop_length}"
         if lasso.stops:
-            ground = f"a fair behaviour that stops after {steps}"
+            evidence = f"a fair behaviour that stops after {steps}"
         return Finding(
             claim.name,
             False,
-            ground,
+            evidence,
             lasso.moves,
             lasso.loop,
             why_false(claim, evaluation),
@@ -175,14 +179,14 @@ class _Property:
 
     def _hints(self, claims: Sequence[Claim], lasso: Lasso, seconds: float) -> tuple[str, ...]:
         claim = claims[0]
-        counters = [(automaton_of(one.counter), one.constraints) for one in claims]
+        counters = [(automaton_of(other.counter), other.constraints) for other in claims]
         tested = automaton_of(what_tests(claim, self.liveness.letters))
 
-        def helps(more: tuple[Constraint, ...]) -> bool:
-            """Whether all claims would hold, the first not for want of behaviours that test it."""
-            if any(self.graph.has(automaton, (*fair, *more)) for automaton, fair in counters):
+        def helps(extra: tuple[Constraint, ...]) -> bool:
+            """True if the extra fairness makes all claims hold, and the first one non-vacuously."""
+            if any(self.graph.has(automaton, (*fair, *extra)) for automaton, fair in counters):
                 return False
-            return self.graph.has(tested, (*claim.constraints, *more))
+            return self.graph.has(tested, (*claim.constraints, *extra))
 
         if not self.whole:
             return ()
@@ -191,20 +195,22 @@ class _Property:
         except OutOfBudget:
             return ()
 
-    # -- holding for nothing --
+    # -- vacuity --
 
     def _empty(self, claim: Claim) -> str | None:
-        """Why a claim that nothing refutes says nothing: no behaviour at all is fair within the bounds."""
+        """Return an explanation if no fair behaviour stays within the bounds, which makes the claim vacuous;
+        otherwise None.
+        """
         if self.graph.has(ANYTHING, claim.constraints):
             return None
-        return "no fair behaviour stays within the bounds: it would hold for want of behaviours"
+        return "no fair behaviour stays within the bounds: it would hold vacuously"
 
     def _untested(self, claim: Claim) -> list[Untested]:
-        """The claim, if nothing tests it; of a part of the graph that is not known."""
+        """Return the claim if it is vacuous. Vacuity cannot be decided on a partial graph."""
         if not self.whole:
             return []
         premise = None if claim.premise is None else automaton_of(claim.premise)
         if premise is not None and not self.graph.has(premise, claim.constraints):
             return [no_premise(claim)]
-        found = no_cause(claim, self.liveness.letters, self.graph.ever()[0])
-        return [] if found is None else [found]
+        vacuous = no_cause(claim, self.liveness.letters, self.graph.ever()[0])
+        return [] if vacuous is None else [vacuous]

@@ -1,11 +1,11 @@
 """Turns a model's temporal properties into search goals: the negation of each property, under its assumptions.
 
-A property is split into claims: one for each value of its parameters and each part of a conjunction.  What
-refutes a claim is a fair behaviour that satisfies its negation.  Fairness that stands as a premise, in
-`implies(weakly_fair(...), p)`, becomes a constraint of the search like that of the model itself; it
-would be an automaton of many states otherwise.
+A property is split into claims, one per parameter value and per conjunct. A counterexample to a claim is a
+fair behaviour that satisfies its negation. Fairness used as a premise, as in `implies(weakly_fair(...), p)`,
+becomes a search constraint like the model's own fairness, because encoding it in the automaton would take
+many states.
 
-Each letter knows the property or the assumption that needs it first, so that reports can name it.
+Each atom and mark records the first property or assumption that needs it, for use in reports.
 """
 
 from __future__ import annotations
@@ -41,9 +41,9 @@ from checker.temporal.titles import formula_title, kind_of_steps
 
 @frozen
 class Assumption:
-    """Fairness that is assumed, and how a reader knows it.
+    """A fairness assumption and its display title.
 
-    `kind` is the title with the names of arguments in place of their values: what many have in common.
+    `kind` is the title with parameter names in place of argument values, which groups similar assumptions.
     """
 
     constraint: Constraint
@@ -53,10 +53,11 @@ class Assumption:
 
 @frozen
 class AbstractFairness(Formula[Any]):
-    """That steps which only a mapping shows are taken fairly: a part of a property, never of a formula.
+    """A fairness condition of an abstract model, seen through a refinement mapping.
 
-    `said` is the formula, `enabled` that such a step could be taken now; `title` and `kind` are those of
-    an assumption.
+    It appears only as a top-level conjunct of a property, never nested in a formula. `said` is the equivalent
+    LTL formula, and `enabled` is true where the abstract step is enabled. `title` and `kind` are as in
+    `Assumption`.
     """
 
     title: str
@@ -67,11 +68,11 @@ class AbstractFairness(Formula[Any]):
 
 @frozen
 class Claim:
-    """A part of a property: `formula` is to hold of all behaviours that are fair as assumed.
+    """One part of a property: `formula` must hold on every behaviour that satisfies the fairness `assumptions`.
 
-    `counter` is its negation without the fairness among its premises, `premise` those of its premises
-    that are no fairness.  `instance` tells the values of the property's parameters.  `kept` is there
-    where the claim is that the fairness of another model is kept.
+    `counter` is the negated formula without its fairness premises, and `premise` is the conjunction of the
+    other premises. `instance` shows the values of the property's parameters. `kept` is set if the claim is
+    that an abstract model's fairness is preserved.
     """
 
     name: str
@@ -84,7 +85,7 @@ class Claim:
 
     @property
     def constraints(self) -> tuple[Constraint, ...]:
-        """The assumptions as the search takes them."""
+        """The assumptions as search constraints, without duplicates."""
         return tuple(dict.fromkeys(assumption.constraint for assumption in self.assumptions))
 
 
@@ -92,9 +93,9 @@ class Claim:
 
 
 def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumption, ...]:
-    """What every behaviour is assumed to be fair to.  Raises SpecError for what is no fairness."""
+    """Return the fairness assumptions of a model. Raises SpecError if a `@fairness` method returns anything else."""
     formulas = [fair for action in declaration.actions for fair in action_fairness(action)]
-    found = [_assumed(fair, letters) for fair in formulas]
+    assumptions = [_assumed(fair, letters) for fair in formulas]
     for method in declaration.fairness:
         formula = _made(method.function, (declaration.model,))
         for part in conjuncts(formula):
@@ -102,17 +103,17 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
                 raise SpecError(
                     "fairness/not-fairness",
                     f"`{method.name}` returns more than fairness: {formula_title(part)}",
-                    why="What every behaviour is assumed to do is said with weakly_fair and strongly_fair; any "
+                    why="Assumptions about all behaviours are written with weakly_fair and strongly_fair; any "
                     "other assumption belongs to the property that needs it.",
                     instead="Write implies(assumption, property) in the temporal property.",
                     at=source.at_function(method.function),
                 )
-            found.append(_within(method.function, lambda part=part: _assumed(part, letters)))
-    return tuple(dict.fromkeys(found))
+            assumptions.append(_within(method.function, lambda part=part: _assumed(part, letters)))
+    return tuple(dict.fromkeys(assumptions))
 
 
 def action_fairness(action: Action) -> Iterator[Fair[Any]]:
-    """The fairness that an action declares for itself."""
+    """Yield the fairness conditions declared on an action."""
     if action.fair is None:
         return
     types = {parameter.name: parameter.type for parameter in action.parameters}
@@ -122,7 +123,7 @@ def action_fairness(action: Action) -> Iterator[Fair[Any]]:
 
 
 def _assumed(fair: Fair[Any], letters: Letters) -> Assumption:
-    """Fairness of the model itself."""
+    """Return the assumption for one of the model's own fairness conditions."""
     letters.asker = lambda _: formula_title(fair)
     return _assumption(fair, letters)
 
@@ -144,36 +145,36 @@ def _assumption(fair: Fair[Any], letters: Letters) -> Assumption:
 def claims_of(
     declaration: Declaration, prop: Temporal, letters: Letters, fairness: Sequence[Assumption]
 ) -> list[Claim]:
-    """The claims that a property makes.  Raises SpecError for what is wrong with its formula."""
-    found = []
+    """Split a property into claims. Raises SpecError for an invalid formula."""
+    all_claims = []
     for values in product(*(list(parameter.type.members()) for parameter in prop.parameters)):
         names = [parameter.name for parameter in prop.parameters]
         instance = ", ".join(f"{n} = {show(v)}" for n, v in zip(names, values, strict=True))
         formula = _made(prop.function, (declaration.model, *values))
-        found += _within(
+        all_claims += _within(
             prop.function,
             lambda f=formula, i=instance: claims(prop.name, i, f, letters, fairness),
         )
-    return found
+    return all_claims
 
 
 def claims(
     name: str, instance: str, formula: Formula[Any], letters: Letters, fairness: Sequence[Assumption]
 ) -> list[Claim]:
-    """The claims that a formula makes."""
+    """Split a formula into claims."""
     return [_claim(name, instance, part, letters, fairness) for part in _parts(formula)]
 
 
 def assumed_in(formula: Formula[Any]) -> Iterator[Formula[Any]]:
-    """The formulas that a temporal property assumes: its premises, and what is joined in them."""
+    """Yield the premises of a temporal property, with conjunctions split into their parts."""
     for part in _parts(formula):
-        for found, negated, premise in _refuting(part, negated=True, premise=False):
+        for conjunct, negated, premise in _refuting(part, negated=True, premise=False):
             if premise and not negated:
-                yield found
+                yield conjunct
 
 
 def _parts(formula: Formula[Any]) -> Iterator[Formula[Any]]:
-    """Formulas all of which have to hold for this one to hold."""
+    """Split a formula into conjuncts, distributing implications over their conclusions."""
     match formula:
         case Conjunction(parts):
             for part in parts:
@@ -211,18 +212,17 @@ def _claim(
 
 
 def _asker(name: str, kept: AbstractFairness | None) -> Callable[[str], str]:
-    """Words for the property or the assumption that needs a letter, given the letter's title."""
+    """Return a function that, given a letter's title, describes the property or assumption that needs it."""
     if kept is None:
         return lambda title: f"the temporal property `{name}`, by `{title}`,"
-    words = f"the refinement `{name}`, by {kept.title},"
-    return lambda _: words
+    description = f"the refinement `{name}`, by {kept.title},"
+    return lambda _: description
 
 
 def _refuting(
     formula: Formula[Any], *, negated: bool, premise: bool
 ) -> Iterator[tuple[Formula[Any], bool, bool]]:
-    """The parts of a formula's negation, all of which are true where it is false: each with whether it is
-    negated, and whether it is a premise."""
+    """Yield the conjuncts of a formula's negation, as (subformula, is negated, is a premise)."""
     match formula:
         case Negation(operand):
             yield from _refuting(operand, negated=not negated, premise=premise)
@@ -243,7 +243,7 @@ def _refuting(
 
 
 def _made(function: Any, arguments: tuple[Any, ...]) -> Formula[Any]:
-    """The formula that a method returns."""
+    """Call a spec method and return its formula in canonical order."""
 
     def make() -> Formula[Any]:
         try:
@@ -255,12 +255,12 @@ def _made(function: Any, arguments: tuple[Any, ...]) -> Formula[Any]:
                 "temporal/raises",
                 f"`{function.__name__}` raised {type(error).__name__}: {error}".removesuffix(": "),
                 why="It is called once, before anything is explored, and returns a formula.",
-                instead="Ask of the state inside a lambda: eventually(lambda s: ...).",
+                instead="Read the state inside a lambda: eventually(lambda s: ...).",
             ) from error
         if not isinstance(formula, Formula):
             raise SpecError(
                 "temporal/no-formula",
-                f"`{function.__name__}` returned {show(formula)}, which is no temporal formula",
+                f"`{function.__name__}` returned {show(formula)}, which is not a temporal formula",
                 instead="Return one, as in `return eventually(self.is_done)`.",
             )
         return ordered(formula)
@@ -269,7 +269,7 @@ def _made(function: Any, arguments: tuple[Any, ...]) -> Formula[Any]:
 
 
 def _within(function: Any, make: Any) -> Any:
-    """What is made of a method's formula, with errors located there."""
+    """Call `make`, locating any SpecError at the given spec method."""
     try:
         return make()
     except SpecError as error:

@@ -1,4 +1,4 @@
-"""Shows that a model only counts in some fields of its state, so that their values make no difference to any behaviour.
+"""Shows that some state fields are write-only counters, whose values cannot affect any behaviour.
 
 The fields are given a value that supports addition and nothing else.  If the actions and formulas still run, none of
 them depends on a counter, and states that differ only in counters have the same future.

@@ -1,14 +1,15 @@
-"""Warns about a temporal property that may hold only because a bound cuts off the behaviours that violate it.
+"""Warns about a temporal property that may hold only because a bound prunes the behaviours that violate it.
 
-The lasso search takes no step beyond a bound.  So when a claim holds and a bound was reached:
+The lasso search never steps beyond a bound. So if a claim holds and a bound was reached:
 
-1. If the claim is settled on every path before the path leaves the bounds, nothing beyond them matters.
-2. Otherwise the model is unrolled beyond its bounds, and a fair lasso that refutes the claim there gives a warning.  If
-   there is none, it is unrolled again with a lookahead, for what changes only some way beyond the bounds.
-3. Only an exact unrolling without such a lasso clears the claim.  In every other case nothing is known, which gives a
-   warning too.
+1. If every path decides the claim before it leaves the bounds, the bounds do not matter.
+2. Otherwise the model is unrolled beyond its bounds, and a fair lasso that violates the claim there gives a
+warning. If there is none, it is unrolled again with a lookahead, to catch behaviour that changes only further
+out.
+3. Only an exact unrolling without such a lasso clears the claim. Any other case is undecided and also gives a
+warning.
 
-A cluster's numbers of crashes and requests are assumptions, not bounds, unless fairness demands more requests.
+A cluster's limits on crashes and requests are assumptions, not bounds, unless fairness demands more requests.
 """
 
 from __future__ import annotations
@@ -31,13 +32,13 @@ from checker.temporal.steps import Step
 from checker.temporal.unrolling import Unrolling
 
 MAX_STATES = 5_000
-"""Maximum number of states of a model that is unrolled."""
+"""Maximum number of states of a model to unroll."""
 
 MAX_STEPS = 60_000
-"""Maximum number of steps that CPython computes for it."""
+"""Maximum number of steps that CPython computes in one unrolling."""
 
 MAX_CLUSTER_STEPS = 5_000
-"""The same for a cluster, whose steps are far more expensive and whose network rarely stops growing."""
+"""Replaces `MAX_STEPS` for a cluster, whose steps are far more expensive and whose network rarely stops growing."""
 
 
 def _bound_warning(code: WarningCode, name: str, details: str) -> Diagnostic:

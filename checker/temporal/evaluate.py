@@ -1,7 +1,7 @@
-"""What is true where along a lasso: the definition of linear temporal logic, position by position.
+"""Evaluates LTL formulas on a lasso, position by position, directly from their definition.
 
-No lasso is shown before this has said that it is fair and refutes its claim.  It shares nothing with the
-automata that found it.
+Every counterexample is confirmed here to be fair and to violate its claim before it is reported. This code is
+independent of the automata that found it.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ Truth = tuple[bool, ...]
 
 
 class Evaluation:
-    """The truth of formulas along one lasso."""
+    """Evaluates formulas on one lasso, with memoisation."""
 
     def __init__(self, lasso: Lasso, letters: Letters) -> None:
         self.lasso = lasso
@@ -42,42 +42,42 @@ class Evaluation:
         self._known: dict[int, tuple[Formula[Any], Truth]] = {}
 
     def of(self, formula: Formula[Any]) -> Truth:
-        """Where a formula is true."""
-        found = self._known.get(id(formula))
-        if found is None:
-            found = self._known[id(formula)] = formula, _ROWS[type(formula)](self, formula)
-        return found[1]
+        """Return the truth value of a formula at each position."""
+        cached = self._known.get(id(formula))
+        if cached is None:
+            cached = self._known[id(formula)] = formula, _ROWS[type(formula)](self, formula)
+        return cached[1]
 
     def fair(self, constraint: Constraint) -> bool:
-        """Whether the lasso is fair to the steps with a mark."""
+        """True if the lasso satisfies a fairness constraint."""
         bit = 1 << constraint.mark
-        around = self.lasso.round
-        enabled = [bool(self.lasso.enabled[place] & bit) for place in around]
-        if any(self.lasso.taken(place) & bit for place in around):
+        loop = self.lasso.round
+        enabled = [bool(self.lasso.enabled[position] & bit) for position in loop]
+        if any(self.lasso.taken(position) & bit for position in loop):
             return True
         return not (all(enabled) if constraint.strength == "weak" else any(enabled))
 
-    # -- rows --
+    # -- building blocks for the handlers --
 
     def bits(self, words: Callable[[int], int], bit: int) -> Truth:
-        """Where a bit is set."""
-        return tuple(bool(words(place) >> bit & 1) for place in range(self.lasso.positions))
+        """Return, for each position, whether a bit is set in its word."""
+        return tuple(bool(words(position) >> bit & 1) for position in range(self.lasso.positions))
 
     def each(self, truth: Callable[[int], bool]) -> Truth:
-        """A truth value for each position."""
-        return tuple(truth(place) for place in range(self.lasso.positions))
+        """Evaluate a function at each position."""
+        return tuple(truth(position) for position in range(self.lasso.positions))
 
     def least(self, now: Truth, meanwhile: Truth) -> Truth:
-        """Where `now` is true, or `meanwhile` is and this is true at the next position: the least solution."""
-        found = list(now)
-        for _ in range(2):  # once for the loop, once more for what leads around it
-            for place in reversed(range(self.lasso.positions)):
-                found[place] = now[place] or (meanwhile[place] and found[self.lasso.after(place)])
-        return tuple(found)
+        """Return the least fixed point of `X = now or (meanwhile and next X)`, which is `meanwhile until now`."""
+        truth = list(now)
+        for _ in range(2):  # the second pass propagates values around the loop
+            for position in reversed(range(self.lasso.positions)):
+                truth[position] = now[position] or (meanwhile[position] and truth[self.lasso.after(position)])
+        return tuple(truth)
 
 
 def _not(truth: Truth) -> Truth:
-    return tuple(not one for one in truth)
+    return tuple(not value for value in truth)
 
 
 def _eventually(e: Evaluation, operand: Formula[Any]) -> Truth:

@@ -1,6 +1,6 @@
-"""Why a lasso refutes a claim, why it is fair all the same, and what more fairness would forbid it.
+"""Explains why a lasso violates a claim, and how it satisfies the fairness assumptions.
 
-States are named by their numbers in the trace, the first being 0; step n leads to state n.
+States are numbered as in the trace, from 0; step n leads to state n.
 """
 
 from __future__ import annotations
@@ -30,13 +30,13 @@ from checker.temporal.lasso import Lasso
 from checker.temporal.titles import formula_title, steps_title
 
 DEEPEST = 6
-"""Reasons for reasons go no deeper than this."""
+"""Maximum nesting depth of an explanation."""
 
 MOST_NUMBERS = 5
 
 
 def why_false(claim: Claim, evaluation: Evaluation) -> tuple[str, ...]:
-    """Why a claim is false of a lasso, outermost first."""
+    """Explain why a claim is false on a lasso, from the outermost operator inwards."""
     if claim.kept is not None:
         return (_not_kept(claim.kept, evaluation),)
     lines = [f"for {claim.instance}:"] if claim.instance else []
@@ -44,8 +44,8 @@ def why_false(claim: Claim, evaluation: Evaluation) -> tuple[str, ...]:
 
 
 def _not_kept(kept: AbstractFairness, e: Evaluation) -> str:
-    """How a loop is unfair to steps that a mapping shows."""
-    enabled = [place for place in e.lasso.round if e.of(kept.enabled)[place]]
+    """Describe how a loop violates a fairness condition of the abstract model."""
+    enabled = [position for position in e.lasso.round if e.of(kept.enabled)[position]]
     if e.lasso.stops:
         where = f"in state {e.lasso.loop}, where it stops"
     elif len(enabled) == len(e.lasso.round) > 1:
@@ -59,40 +59,40 @@ def _few(numbers: Sequence[int]) -> str:
     return ", ".join(map(str, numbers[:MOST_NUMBERS])) + (", …" if len(numbers) > MOST_NUMBERS else "")
 
 
-def _false(e: Evaluation, formula: Formula[Any], place: int, depth: int) -> Iterator[str]:
-    """Why a formula is false at a position."""
-    row = _FALSE.get(type(formula))
-    if row is None or depth > DEEPEST:
-        yield f"`{formula_title(formula)}` is false in state {place}"
+def _false(e: Evaluation, formula: Formula[Any], position: int, depth: int) -> Iterator[str]:
+    """Explain why a formula is false at a position."""
+    handler = _FALSE.get(type(formula))
+    if handler is None or depth > DEEPEST:
+        yield f"`{formula_title(formula)}` is false in state {position}"
         return
-    yield from row(e, formula, place, depth + 1)
+    yield from handler(e, formula, position, depth + 1)
 
 
 def _title(formula: Formula[Any]) -> str:
     return f"`{formula_title(formula)}`"
 
 
-def _onwards(lasso: Lasso, place: int) -> range:
-    """The positions from one on, for ever: those of the loop all of them."""
-    return range(min(place, lasso.loop), lasso.positions)
+def _onwards(lasso: Lasso, position: int) -> range:
+    """Return the positions reachable from a position, which include the whole loop."""
+    return range(min(position, lasso.loop), lasso.positions)
 
 
-def _never(e: Evaluation, place: int) -> str:
-    """When something never comes true from a position on."""
+def _never(e: Evaluation, position: int) -> str:
+    """Describe the part of the lasso, from a position on, in which a formula never becomes true."""
     lasso = e.lasso
-    if lasso.stops and place >= lasso.loop:
+    if lasso.stops and position >= lasso.loop:
         return f"in state {lasso.loop}, where it stops"
-    if place > lasso.loop:
+    if position > lasso.loop:
         return f"in any state of the loop, {lasso.loop} to {lasso.positions - 1}"
-    return f"from state {place} on"
+    return f"from state {position} on"
 
 
-def _always(e: Evaluation, formula: Always[Any], place: int, depth: int) -> Iterator[str]:
+def _always(e: Evaluation, formula: Always[Any], position: int, depth: int) -> Iterator[str]:
     inner = formula.operand
     if isinstance(inner, Eventually):
         yield f"{_title(inner.operand)} is not true again and again: " + _absent(e, inner.operand)
         return
-    at = next(p for p in _onwards(e.lasso, place) if not e.of(inner)[p])
+    at = next(p for p in _onwards(e.lasso, position) if not e.of(inner)[p])
     if isinstance(inner, Now | Taken | Enabled):
         yield f"{_title(inner)} is false in state {at}"
         return
@@ -100,67 +100,69 @@ def _always(e: Evaluation, formula: Always[Any], place: int, depth: int) -> Iter
 
 
 def _absent(e: Evaluation, formula: Formula[Any]) -> str:
-    """That something is true nowhere in the loop."""
+    """State that a formula is true nowhere in the loop."""
     if e.lasso.stops:
         return f"it is false in state {e.lasso.loop}, where the behaviour stops"
-    what = "no step" if isinstance(formula, Taken) else "no state"
-    return f"{what} of the loop {'is one' if isinstance(formula, Taken) else 'satisfies it'}"
+    subject = "no step" if isinstance(formula, Taken) else "no state"
+    return f"{subject} of the loop {'is one' if isinstance(formula, Taken) else 'satisfies it'}"
 
 
-def _eventually(e: Evaluation, formula: Eventually[Any], place: int, depth: int) -> Iterator[str]:
+def _eventually(e: Evaluation, formula: Eventually[Any], position: int, depth: int) -> Iterator[str]:
     inner = formula.operand
     if isinstance(inner, Always):
         at = next(p for p in e.lasso.round if not e.of(inner.operand)[p])
         where = "where it stops" if e.lasso.stops else "which comes again and again"
         yield f"{_title(inner.operand)} is not true from some time on: it is false in state {at}, {where}"
         return
-    yield f"{_title(inner)} is not true {_never(e, place)}"
+    yield f"{_title(inner)} is not true {_never(e, position)}"
 
 
-def _leads_to(e: Evaluation, formula: LeadsTo[Any], place: int, depth: int) -> Iterator[str]:
+def _leads_to(e: Evaluation, formula: LeadsTo[Any], position: int, depth: int) -> Iterator[str]:
     effect = e.of(Eventually(formula.effect))
-    at = next(p for p in _onwards(e.lasso, place) if e.of(formula.cause)[p] and not effect[p])
+    at = next(p for p in _onwards(e.lasso, position) if e.of(formula.cause)[p] and not effect[p])
     yield f"{_title(formula.cause)} is true in state {at}, and {_title(formula.effect)} is not true {_never(e, at)}"
 
 
-def _until(e: Evaluation, formula: Until[Any], place: int, depth: int) -> Iterator[str]:
+def _until(e: Evaluation, formula: Until[Any], position: int, depth: int) -> Iterator[str]:
     goal, meanwhile = e.of(formula.goal), e.of(formula.meanwhile)
-    at = place
+    at = position
     for _ in range(2 * e.lasso.positions):
         if goal[at] or not meanwhile[at]:
             break
         at = e.lasso.after(at)
     if meanwhile[at]:
-        yield f"{_title(formula.goal)} is not true {_never(e, place)}"
+        yield f"{_title(formula.goal)} is not true {_never(e, position)}"
         return
     yield f"{_title(formula.meanwhile)} is false in state {at}, before {_title(formula.goal)} was true"
 
 
-def _conjunction(e: Evaluation, formula: Conjunction[Any], place: int, depth: int) -> Iterator[str]:
-    part = next(part for part in formula.parts if not e.of(part)[place])
-    yield from _false(e, part, place, depth)
+def _conjunction(e: Evaluation, formula: Conjunction[Any], position: int, depth: int) -> Iterator[str]:
+    part = next(part for part in formula.parts if not e.of(part)[position])
+    yield from _false(e, part, position, depth)
 
 
-def _disjunction(e: Evaluation, formula: Disjunction[Any], place: int, depth: int) -> Iterator[str]:
+def _disjunction(e: Evaluation, formula: Disjunction[Any], position: int, depth: int) -> Iterator[str]:
     for part in formula.parts:
-        yield from _false(e, part, place, depth)
+        yield from _false(e, part, position, depth)
 
 
-def _implication(e: Evaluation, formula: Implication[Any], place: int, depth: int) -> Iterator[str]:
+def _implication(e: Evaluation, formula: Implication[Any], position: int, depth: int) -> Iterator[str]:
     if isinstance(formula.premise, Now):
-        yield f"{_title(formula.premise)} is true in state {place}, but"
-    yield from _false(e, formula.conclusion, place, depth)
+        yield f"{_title(formula.premise)} is true in state {position}, but"
+    yield from _false(e, formula.conclusion, position, depth)
 
 
-def _negation(e: Evaluation, formula: Negation[Any], place: int, depth: int) -> Iterator[str]:
+def _negation(e: Evaluation, formula: Negation[Any], position: int, depth: int) -> Iterator[str]:
     inner = formula.operand
-    where = f"in state {place}" if isinstance(inner, Now | Enabled | Taken) else f"from state {place} on"
+    where = (
+        f"in state {position}" if isinstance(inner, Now | Enabled | Taken) else f"from state {position} on"
+    )
     yield f"{_title(inner)} is true {where}, and should not be"
 
 
-def _next(e: Evaluation, formula: NextState[Any], place: int, depth: int) -> Iterator[str]:
-    yield f"the state after {place} is {e.lasso.after(place)}, and there"
-    yield from _false(e, formula.operand, e.lasso.after(place), depth)
+def _next(e: Evaluation, formula: NextState[Any], position: int, depth: int) -> Iterator[str]:
+    yield f"the state after {position} is {e.lasso.after(position)}, and there"
+    yield from _false(e, formula.operand, e.lasso.after(position), depth)
 
 
 _FALSE: dict[type[Any], Callable[[Evaluation, Any, int, int], Iterator[str]]] = {
@@ -173,10 +175,10 @@ _FALSE: dict[type[Any], Callable[[Evaluation, Any, int, int], Iterator[str]]] = 
     Implication: _implication,
     Negation: _negation,
     NextState: _next,
-    Taken: lambda e, f, place, depth: iter(
-        [f"the step after state {place} is not {steps_title(f)}"]
-        if not (e.lasso.stops and place == e.lasso.loop)
-        else [f"no step follows state {place}"]
+    Taken: lambda e, f, position, depth: iter(
+        [f"the step after state {position} is not {steps_title(f)}"]
+        if not (e.lasso.stops and position == e.lasso.loop)
+        else [f"no step follows state {position}"]
     ),
 }
 
@@ -185,20 +187,20 @@ _FALSE: dict[type[Any], Callable[[Evaluation, Any, int, int], Iterator[str]]] = 
 
 
 def why_fair(assumptions: tuple[Assumption, ...], lasso: Lasso) -> tuple[KeptAssumption, ...]:
-    """How the loop of a lasso satisfies each assumption."""
+    """Explain how the loop of a lasso satisfies each fairness assumption."""
     return tuple(_served(assumption, lasso) for assumption in assumptions)
 
 
 def _served(assumption: Assumption, lasso: Lasso) -> KeptAssumption:
     bit = 1 << assumption.constraint.mark
-    steps = tuple(place + 1 for place in lasso.round if lasso.taken(place) & bit)
+    steps = tuple(position + 1 for position in lasso.round if lasso.taken(position) & bit)
     if steps:
         return _of(assumption, f"taken at step{'s' * (len(steps) > 1)} {_few(steps)}", steps)
-    disabled = [place for place in lasso.round if not lasso.enabled[place] & bit]
+    disabled = [position for position in lasso.round if not lasso.enabled[position] & bit]
     if len(disabled) == len(lasso.round):
         where = "where the behaviour stops" if lasso.stops else "in the whole loop"
         return _of(assumption, f"not enabled {where}")
-    return _of(assumption, f"not enabled in state {disabled[0]}, so never enabled for ever")
+    return _of(assumption, f"not enabled in state {disabled[0]}, so not continuously enabled")
 
 
 def _of(assumption: Assumption, how: str, steps: tuple[int, ...] = ()) -> KeptAssumption:

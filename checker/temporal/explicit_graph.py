@@ -1,8 +1,8 @@
-"""The graph of the reference engine: made by running the spec, and searched in plain Python.
+"""The reference engine's state graph, built by running the spec and searched in plain Python.
 
-The search is the textbook's: the product of graph and automaton, its strongly connected components, and
-within each the fairness that it can keep (Emerson & Lei 1987; Baier & Katoen, "Principles of Model
-Checking", 2008, section 4.4 and 5.1).  It shares no code with that of the native engine.
+The algorithm is the textbook one: build the product of graph and automaton, find its strongly connected
+components, and test each for a fair cycle (Emerson & Lei 1987; Baier & Katoen, "Principles of Model
+Checking", 2008, sections 4.4 and 5.1). It shares no code with the native engine's search.
 """
 
 from __future__ import annotations
@@ -24,67 +24,67 @@ from checker.temporal.normal_form import Bit
 from checker.temporal.steps import steps_from
 
 Node = tuple[int, int]
-"""A state's number and an automaton's state."""
+"""A node of the product: a state number and an automaton state."""
 
 Arc = tuple[Node, int, int, Node]
-"""A step of the product: from where, its marks, the acceptance sets that it is in, and to where."""
+"""An edge of the product: source, marks, acceptance sets and target."""
 
 
 @define
 class ListedGraph:
-    """A graph held in Python's own lists."""
+    """A state graph stored as adjacency lists."""
 
     source: Source
     initial: list[int] = field(factory=list)
     atoms: list[int] = field(factory=list)
     enabled: list[int] = field(factory=list)
     steps: list[tuple[tuple[int, int], ...]] = field(factory=list)
-    """Of each state: the number of the next one, and the marks."""
+    """For each state, its outgoing edges as (target state number, marks)."""
     leaving: dict[int, tuple[int, ...]] = field(factory=dict)
-    """The marks of steps that leave the bounds, by the number of their state."""
+    """The marks of out-of-bounds steps, by source state number."""
 
     @property
     def states(self) -> int:
-        """How many states it has."""
+        """The number of states."""
         return len(self.atoms)
 
     @property
     def edges(self) -> int:
-        """How many different edges it has."""
+        """The number of distinct edges."""
         return sum(map(len, self.steps))
 
     def all_steps(self, number: int) -> Iterator[tuple[int, int]]:
-        """The steps out of a state; those that leave the bounds lead back to it."""
+        """Yield the edges out of a state. Out-of-bounds steps appear as self-loops."""
         yield from self.steps[number]
         for marks in self.leaving.get(number, ()):
             yield number, marks
 
     def state(self, number: int) -> State:
-        """A state as it is stored."""
+        """Return the stored state with this number."""
         return self.source.states[number]
 
     def ever(self) -> tuple[int, int]:
-        """Which atoms are true of some state, and which of all."""
+        """Return two bit sets: the atoms that are true in some state, and those that are true in all states."""
         return reduce(or_, self.atoms, 0), reduce(and_, self.atoms, (1 << len(self.source.letters.atoms)) - 1)
 
     def has(self, automaton: Automaton, fair: Sequence[Constraint]) -> bool:
-        """Whether there is such a lasso."""
+        """True if the automaton accepts some fair lasso."""
         return self.find(automaton, fair) is not None
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False) -> Path | None:
-        """A short fair lasso that the automaton accepts, or None."""
-        asked = reading_beyond(automaton, self.source.letters, beyond) if self.leaving else automaton
-        return _Product(self, asked, fair).lasso()
+        """Return a short fair lasso that the automaton accepts, or None."""
+        restricted = reading_beyond(automaton, self.source.letters, beyond) if self.leaving else automaton
+        return _Product(self, restricted, fair).lasso()
 
 
 @contextmanager
 def making_listed_graph(source: Source) -> Iterator[ListedGraph]:
-    """The graph of some stored states, made where a `with` begins."""
+    """A context manager that builds the graph on entry."""
     yield listed_graph(source)
 
 
 def listed_graph(source: Source) -> ListedGraph:
-    """Make the graph of stored states.  Raises what the spec does wrong, and OutOfBudget."""
+    """Build the graph of the stored states. Raises SpecError or OutOfBudget."""
     graph = ListedGraph(source)
     system, letters = source.system, source.letters
     numbers = {state: number for number, state in enumerate(source.states)}
@@ -105,13 +105,13 @@ def listed_graph(source: Source) -> ListedGraph:
         graph.steps.append(tuple(steps))
         if leaving:
             graph.leaving[number] = tuple(leaving)
-    begun = (source.stored(state) for state in system.initial() if system.inside(state))
-    graph.initial = list(dict.fromkeys(numbers[state] for state in begun if state in numbers))
+    initial = (source.stored(state) for state in system.initial() if system.inside(state))
+    graph.initial = list(dict.fromkeys(numbers[state] for state in initial if state in numbers))
     return graph
 
 
 class _Product:
-    """The product of a graph with an automaton, as far as it can be reached."""
+    """The reachable part of the product of a graph and an automaton."""
 
     def __init__(self, graph: ListedGraph, automaton: Automaton, fair: Sequence[Constraint]) -> None:
         self.graph = graph
@@ -122,33 +122,33 @@ class _Product:
         self._explore()
 
     def _explore(self) -> None:
-        """Reach every node, nearest first."""
-        waiting = deque(self.parents)
-        while waiting:
-            node = waiting.popleft()
+        """Visit every reachable node, breadth-first."""
+        queue = deque(self.parents)
+        while queue:
+            node = queue.popleft()
             self.graph.source.poll()
             self.arcs[node] = list(self._leaving(node))
             for arc in self.arcs[node]:
                 if arc[3] not in self.parents:
                     self.parents[arc[3]] = arc
-                    waiting.append(arc[3])
+                    queue.append(arc[3])
 
     def _leaving(self, node: Node) -> Iterator[Arc]:
-        number, place = node
-        for edge in self.automaton.edges[place]:
+        number, automaton_state = node
+        for edge in self.automaton.edges[automaton_state]:
             for target, marks in self.graph.all_steps(number):
                 if self._reads(edge.bits, number, marks):
                     yield node, marks, edge.accepts, (target, edge.target)
 
     def _reads(self, bits: Iterable[Bit], number: int, marks: int) -> bool:
-        """Whether the letter of a state and of a step with these marks has all these bits."""
+        """True if a state, with an outgoing step that has these marks, satisfies all the literals."""
         words = {"atom": self.graph.atoms[number], "enabled": self.graph.enabled[number], "taken": marks}
         return all((words[bit.kind] >> bit.number & 1) == bit.true for bit in bits)
 
     # -- the search --
 
     def lasso(self) -> Path | None:
-        """The lasso with the nearest beginning of its loop: one that stops there, or the shortest found."""
+        """Return the lasso with the shortest stem, or None. Stuttering at a node is preferred to a loop through it."""
         fair: dict[Node, frozenset[Node]] = {}
         for component in self._fair_components():
             fair.update(dict.fromkeys(component, component))
@@ -160,15 +160,15 @@ class _Product:
         return None
 
     def _fair_components(self) -> Iterator[frozenset[Node]]:
-        """The components in which some loop keeps every acceptance set and all fairness."""
+        """Yield the components that contain a fair cycle through every acceptance set."""
         import networkx
 
-        waiting = [frozenset(self.arcs)]
-        while waiting:
-            nodes = waiting.pop()
+        pending = [frozenset(self.arcs)]
+        while pending:
+            nodes = pending.pop()
             inner: Any = networkx.DiGraph((arc[0], arc[3]) for arc in self._within(nodes))
-            for found in networkx.strongly_connected_components(inner):
-                component = frozenset(found)
+            for members in networkx.strongly_connected_components(inner):
+                component = frozenset(members)
                 arcs = list(self._within(component))
                 if not arcs or not self._accepting(arcs):
                     continue
@@ -176,55 +176,59 @@ class _Product:
                 if not bad:
                     yield component
                 elif bad != component:
-                    waiting.append(component - bad)
+                    pending.append(component - bad)
 
     def _within(self, nodes: frozenset[Node]) -> Iterator[Arc]:
         return (arc for node in nodes for arc in self.arcs[node] if arc[3] in nodes)
 
     def _accepting(self, arcs: Sequence[Arc]) -> bool:
-        """Whether these arcs are in every acceptance set, and serve all that is to be fairly weak."""
+        """True if the arcs cover every acceptance set and satisfy every weak fairness constraint."""
         return all(any(self._serves(goal, arc) for arc in arcs) for goal in self._goals(strong=False))
 
     def _never_served(self, component: frozenset[Node], arcs: Sequence[Arc]) -> set[Node]:
-        """The nodes that enable steps of a strong fairness which no arc takes."""
+        """Return the nodes that enable a strongly fair step which no arc of the component takes."""
         bad: set[Node] = set()
-        for one in self.fair:
-            if one.strength == "strong" and not any(arc[1] >> one.mark & 1 for arc in arcs):
-                bad |= {node for node in component if self.graph.enabled[node[0]] >> one.mark & 1}
+        for constraint in self.fair:
+            if constraint.strength == "strong" and not any(arc[1] >> constraint.mark & 1 for arc in arcs):
+                bad |= {node for node in component if self.graph.enabled[node[0]] >> constraint.mark & 1}
         return bad
 
     def _may_stop(self, node: Node) -> bool:
-        """Whether to stop here is fair, and the automaton accepts the same letter for ever."""
-        number, place = node
-        if any(self.graph.enabled[number] >> one.mark & 1 for one in self.fair):
+        """True if stuttering forever at this node is fair and accepted by the automaton."""
+        number, automaton_state = node
+        if any(self.graph.enabled[number] >> constraint.mark & 1 for constraint in self.fair):
             return False
         stays = [
             [edge for edge in edges if self._reads(edge.bits, number, 0)] for edges in self.automaton.edges
         ]
-        return _accepts_for_ever(stays, place, (1 << self.automaton.sets) - 1)
+        return _accepts_for_ever(stays, automaton_state, (1 << self.automaton.sets) - 1)
 
     # -- the loop --
 
     def _goals(self, *, strong: bool) -> list[tuple[str, int]]:
-        """What a loop has to do, apart from closing."""
-        goals = [("accepts", place) for place in range(self.automaton.sets)]
-        goals += [("weak", one.mark) for one in self.fair if one.strength == "weak"]
-        return goals + [("strong", one.mark) for one in self.fair if strong and one.strength == "strong"]
+        """Return the conditions that a loop must meet: acceptance sets and fairness constraints."""
+        goals = [("accepts", index) for index in range(self.automaton.sets)]
+        goals += [("weak", constraint.mark) for constraint in self.fair if constraint.strength == "weak"]
+        return goals + [
+            ("strong", constraint.mark)
+            for constraint in self.fair
+            if strong and constraint.strength == "strong"
+        ]
 
     def _serves(self, goal: tuple[str, int], arc: Arc) -> bool:
-        kind, place = goal
+        kind, index = goal
         if kind == "accepts":
-            return bool(arc[2] >> place & 1)
-        taken = arc[1] >> place & 1
-        return bool(taken or (kind == "weak" and not self.graph.enabled[arc[0][0]] >> place & 1))
+            return bool(arc[2] >> index & 1)
+        taken = arc[1] >> index & 1
+        return bool(taken or (kind == "weak" and not self.graph.enabled[arc[0][0]] >> index & 1))
 
     def _serves_one(self, goals: Sequence[tuple[str, int]], arc: Arc) -> bool:
         return any(self._serves(goal, arc) for goal in goals)
 
     def _loop(self, start: Node, component: frozenset[Node]) -> list[Arc]:
-        """A round trip that does everything, one thing after the other by the shortest way."""
+        """Build a cycle that meets every goal, by repeatedly taking a shortest path to the next unmet one."""
         arcs = list(self._within(component))
-        left = [
+        unmet = [
             goal
             for goal in self._goals(strong=True)
             if goal[0] != "strong" or any(self.graph.enabled[n] >> goal[1] & 1 for n, _ in component)
@@ -232,16 +236,16 @@ class _Product:
         outgoing: dict[Node, list[Arc]] = {}
         for arc in arcs:
             outgoing.setdefault(arc[0], []).append(arc)
-        walk: list[Arc] = []
-        here = start
-        while left:
-            part = _way(here, outgoing, partial(self._serves_one, left))
-            walk += part
-            left = [goal for goal in left if not any(self._serves(goal, arc) for arc in part)]
-            here = walk[-1][3]
-        if not walk or here != start:
-            walk += _way(here, outgoing, lambda arc: arc[3] == start)
-        return walk
+        cycle: list[Arc] = []
+        current = start
+        while unmet:
+            segment = _way(current, outgoing, partial(self._serves_one, unmet))
+            cycle += segment
+            unmet = [goal for goal in unmet if not any(self._serves(goal, arc) for arc in segment)]
+            current = cycle[-1][3]
+        if not cycle or current != start:
+            cycle += _way(current, outgoing, lambda arc: arc[3] == start)
+        return cycle
 
     def _path(self, node: Node, loop: Sequence[Arc]) -> Path:
         stem: list[Arc] = []
@@ -254,40 +258,44 @@ class _Product:
 
 
 def _way(start: Node, outgoing: dict[Node, list[Arc]], wanted: Callable[[Arc], bool]) -> list[Arc]:
-    """The shortest way from a node that ends with an arc as wanted; there is one."""
+    """Return a shortest path from a node that ends with an arc satisfying `wanted`. Such a path must exist."""
     parents: dict[Node, Arc | None] = {start: None}
-    waiting = deque([start])
+    queue = deque([start])
     while True:
-        node = waiting.popleft()
+        node = queue.popleft()
         for arc in outgoing[node]:
             if wanted(arc):
-                way = [arc]
-                while (before := parents[way[0][0]]) is not None:
-                    way.insert(0, before)
-                return way
+                path = [arc]
+                while (before := parents[path[0][0]]) is not None:
+                    path.insert(0, before)
+                return path
             if arc[3] not in parents:
                 parents[arc[3]] = arc
-                waiting.append(arc[3])
+                queue.append(arc[3])
 
 
 def _accepts_for_ever(edges: Sequence[Sequence[Edge]], start: int, sets: int) -> bool:
-    """Whether a run from a state, by these edges alone, takes edges of every set again and again."""
-    reach = {place: _reached(edges, place) for place in _reached(edges, start)}
-    for place, found in reach.items():
-        around = [
-            edge for at in found if place in reach[at] for edge in edges[at] if place in reach[edge.target]
+    """True if some run from `start` along these edges visits every acceptance set infinitely often."""
+    reach = {state: _reached(edges, state) for state in _reached(edges, start)}
+    for state, reachable in reach.items():
+        cycle_edges = [
+            edge
+            for at in reachable
+            if state in reach[at]
+            for edge in edges[at]
+            if state in reach[edge.target]
         ]
-        if around and reduce(or_, (edge.accepts for edge in around)) == sets:
+        if cycle_edges and reduce(or_, (edge.accepts for edge in cycle_edges)) == sets:
             return True
     return False
 
 
 def _reached(edges: Sequence[Sequence[Edge]], start: int) -> set[int]:
-    """The states to which some edges lead, the first one included."""
-    found, waiting = {start}, [start]
-    while waiting:
-        for edge in edges[waiting.pop()]:
-            if edge.target not in found:
-                found.add(edge.target)
-                waiting.append(edge.target)
-    return found
+    """Return the automaton states reachable from `start`, including `start` itself."""
+    reachable, stack = {start}, [start]
+    while stack:
+        for edge in edges[stack.pop()]:
+            if edge.target not in reachable:
+                reachable.add(edge.target)
+                stack.append(edge.target)
+    return reachable

@@ -1,9 +1,9 @@
-"""The graph of a model's states, as the search for fair lassos sees it, whichever engine made it.
+"""The engine-independent interface to a state graph, for the fair lasso search.
 
-States are numbered.  Each has a letter; each edge is a step that changes the state, with the marks that
-it bears.  What leads to a state that a budget kept out is no edge; it only makes its marks enabled.  So does
-what leaves bounds or boundary, and besides it is an edge that leads back to its own state, with the mark
-`Letters.beyond`: a search takes it only if it is asked what may happen beyond.
+States are numbered and labelled with letters. Each edge is a non-stuttering step, labelled with its marks. A
+step to a state that a budget excluded is not an edge, but its marks count as enabled. The marks of a step
+that exceeds the bounds or the boundary are enabled too, and that step also appears as a self-loop with the
+mark `Letters.beyond`, which a search takes only on request.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from checker.temporal.automaton import Automaton
 
 @frozen
 class Constraint:
-    """Weak or strong fairness of the steps that bear a mark."""
+    """Weak or strong fairness of the steps with a given mark."""
 
     strength: Strength
     mark: int
@@ -29,10 +29,10 @@ class Constraint:
 
 @frozen
 class Path:
-    """A lasso through a graph: the numbers of its states, and the marks of each step.
+    """A lasso in a graph: its state numbers, and the marks of each step (one fewer than the states).
 
-    After the last state it goes on at place `loop`.  Where the last state is at that place it stops there;
-    otherwise the last state is the one at `loop` again, so that there is one step less than states.
+    `loop` is the index at which the loop starts. If that is the last index, the behaviour stutters there
+    forever; otherwise the last state repeats the state at `loop`.
     """
 
     states: tuple[int, ...]
@@ -41,42 +41,42 @@ class Path:
 
     @property
     def stops(self) -> bool:
-        """Whether the behaviour ends, rather than going round."""
+        """True if the behaviour stutters forever in its last state instead of looping."""
         return self.loop == len(self.states) - 1
 
 
 class StateGraph(Protocol):
-    """A graph of states, and the search for a fair lasso in it."""
+    """A state graph that can be searched for fair lassos."""
 
     @property
     def states(self) -> int:
-        """How many states it has."""
+        """The number of states."""
 
     @property
     def edges(self) -> int:
-        """How many different edges it has: those with the same ends and marks are one, and steps beyond the
-        bounds are none."""
+        """The number of edges. Edges with the same endpoints and marks count once; out-of-bounds steps do not count."""
 
     def state(self, number: int) -> State:
-        """A state as it is stored: with symmetry, the one that stands for its orbit."""
+        """Return the stored state with this number; with symmetry reduction, a canonical form."""
 
     def ever(self) -> tuple[int, int]:
-        """Which atoms are true of some state, and which of all states, as bits."""
+        """Return two bit sets: the atoms that are true in some state, and those that are true in all states."""
 
     def has(self, automaton: Automaton, fair: Sequence[Constraint]) -> bool:
-        """Whether `find` finds a lasso, which takes no longer to know than to find it."""
+        """True if `find` would return a lasso. Never slower than `find`."""
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False) -> Path | None:
-        """A short lasso from an initial state that the automaton accepts and that is fair; None if there
-        is none in the graph.  Raises OutOfBudget.
+        """Return a short fair lasso from an initial state that the automaton accepts, or None. Raises OutOfBudget.
 
-        With `beyond` it may leave the bounds, as `checker.temporal.beyond_bounds` tells."""
+        With `beyond`, the lasso may take out-of-bounds steps (see `checker.temporal.beyond_bounds`).
+        """
 
 
 @frozen
 class Source:
-    """What a graph is made from: the stored states, those at which behaviours begin, and how a state is
-    stored (None: as it is, without symmetry)."""
+    """The inputs for building a graph: the system, the labelling, the stored states and the symmetry (None if
+    unused).
+    """
 
     system: System
     letters: Letters
@@ -85,5 +85,5 @@ class Source:
     poll: Callable[[], None]
 
     def stored(self, state: State) -> State:
-        """What a state within its types is stored as."""
+        """Return the stored form of a well-typed state: its canonical form, or the state itself without symmetry."""
         return state if self.symmetry is None else self.symmetry.orbit(state).form

@@ -1,7 +1,7 @@
 """Detects that a state is an earlier state with larger numbers or collections, a sign of unbounded growth.
 
-A counter goes on counting, a log gets longer, messages gather; all else is as it was.  What led from the one state
-to the other may then lead on and on (Karp and Miller, "Parallel program schemata", 1969).
+If only a counter, a log or a set of messages has grown, the steps between the two states may be repeatable
+forever (Karp and Miller, "Parallel program schemata", 1969).
 """
 
 from __future__ import annotations
@@ -14,8 +14,7 @@ from checker.lang.values import Bag, Map
 
 
 def has_grown(before: Any, after: Any) -> bool:
-    """Whether a value is the same as before, or differs only in numbers that are larger and collections that
-    hold more."""
+    """True if `after` equals `before`, or differs only by larger numbers and larger collections."""
     if type(before) is not type(after):
         return False
     if bool(before == after):
@@ -31,15 +30,15 @@ def has_grown(before: Any, after: Any) -> bool:
     if isinstance(before, Map):
         return before.keys() == after.keys() and all(has_grown(before[key], after[key]) for key in before)
     if attrs.has(type(before)):
-        names = [one.name for one in attrs.fields(type(before))]
+        names = [field.name for field in attrs.fields(type(before))]
         return all(has_grown(getattr(before, name), getattr(after, name)) for name in names)
     return False
 
 
 def _has_all(before: frozenset[Any], after: frozenset[Any]) -> bool:
-    """Whether each member is still there, or one that has grown out of it."""
+    """True if each member of `before` is in `after`, either unchanged or grown."""
     return len(before) <= len(after) and all(
-        one in after or any(has_grown(one, a) for a in after) for one in before
+        member in after or any(has_grown(member, a) for a in after) for member in before
     )
 
 

@@ -1,10 +1,10 @@
-"""Hints: what more fairness a violated claim would hold under.
+"""Suggests additional fairness assumptions under which a violated claim would hold.
 
-Candidates are the actions as a whole, and each for the values of one parameter.  One assumption is tried
-first; a candidate that the lasso in hand satisfies does not help, and of the others the graph is asked
-again.  Where no single one is enough, all are assumed, and then weakened one after the other as far as the
-claim still holds.  A hint says what would follow from an assumption, never that it is true of the world, and for
-which constants that was tried.  Nobody is advised to rely on faults: they are no candidates.
+The candidates are each action as a whole, and each action per value of one parameter. Single assumptions are
+tried first: one that the current lasso already satisfies cannot help, and the others are tested on the graph.
+If no single assumption is enough, all are assumed and then weakened one by one for as long as the claim
+holds. A hint states what an assumption would imply for the tested constants, never that the assumption is
+realistic. Faults are not candidates, since a protocol should not rely on them.
 """
 
 from __future__ import annotations
@@ -25,49 +25,50 @@ from checker.temporal.graph import Constraint
 from checker.temporal.lasso import Lasso
 
 MOST_VALUES = 8
-"""Parameters with more values than this are not asked about one by one."""
+"""Maximum number of values of a parameter for which per-value fairness is tried."""
 
 MOST_HINT_MARKS = 64
-"""So many marks are added for hints, and no more."""
+"""Maximum number of marks added for hints."""
 
 MOST_HINTS = 3
 
 MOST_CONSTANTS = 4
-"""So many constants are named in a hint; the report begins with all of them."""
+"""Maximum number of constants listed in a hint. The report's header shows them all."""
 
 STRENGTHS: tuple[Strength, Strength] = ("weak", "strong")
 
 
 @frozen
 class Candidate:
-    """Steps to which behaviours might be fair: one mark, or several of which each is a case."""
+    """A candidate for a fairness assumption: one mark, or one mark per value of a parameter."""
 
     action: str
     title: str
     marks: tuple[int, ...]
     size: str = ""
-    """The constants that it was tried with, in words."""
+    """A description of the constants with which the candidate is tested."""
 
     def constraints(self, strength: Strength) -> tuple[Constraint, ...]:
-        """What to assume."""
+        """Return the fairness constraints that this candidate adds."""
         return tuple(Constraint(strength, mark) for mark in self.marks)
 
 
 def candidates(
     declaration: Declaration, letters: Letters, apart: Collection[type[Sort]] | None
 ) -> tuple[Candidate, ...]:
-    """What hints may speak of; adds the marks for it to the letters.
+    """Return the candidates for hints, registering their marks in `letters`.
 
-    Members of sorts are told apart only where they are anyway: of the sorts in `apart`, None for all.
+    Per-member fairness is offered only for the sorts in `apart`, which are asymmetric anyway. None means all
+    sorts.
     """
     size = _size(declaration)
-    found = [
+    offered = [
         Candidate(action.name, f"`{action.name}`", (number,), size)
         for number, action in enumerate(declaration.actions)
         if not action.fault
     ]
     added = 0
-    for action in (one for one in declaration.actions if not one.fault):
+    for action in (other for other in declaration.actions if not other.fault):
         for parameter in action.parameters:
             values = _values(parameter)
             if apart is not None and isinstance(parameter.type, SortType) and parameter.type.cls not in apart:
@@ -78,13 +79,15 @@ def candidates(
             marks = tuple(
                 letters.mark(Taken((Pattern(action.name, ((parameter.name, value),)),))) for value in values
             )
-            found.append(Candidate(action.name, f"`{action.name}` for each `{parameter.name}`", marks, size))
-    return tuple(found)
+            offered.append(
+                Candidate(action.name, f"`{action.name}` for each `{parameter.name}`", marks, size)
+            )
+    return tuple(offered)
 
 
 def _size(declaration: Declaration) -> str:
-    """The constants of a model, or how many there are where they are too many to be read."""
-    constants = [f"{one.name}={show(one.value)}" for one in declaration.constants]
+    """Describe the model's constants for a hint, listing them only if there are few."""
+    constants = [f"{constant.name}={show(constant.value)}" for constant in declaration.constants]
     if len(constants) > MOST_CONSTANTS:
         return " (tried with these constants only)"
     return f" (tried with {', '.join(constants)} only)" if constants else ""
@@ -101,44 +104,43 @@ Helps = Callable[[tuple[Constraint, ...]], bool]
 
 
 def hints(lasso: Lasso, offered: tuple[Candidate, ...], helps: Helps, seconds: float) -> tuple[str, ...]:
-    """Assumptions each of which would make the claim hold, the weakest that were found.
+    """Return the weakest assumptions found that would each make the claim hold.
 
-    `helps` asks whether it would; no more is tried once so many seconds have passed.
+    `helps` tests a set of constraints. The search stops after `seconds`.
     """
-    ends = time.monotonic() + seconds
+    deadline = time.monotonic() + seconds
     size = offered[0].size if offered else ""
     for strength in STRENGTHS:
-        single = list(_helping(lasso, offered, helps, strength, ends))
+        single = list(_helping(lasso, offered, helps, strength, deadline))
         if single:
             return tuple(
                 f"it holds under {strength} fairness of {title}{size}." for title in single[:MOST_HINTS]
             )
-    together = _together(offered, helps, ends)
+    together = _together(offered, helps, deadline)
     return (f"it holds under {' and '.join(together)}{size}.",) if together else ()
 
 
-def _together(offered: tuple[Candidate, ...], helps: Helps, ends: float) -> list[str]:
-    """Several assumptions that make the claim hold together, none of which could be weaker; none if all
-    that there are do not."""
+def _together(offered: tuple[Candidate, ...], helps: Helps, deadline: float) -> list[str]:
+    """Return a minimal combination of assumptions that makes the claim hold; empty if all of them together do not."""
     actions: dict[str, list[Candidate]] = {}
-    for one in offered:
-        actions.setdefault(one.action, []).append(one)
+    for candidate in offered:
+        actions.setdefault(candidate.action, []).append(candidate)
     kept: dict[str, tuple[str, tuple[Constraint, ...]]] = {}
-    for action, own in actions.items():
+    for action, variants in actions.items():
         kept[action] = (
-            f"strong fairness of {own[-1].title}",
-            tuple(c for one in own for c in one.constraints("strong")),
+            f"strong fairness of {variants[-1].title}",
+            tuple(c for candidate in variants for c in candidate.constraints("strong")),
         )
-    if time.monotonic() > ends or not helps(_all(kept.values())):
+    if time.monotonic() > deadline or not helps(_all(kept.values())):
         return []
-    for action, own in actions.items():
+    for action, variants in actions.items():
         options = [("", ())] + [
-            (f"{strength} fairness of {one.title}", one.constraints(strength))
+            (f"{strength} fairness of {candidate.title}", candidate.constraints(strength))
             for strength in STRENGTHS
-            for one in own
+            for candidate in variants
         ]
         for option in options:
-            if time.monotonic() > ends:
+            if time.monotonic() > deadline:
                 break
             if helps(_all({**kept, action: option}.values())):
                 kept[action] = option
@@ -146,8 +148,8 @@ def _together(offered: tuple[Candidate, ...], helps: Helps, ends: float) -> list
     return [title for title, _ in kept.values() if title]
 
 
-def _all(chosen: Iterable[tuple[str, tuple[Constraint, ...]]]) -> tuple[Constraint, ...]:
-    return tuple(one for _, constraints in chosen for one in constraints)
+def _all(options: Iterable[tuple[str, tuple[Constraint, ...]]]) -> tuple[Constraint, ...]:
+    return tuple(constraint for _, constraints in options for constraint in constraints)
 
 
 def _helping(
@@ -155,20 +157,22 @@ def _helping(
     offered: tuple[Candidate, ...],
     helps: Helps,
     strength: Strength,
-    ends: float,
+    deadline: float,
 ) -> Iterator[str]:
-    known: set[str] = set()
-    for one in offered:
-        if one.action in known or time.monotonic() > ends:
-            continue  # the action as a whole is enough
-        if any(_forbids(lasso, strength, mark) for mark in one.marks) and helps(one.constraints(strength)):
-            known.add(one.action)
-            yield one.title
+    sufficient: set[str] = set()
+    for candidate in offered:
+        if candidate.action in sufficient or time.monotonic() > deadline:
+            continue  # out of time, or fairness of the whole action is already enough
+        if any(_forbids(lasso, strength, mark) for mark in candidate.marks) and helps(
+            candidate.constraints(strength)
+        ):
+            sufficient.add(candidate.action)
+            yield candidate.title
 
 
 def _forbids(lasso: Lasso, strength: Strength, mark: int) -> bool:
-    """Whether the lasso would not be fair."""
-    enabled = [bool(lasso.enabled[place] >> mark & 1) for place in lasso.round]
-    if any(lasso.taken(place) >> mark & 1 for place in lasso.round):
+    """True if this fairness constraint would make the lasso unfair."""
+    enabled = [bool(lasso.enabled[position] >> mark & 1) for position in lasso.round]
+    if any(lasso.taken(position) >> mark & 1 for position in lasso.round):
         return False
     return all(enabled) if strength == "weak" else any(enabled)

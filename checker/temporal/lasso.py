@@ -1,8 +1,7 @@
-"""Lassos: from a path through stored states to a behaviour that the spec itself takes, step by step.
+"""Turns a path through the state graph into a concrete lasso, by replaying it with the spec's own functions.
 
-With symmetry the stored states stand for their orbits.  A round trip through orbits comes back to the
-orbit that it left, perhaps to another state of it; it is then repeated until it comes back to the state.
-Every step that is shown was taken by the spec's own functions.
+With symmetry reduction, the stored states represent orbits. A cycle of orbits may return to a different
+member of its first orbit, so it is repeated until it returns to the same state.
 """
 
 from __future__ import annotations
@@ -20,10 +19,10 @@ from checker.temporal.steps import steps_from
 
 @frozen
 class Lasso:
-    """A behaviour that goes on for ever: after its last state at place `loop`, as `Trace.loop` says.
+    """An infinite behaviour: a stem, followed by a loop that starts at index `loop` (see `Trace.loop`).
 
-    `marks` are those of each step; `enabled` what is enabled in each state, and `atoms` what is true of it,
-    both without the last state of a loop, which is the one at `loop` again.
+    `marks` has one entry per step. `atoms` and `enabled` have one per state, excluding the last state of a
+    loop, which repeats the state at `loop`.
     """
 
     moves: tuple[Move, ...]
@@ -34,52 +33,54 @@ class Lasso:
 
     @property
     def stops(self) -> bool:
-        """Whether it ends in its last state, rather than going round."""
+        """True if the behaviour stutters forever in its last state instead of looping."""
         return self.loop == len(self.moves) - 1
 
     @property
     def positions(self) -> int:
-        """How many different positions it has."""
+        """The number of distinct positions."""
         return len(self.atoms)
 
     def after(self, position: int) -> int:
-        """The position that follows."""
+        """Return the next position, wrapping around to the start of the loop."""
         return position + 1 if position + 1 < self.positions else self.loop
 
     @property
     def round(self) -> range:
-        """The positions that come again and again."""
+        """The positions in the loop."""
         return range(self.loop, self.positions)
 
     def taken(self, position: int) -> int:
-        """The marks of the step that leaves a position; none where the behaviour has stopped."""
+        """Return the marks of the step from a position; 0 if the behaviour stutters there."""
         return 0 if self.stops and position == self.loop else self.marks[position]
 
 
 def real_lasso(source: Source, path: Path, forms: Sequence[State]) -> Lasso:
-    """The behaviour that a path stands for; `forms` are the stored states of the path.
+    """Replay a path as a concrete lasso. `forms` are the stored states along the path.
 
-    Raises InternalError, or what symmetry says, where a step of the path is none of the spec.
+    Raises InternalError, or a symmetry error, if the spec cannot take a step of the path.
     """
     first = next((s for s in source.system.initial() if _is(source, s, forms[0])), None)
     if first is None:
         raise InternalError(f"a lasso begins with {forms[0]!r}, no initial state")
     moves, marks = [Move(first)], list(path.marks)
-    for place, mark in enumerate(path.marks):
-        moves.append(_step(source, moves[-1].state, mark, forms[place + 1], forms[place]))
+    for position, mark in enumerate(path.marks):
+        moves.append(_step(source, moves[-1].state, mark, forms[position + 1], forms[position]))
     if path.stops:
         return _lasso(source, moves, path.loop, marks)
-    begins = {moves[path.loop].state: path.loop}
-    while moves[-1].state not in begins:
-        begins[moves[-1].state] = len(moves) - 1
-        for place in range(path.loop, len(path.marks)):
-            moves.append(_step(source, moves[-1].state, path.marks[place], forms[place + 1], forms[place]))
-            marks.append(path.marks[place])
-    return _lasso(source, moves, begins[moves[-1].state], marks)
+    loop_starts = {moves[path.loop].state: path.loop}
+    while moves[-1].state not in loop_starts:
+        loop_starts[moves[-1].state] = len(moves) - 1
+        for position in range(path.loop, len(path.marks)):
+            moves.append(
+                _step(source, moves[-1].state, path.marks[position], forms[position + 1], forms[position])
+            )
+            marks.append(path.marks[position])
+    return _lasso(source, moves, loop_starts[moves[-1].state], marks)
 
 
 def _step(source: Source, before: State, marks: int, form: State, stored: State) -> Move:
-    """A real step from a state to one that is stored as told, with these marks."""
+    """Find a real step with these marks from `before` to a state whose stored form is `form`."""
     for step in steps_from(source.system, source.letters, before):
         if step.marks == marks and _is(source, step.after, form):
             return Move(step.after, step.action, step.arguments)

@@ -1,7 +1,7 @@
-"""Formulas in negation normal form over letters: what automata are made of.
+"""LTL formulas in negation normal form, the input of the automaton construction.
 
-A literal is a bit of a letter, or its negation.  Everything else is built with
-conjunction, disjunction, Next, Until and Release; `negated` pushes negations down as it goes.
+A literal is a bit of a letter or its negation. All other formulas are built with conjunction, disjunction,
+Next, Until and Release. `normal` pushes negations down to the literals.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ Kind = Literal["atom", "enabled", "taken"]
 
 @frozen(cache_hash=True)
 class Bit:
-    """An atom is true now, steps with a mark are enabled now, or the next step has it; or not so."""
+    """A literal: an atom is true, a mark is enabled, or the next step has a mark. Negated if `true` is False."""
 
     kind: Kind
     number: int
@@ -44,28 +44,28 @@ class Bit:
 
 @frozen(cache_hash=True)
 class Both:
-    """All of these; with none, true."""
+    """A conjunction. The empty conjunction is true."""
 
     parts: frozenset[Normal]
 
 
 @frozen(cache_hash=True)
 class Either:
-    """One of these; with none, false."""
+    """A disjunction. The empty disjunction is false."""
 
     parts: frozenset[Normal]
 
 
 @frozen(cache_hash=True)
 class Next:
-    """After the next step."""
+    """`X operand`: the operand holds at the next position."""
 
     operand: Normal
 
 
 @frozen(cache_hash=True)
 class StrongUntil:
-    """The goal at some time, and until then the first."""
+    """`meanwhile U goal`: the goal holds eventually, and `meanwhile` holds until then."""
 
     meanwhile: Normal
     goal: Normal
@@ -73,7 +73,7 @@ class StrongUntil:
 
 @frozen(cache_hash=True)
 class Release:
-    """The goal up to and including the time when the first is true, which need never be."""
+    """`releasing R goal`: the goal holds up to and including the first position where `releasing` does, or forever."""
 
     releasing: Normal
     goal: Normal
@@ -86,7 +86,7 @@ FALSE = Either(frozenset())
 
 
 def both(*parts: Normal) -> Normal:
-    """A conjunction, flat and without what says nothing."""
+    """Build a flattened and simplified conjunction."""
     flat: set[Normal] = set()
     for part in parts:
         flat |= part.parts if isinstance(part, Both) else {part}
@@ -96,7 +96,7 @@ def both(*parts: Normal) -> Normal:
 
 
 def either(*parts: Normal) -> Normal:
-    """A disjunction, flat and without what says nothing."""
+    """Build a flattened and simplified disjunction."""
     flat: set[Normal] = set()
     for part in parts:
         flat |= part.parts if isinstance(part, Either) else {part}
@@ -106,7 +106,7 @@ def either(*parts: Normal) -> Normal:
 
 
 def until(meanwhile: Normal, goal: Normal) -> Normal:
-    """An until, simpler where one side is a constant, or the goal is such an until itself."""
+    """Build an Until, simplifying a constant goal and `p U (p U q)`."""
     if goal in (TRUE, FALSE):
         return goal
     if isinstance(goal, StrongUntil) and goal.meanwhile == meanwhile:
@@ -115,7 +115,7 @@ def until(meanwhile: Normal, goal: Normal) -> Normal:
 
 
 def release(releasing: Normal, goal: Normal) -> Normal:
-    """A release, simpler where one side is a constant, or the goal is such a release itself."""
+    """Build a Release, simplifying constant operands and `p R (p R q)`."""
     if goal in (TRUE, FALSE):
         return goal
     if releasing == TRUE:
@@ -130,11 +130,11 @@ def _contrary(parts: set[Normal]) -> bool:
 
 
 def normal(formula: Formula[Any], letters: Letters, *, negated: bool = False) -> Normal:
-    """A formula, or its negation, in normal form; atoms and steps become bits of letters."""
-    row = _ROWS.get(type(formula))
-    if row is None:
+    """Convert a formula, or its negation, to negation normal form, registering its atoms and marks in `letters`."""
+    handler = _ROWS.get(type(formula))
+    if handler is None:
         raise InternalError(f"a formula of an unknown kind: {formula!r}")
-    return row(formula, letters, negated)
+    return handler(formula, letters, negated)
 
 
 def _junction(parts: tuple[Formula[Any], ...], letters: Letters, negated: bool, all_: bool) -> Normal:

@@ -1,6 +1,7 @@
-"""Evaluates a temporal property on a recorded lasso: whether the lasso violates the property, and whether it is fair.
+"""Evaluates a temporal property on a recorded lasso: whether the lasso violates the property, and whether it
+is fair.
 
-For replays.  Nothing is searched: the definitions are asked, under the fairness that the model has now.
+Used for replays. There is no search: the formulas are evaluated directly, under the model's current fairness.
 """
 
 from __future__ import annotations
@@ -28,11 +29,10 @@ def told_of(
     loop: int,
     meaning: str | None = None,
 ) -> tuple[str, ...]:
-    """Lines on whether a lasso of the model refutes a property; each step of it changes the state.
+    """Return lines that say whether a lasso violates a property. The lasso must have no stuttering steps.
 
-    `meaning` says what it means that the property is false, where its name does not.
-
-    Raises SpecError for what is wrong with the property's formula, or with fairness.
+    `meaning` explains what a violation means, if the property's name does not. Raises SpecError for an
+    invalid formula or fairness condition.
     """
     letters = Letters(declaration)
     claims = claims_of(declaration, prop, letters, model_fairness(declaration, letters))
@@ -40,13 +40,15 @@ def told_of(
     refuted = [claim for claim in claims if not evaluation.of(claim.formula)[0]]
     if not refuted:
         return (f"`{prop.name}` is true of this behaviour",)
-    claim, unfair = min(((one, _unfair(one, evaluation)) for one in refuted), key=lambda pair: len(pair[1]))
-    about = () if meaning is None else (meaning,)
+    claim, unfair = min(
+        ((candidate, _unfair(candidate, evaluation)) for candidate in refuted), key=lambda pair: len(pair[1])
+    )
+    meaning_lines = () if meaning is None else (meaning,)
     if not unfair:
         why = why_false(claim, evaluation)
-        return (f"`{prop.name}` is false of this behaviour, which is fair", *about, *why)
+        return (f"`{prop.name}` is false of this behaviour, which is fair", *meaning_lines, *why)
     head = f"`{prop.name}` is false of this behaviour, but it is not fair, so it does not count"
-    return (head, *about, *unfair)
+    return (head, *meaning_lines, *unfair)
 
 
 def _evaluation(system: System, letters: Letters, moves: Sequence[Move], loop: int) -> Evaluation:
@@ -57,12 +59,12 @@ def _evaluation(system: System, letters: Letters, moves: Sequence[Move], loop: i
 
 
 def _marks(system: System, letters: Letters, before: State, after: State) -> int:
-    """The marks of a step, by all actions that make it; none where the model takes it no more."""
+    """Return the marks of a step, from all actions that produce it; 0 if the model no longer allows the step."""
     return next((step.marks for step in steps_from(system, letters, before) if step.after == after), 0)
 
 
 def _unfair(claim: Claim, evaluation: Evaluation) -> list[str]:
-    """The assumptions that the lasso does not satisfy."""
+    """Return a line for each fairness assumption that the lasso violates."""
     return [
         f"it breaks {assumption.title}"
         for assumption in claim.assumptions

@@ -1,10 +1,10 @@
-"""The steps out of a state, with all their marks.
+"""Enumerates the steps from a state, with their marks.
 
-A step is a state and the one after it.  Several actions may make the same step, or one action with several
-arguments: it belongs to each of them, as in TLA+'s <<A>>_v, and bears the marks of all.
+A step is a pair of states. If several actions, or several argument tuples, produce the same step, it belongs
+to all of them (as with <<A>>_v in TLA+) and carries all their marks.
 
-A step beyond the bounds of types, or the boundary, leads to no state of a graph.  It bears the marks of what
-makes it, and one of its own: `Letters.beyond`.
+A step that exceeds a type bound or the boundary has no target in the graph. It carries the marks of the
+action that produces it, plus `Letters.beyond`.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from checker.temporal.alphabet import Letters
 
 @frozen
 class Step:
-    """A step that changes the state, and one way to make it."""
+    """A non-stuttering step, with one action and argument tuple that produces it."""
 
     after: State
     inside: bool
@@ -29,9 +29,9 @@ class Step:
 
 
 def steps_from(system: System, letters: Letters, state: State) -> Iterator[Step]:
-    """The steps out of a state, once for each way to make them."""
-    found: dict[State, int] = {}
-    ways: list[tuple[int, Arguments, State]] = []
+    """Yield the steps from a state, once for each action and argument tuple that produces them."""
+    marks_by_target: dict[State, int] = {}
+    transitions: list[tuple[int, Arguments, State]] = []
     for action, arguments, after in system.successors(state):
         if after == state:
             continue
@@ -39,7 +39,7 @@ def steps_from(system: System, letters: Letters, state: State) -> Iterator[Step]
             marks = letters.step(state, action, arguments, after, inside=False)
             yield Step(after, False, marks | 1 << letters.beyond, action, arguments)
             continue
-        ways.append((action, arguments, after))
-        found[after] = found.get(after, 0) | letters.step(state, action, arguments, after)
-    for action, arguments, after in ways:
-        yield Step(after, True, found[after], action, arguments)
+        transitions.append((action, arguments, after))
+        marks_by_target[after] = marks_by_target.get(after, 0) | letters.step(state, action, arguments, after)
+    for action, arguments, after in transitions:
+        yield Step(after, True, marks_by_target[after], action, arguments)

@@ -1,4 +1,4 @@
-"""How predicates, steps and formulas are written in reports: in the words of the spec."""
+"""Formats predicates, steps and formulas for reports, in the spec's own notation."""
 
 from __future__ import annotations
 
@@ -28,37 +28,37 @@ from checker.lang.temporal import (
 )
 
 MOST = 100
-"""Longer texts of a lambda are cut."""
+"""Maximum length of a lambda's source in a title; longer text is truncated."""
 
 
 def predicate_title(predicate: Callable[..., Any], *, values: bool = True) -> str:
-    """A method by its name, a lambda by its text, with the values of what it takes from around it.
+    """Format a predicate: a method by its name, a lambda by its source and captured values.
 
-    Without `values` those are left out, and what differs by them only has one title.  An object whose
-    methods stand for something else names them in its `__quorate_titles__`.
+    Without `values`, captured values are omitted, so predicates that differ only in them share a title. An
+    object can override the titles of its methods with `__quorate_titles__`.
     """
     inner = getattr(predicate, "__func__", predicate)
     name = str(getattr(inner, "__name__", "a predicate"))
-    given = getattr(getattr(predicate, "__self__", None), "__quorate_titles__", None)
-    if given is not None:
-        return str(given[name])
+    titles = getattr(getattr(predicate, "__self__", None), "__quorate_titles__", None)
+    if titles is not None:
+        return str(titles[name])
     if name != "<lambda>" or not isinstance(inner, FunctionType):
         return name
-    found = source.lambda_node(inner)
-    if found is None:
+    parsed = source.lambda_node(inner)
+    if parsed is None:
         return "a lambda"
-    body = found[1].body
-    text = _cut(ast.unparse(found[1] if isinstance(body, ast.Constant) else body))
+    body = parsed[1].body
+    text = _cut(ast.unparse(parsed[1] if isinstance(body, ast.Constant) else body))
     return text + (_with(inner) if values else "")
 
 
 def whole_title(predicate: Callable[..., Any]) -> str:
-    """A predicate with its parameters, for errors about these."""
+    """Format a predicate including its parameter list, for errors about the parameters."""
     inner = getattr(predicate, "__func__", predicate)
-    found = source.lambda_node(inner) if isinstance(inner, FunctionType) else None
-    if found is None or inner.__name__ != "<lambda>":
+    parsed = source.lambda_node(inner) if isinstance(inner, FunctionType) else None
+    if parsed is None or inner.__name__ != "<lambda>":
         return predicate_title(predicate)
-    return _cut(ast.unparse(found[1]))
+    return _cut(ast.unparse(parsed[1]))
 
 
 def _cut(text: str) -> str:
@@ -67,7 +67,7 @@ def _cut(text: str) -> str:
 
 
 def _with(function: FunctionType) -> str:
-    """The values that a lambda takes from the method around it."""
+    """Format the values that a lambda captures."""
     values = []
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
         try:
@@ -80,7 +80,7 @@ def _with(function: FunctionType) -> str:
 
 
 def steps_title(steps: Taken[Any], *, values: bool = True) -> str:
-    """Steps as a reader wants them: their actions with what is fixed of the arguments."""
+    """Format a set of steps as action names with their fixed arguments."""
     return " or ".join(_pattern_title(pattern, values) for pattern in steps.patterns) or "no step"
 
 
@@ -88,9 +88,9 @@ def _pattern_title(pattern: Pattern, values: bool) -> str:
     name = pattern.action or "any step"
     text = call(name, pattern.arguments) if pattern.arguments else name
     if pattern.positional:
-        given = [show(value) for value in pattern.positional]
-        given += [f"{key}={show(value)}" for key, value in pattern.arguments]
-        text = f"{name}({', '.join(given)})"
+        arguments = [show(value) for value in pattern.positional]
+        arguments += [f"{key}={show(value)}" for key, value in pattern.arguments]
+        text = f"{name}({', '.join(arguments)})"
     return text + _where_title(pattern, values)
 
 
@@ -101,17 +101,17 @@ def _where_title(pattern: Pattern, values: bool) -> str:
 
 
 def _is_true(function: Callable[..., Any]) -> bool:
-    """Whether a lambda asks for nothing."""
-    found = source.lambda_node(function) if isinstance(function, FunctionType) else None
-    return found is not None and isinstance(found[1].body, ast.Constant) and found[1].body.value is True
+    """True if the function is a lambda whose body is `True`."""
+    parsed = source.lambda_node(function) if isinstance(function, FunctionType) else None
+    return parsed is not None and isinstance(parsed[1].body, ast.Constant) and parsed[1].body.value is True
 
 
 Names = Callable[[str], Sequence[str]]
-"""The names of an action's parameters."""
+"""A function from an action's name to its parameter names."""
 
 
 def kind_of_steps(steps: Taken[Any], names: Names) -> str:
-    """Steps with the names of the arguments that are fixed, in place of these: `deliver(m)`."""
+    """Format a set of steps with parameter names in place of the fixed arguments, as in `deliver(m)`."""
     return " or ".join(_kind_of(pattern, names) for pattern in steps.patterns) or "no step"
 
 
@@ -123,7 +123,7 @@ def _kind_of(pattern: Pattern, names: Names) -> str:
 
 
 def formula_title(formula: Formula[Any], *, values: bool = True) -> str:
-    """A formula as it is written in a spec, on one line; `values` as for predicates."""
+    """Format a formula on one line, as it would be written in a spec. See `predicate_title` for `values`."""
 
     def of(part: Formula[Any]) -> str:
         return formula_title(part, values=values)

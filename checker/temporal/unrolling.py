@@ -1,4 +1,4 @@
-"""Follows a model a little way beyond its bounds, to close the loops that a bound cuts open.
+"""Explores a model a short way beyond its bounds, to close the loops that a bound breaks.
 
 A retry loop with a counter is a spiral, not a cycle, and a bound ends the spiral.  Here the steps that leave the bounds
 are taken.  A state out of bounds is folded onto the largest known state that it has grown from, if formulas and fairness
@@ -33,7 +33,9 @@ LOOKAHEAD_STATES = 200
 """Maximum number of states that a lookahead explores although they could be folded."""
 
 LOOKAHEAD_GROWTH = 50
-"""Maximum amount by which their magnitude exceeds that of the states within the bounds.  A log may double at each step."""
+"""Maximum amount by which a lookahead state's magnitude may exceed the in-bounds states'. A log may double at
+each step.
+"""
 
 
 class _Incomplete(Exception):
@@ -98,7 +100,7 @@ class Unrolling:
             if not step.inside
         ]
         # A lasso that takes none of them was unfair only because such a step counted as enabled.
-        taken = [each for each in exits if self._takes(path, each[0], each[2])] or exits
+        taken = [candidate for candidate in exits if self._takes(path, candidate[0], candidate[2])] or exits
         return taken[-1] if taken else None
 
     def _takes(self, path: Path, position: int, step: Step) -> bool:
@@ -154,7 +156,7 @@ class Unrolling:
         system, letters = self._source.system, self._source.letters
         self._source.poll()
         try:
-            transitions = [each for each in system.successors(state) if each[2] != state]
+            transitions = [transition for transition in system.successors(state) if transition[2] != state]
             self._spend(len(transitions))
             marks: defaultdict[State, int] = defaultdict(int)
             for action, arguments, after in transitions:

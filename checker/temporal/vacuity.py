@@ -1,8 +1,8 @@
-"""Claims that hold because nothing tests them, as warnings that say no more than is so.
+"""Detects temporal claims that hold vacuously, and words the warnings precisely.
 
-A premise that no fair behaviour satisfies, or a cause that is true in no state, leaves a claim with nothing
-to say.  A property makes a claim for each value of its parameters and each part of a conjunction, so that
-nothing tests *it* only where nothing tests any of them; else the values and the part are named.
+A claim is vacuous if no fair behaviour satisfies its premise, or if its trigger (the `p` of `leads_to(p, q)`)
+is never true. A property has one claim per parameter value and conjunct, so the whole property is called
+vacuous only if all its claims are. Otherwise the warning names the values and the conjunct.
 """
 
 from __future__ import annotations
@@ -19,38 +19,38 @@ from checker.temporal.normal_form import Normal, both, normal
 from checker.temporal.titles import formula_title, predicate_title
 
 MOST_VALUES = 4
-"""So many values of parameters are named, and the number of the others."""
+"""Maximum number of parameter values listed in a warning; the rest are counted."""
 
 NO_PREMISE = "no fair behaviour satisfies its premise"
 
 
 @frozen
 class Untested:
-    """A claim that nothing tests, and why; `reasons` say so with the values of parameters and without."""
+    """A vacuous claim. `reasons` gives the explanation with and without parameter values."""
 
     claim: Claim
     reasons: tuple[str, str]
 
 
 def no_premise(claim: Claim) -> Untested:
-    """A claim whose premise no fair behaviour satisfies."""
+    """Mark a claim as vacuous because no fair behaviour satisfies its premise."""
     return Untested(claim, (NO_PREMISE, NO_PREMISE))
 
 
 def no_cause(claim: Claim, letters: Letters, some: int) -> Untested | None:
-    """A claim whose cause is none of `some`, the atoms that are true in some state; None for any other."""
+    """Mark a claim as vacuous if its trigger is not in `some`, the atoms true in some state; otherwise return None."""
     cause = _cause(claim)
     if cause is None or some >> letters.atom(cause.predicate) & 1:
         return None
     titles = [predicate_title(cause.predicate, values=values) for values in (True, False)]
-    there, bare = (f"`{title}` is true in no reachable state" for title in titles)
-    return Untested(claim, (there, bare))
+    with_values, without_values = (f"`{title}` is true in no reachable state" for title in titles)
+    return Untested(claim, (with_values, without_values))
 
 
 def what_tests(claim: Claim, letters: Letters) -> Normal:
-    """What is true of a behaviour that tests a claim: its premise, and that its cause is true some time.
+    """Return the formula that a behaviour must satisfy to exercise a claim: its premise, and eventually its trigger.
 
-    More fairness under which no behaviour is like that makes a claim hold for nothing.
+    Extra fairness that excludes all such behaviours would make the claim vacuous.
     """
     cause = _cause(claim)
     parts = [] if claim.premise is None else [claim.premise]
@@ -60,7 +60,7 @@ def what_tests(claim: Claim, letters: Letters) -> Normal:
 
 
 def _cause(claim: Claim) -> Now[object] | None:
-    """The predicate whose truth a claim waits for before it says anything."""
+    """Return the claim's trigger: the state predicate on the left of its `leads_to` or `always(implies(...))`."""
     formula = claim.formula
     while isinstance(formula, Always):
         formula = formula.operand
@@ -71,48 +71,50 @@ def _cause(claim: Claim) -> Now[object] | None:
 
 
 def vacuity_warnings(claims: Sequence[Claim], untested: Sequence[Untested]) -> tuple[Diagnostic, ...]:
-    """What to say of the claims of one property, some of which nothing tests."""
+    """Return the warnings for the vacuous claims of one property, grouped by reason."""
     alike: dict[tuple[str, str], list[Untested]] = {}
-    for one in untested:
-        key = one.reasons[1], _part(one.claim, claims, values=False)
-        alike.setdefault(key, []).append(one)
+    for vacuous in untested:
+        key = vacuous.reasons[1], _part(vacuous.claim, claims, values=False)
+        alike.setdefault(key, []).append(vacuous)
     every = len(untested) == len(claims)
     code = WarningCode.VACUOUS_PROPERTY if every else WarningCode.PARTLY_VACUOUS_PROPERTY
     return tuple(
-        Diagnostic(code, _format_warning(claims, own, every), name=claims[0].name) for own in alike.values()
+        Diagnostic(code, _format_warning(claims, group, every), name=claims[0].name)
+        for group in alike.values()
     )
 
 
 def _format_warning(claims: Sequence[Claim], alike: Sequence[Untested], every: bool) -> str:
-    """Format one warning about claims that nothing tests for the same reason; `every` claim of the property is like them,
-    for this reason or another."""
+    """Format one warning for claims that are vacuous for the same reason. `every` means that all the
+    property's claims are vacuous.
+    """
     claim, name = alike[0].claim, alike[0].claim.name
-    instances = tuple(dict.fromkeys(one.claim.instance for one in alike))
-    all_values = len(instances) == len({one.instance for one in claims})
+    instances = tuple(dict.fromkeys(item.claim.instance for item in alike))
+    all_values = len(instances) == len({item.instance for item in claims})
     reason = alike[0].reasons[len(instances) > 1]
     part = _part(claim, claims, values=len(instances) == 1)
-    about = f"{part} of `{name}`" if part else f"`{name}`"
+    subject = f"{part} of `{name}`" if part else f"`{name}`"
     if every and all_values:
-        about = f"`{name}`"
+        subject = f"`{name}`"
     if claim.kept is not None:
-        asked = claim.kept.title if len(alike) == 1 else f"{claim.kept.kind} for {len(alike):,} values"
+        condition = claim.kept.title if len(alike) == 1 else f"{claim.kept.kind} for {len(alike):,} values"
         return (
-            f"no fair behaviour enables again and again what {asked} is about, so nothing tests that "
+            f"no fair behaviour enables again and again what {condition} is about, so nothing tests that "
             f"`{name}` keeps it."
         )
     if reason == NO_PREMISE:
-        reason = f"no fair behaviour satisfies the premise of {about}"
-        about = "it"
+        reason = f"no fair behaviour satisfies the premise of {subject}"
+        subject = "it"
     if all_values:
-        return f"{reason}, so nothing tests {about}."
-    return f"for {_few(instances)}: {reason}, so nothing tests {about} there."
+        return f"{reason}, so nothing tests {subject}."
+    return f"for {_few(instances)}: {reason}, so nothing tests {subject} there."
 
 
 def _part(claim: Claim, claims: Sequence[Claim], *, values: bool) -> str:
-    """Which part of the property a claim is; nothing where it has one only."""
+    """Describe which conjunct of the property a claim is; empty if there is only one."""
     if claim.kept is not None:
         return claim.kept.title if values else claim.kept.kind
-    if sum(one.instance == claim.instance for one in claims) == 1:
+    if sum(other.instance == claim.instance for other in claims) == 1:
         return ""
     return f"the part `{formula_title(claim.formula, values=values)}`"
 

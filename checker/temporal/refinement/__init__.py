@@ -1,1 +1,1 @@
-"""Refinement: every behaviour of a model, seen through a mapping, is one of an abstract model."""
+"""Refinement checking: every behaviour of a model must map to a behaviour of an abstract model."""

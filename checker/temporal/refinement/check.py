@@ -1,4 +1,4 @@
-"""Prepares the refinements of one run: the checks for the search, and the check of initial states before the search."""
+"""Prepares refinements for a search: checks the initial states, and builds the step predicates."""
 
 from __future__ import annotations
 
@@ -17,10 +17,10 @@ from checker.temporal.refinement.mapping import Mapping, mappings_of, misbegun
 
 @frozen(eq=False)
 class Refining:
-    """Some refinements of a model, with the initial states that refute one of them.
+    """The selected refinements of a model, with any violations found in the initial states.
 
-    `declaration` is the model with these refinements alone.  `stopped` says what ran out before all initial
-    states were looked at.
+    `declaration` is the model with only these refinements. `stopped` is the stop reason if not all initial
+    states were checked.
     """
 
     declaration: Declaration
@@ -30,12 +30,12 @@ class Refining:
 
     @property
     def steps(self) -> tuple[Predicate, ...]:
-        """Whether a step is one of the abstract model, for each refinement that initial states do not refute."""
+        """The step predicate of each refinement that no initial state violates."""
         refuted = {violation.name for violation in self.violations}
-        return tuple(one.predicate for one in self.mappings if one.name not in refuted)
+        return tuple(mapping.predicate for mapping in self.mappings if mapping.name not in refuted)
 
     def added_to(self, exploration: Exploration) -> Exploration:
-        """What a search found, with what initial states have shown before."""
+        """Merge the outcome of the initial-state check into a search's exploration."""
         violations = (*self.violations, *exploration.violations)
         if self.stopped is None:
             return evolve(exploration, violations=violations)
@@ -47,9 +47,9 @@ class Refining:
 def refining(
     declaration: Declaration, chosen: Sequence[Refinement], poll: Callable[[], None] = lambda: None
 ) -> Refining:
-    """The chosen refinements of a model, their initial states looked at.
+    """Prepare the chosen refinements and check their initial states.
 
-    Raises SpecError for what is wrong with any refinement of the model, chosen or not.
+    Raises SpecError for an error in any refinement of the model, whether chosen or not.
     """
     abstracts = abstracts_of(declaration)
     declaration = evolve(declaration, refinements=tuple(chosen))
@@ -61,6 +61,6 @@ def refining(
             state = misbegun(mapping, system.initial(), lambda state, of=system: of.fault(state, None))  # type: ignore[misc]
             if state is not None:
                 violations.append(Violation(mapping.name, (Move(state),)))
-    except OutOfBudget as spent:
-        return Refining(declaration, mappings, tuple(violations), spent.reason)
+    except OutOfBudget as error:
+        return Refining(declaration, mappings, tuple(violations), error.reason)
     return Refining(declaration, mappings, tuple(violations))

@@ -1,7 +1,7 @@
-"""Why a refinement is violated: the step that has no counterpart, and the abstract steps that come nearest.
+"""Explains a refinement violation: the step with no abstract counterpart, and the nearest abstract steps.
 
-An abstract step comes near if it changes what should be changed: as it is, or as it would without its
-guards.  Then the guard that says no is the reason.  Which steps come near never decides a verdict.
+An abstract step is a near miss if it changes some of the right fields, or would do so without its guards; in
+the latter case, the failing guard is the explanation. Near misses never affect a verdict.
 """
 
 from __future__ import annotations
@@ -24,39 +24,39 @@ from checker.result.why.walker import without_guards
 from checker.temporal.refinement.mapping import Mapping
 
 MOST_TRIED = 2_000
-"""So many choices of an abstract action's parameters are looked at."""
+"""Maximum number of argument tuples tried for one abstract action."""
 
 MOST_SHOWN = 2
-"""So many abstract steps are shown that come near."""
+"""Maximum number of near misses shown."""
 
 MOST_CHANGES = 6
-"""So many changes are listed of one abstract step."""
+"""Maximum number of field changes listed for one abstract step."""
 
 
 def beside(mapping: Mapping, behaviour: Sequence[Move], kind: str) -> Trace:
-    """The abstract behaviour that a behaviour is mapped to, state by state."""
+    """Map a trace to the corresponding abstract trace, state by state."""
     return beside_states(mapping, [move.state for move in behaviour], kind)
 
 
 def beside_states(mapping: Mapping, states: Sequence[State], kind: str) -> Trace:
-    """The abstract behaviour that the states of a behaviour are mapped to.
+    """Map a sequence of states to the corresponding abstract trace.
 
-    A step that the abstract model does not have is there without an action, as a step that changes nothing;
-    `counterparts` tell them apart.
+    Stuttering steps and steps that the abstract model does not allow both have no action; `counterparts`
+    distinguishes them.
     """
     images = [mapping.image(state) for state in states]
     steps, counterparts = [Step(None, (), images[0])], [_beginning(mapping, states, kind)]
     for before, after in pairwise(images):
-        found = None if before == after else next(mapping.steps(before, after), None)
-        counterparts.append("stutter" if before == after else "none" if found is None else "step")
-        if found is None:
+        match = None if before == after else next(mapping.steps(before, after), None)
+        counterparts.append("stutter" if before == after else "none" if match is None else "step")
+        if match is None:
             steps.append(Step(None, (), after))
             continue
-        action, arguments = mapping.abstract.actions[found[0]], found[1]
+        action, arguments = mapping.abstract.actions[match[0]], match[1]
         names = [parameter.name for parameter in action.parameters]
         types = tuple(parameter.type for parameter in action.parameters)
-        given = tuple(zip(names, arguments, strict=True))
-        steps.append(Step(action.name, given, after, types=types))
+        bound_arguments = tuple(zip(names, arguments, strict=True))
+        steps.append(Step(action.name, bound_arguments, after, types=types))
     return Trace(
         kind,
         tuple(steps),
@@ -67,14 +67,14 @@ def beside_states(mapping: Mapping, states: Sequence[State], kind: str) -> Trace
 
 
 def _beginning(mapping: Mapping, states: Sequence[State], kind: str) -> Counterpart:
-    """What the first state is to the abstract model; that of a step from any state need not be an initial one."""
+    """Classify the first state. A counterexample to induction need not start in an abstract initial state."""
     if mapping.begins(states[0]):
         return "initial"
     return "state" if kind == TO_INDUCTION and len(states) > 1 else "none"
 
 
 def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]:
-    """Why the last step of a behaviour, or its only state, has no counterpart."""
+    """Explain why the last step of a trace, or its only state, has no abstract counterpart."""
     if len(behaviour) == 1:
         return _misbegun(mapping, behaviour[0].state)
     move = behaviour[-1]
@@ -87,8 +87,8 @@ def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]
     near = _nearest(mapping, before, after)
     if not near:
         lines.append(f"no action of {mapping.abstract.name} comes near it.")
-    for one in near:
-        lines += _told(mapping, one, before, after)
+    for miss in near:
+        lines += _told(mapping, miss, before, after)
     return lines
 
 
@@ -105,7 +105,9 @@ def _misbegun(mapping: Mapping, state: State) -> list[str]:
 
 @frozen
 class _Near:
-    """An abstract step that comes near: what it leads to, or would, and how far off that is."""
+    """A near miss: an abstract step, the state it leads to (or would without guards), and its distance from
+    the target.
+    """
 
     action: Action
     arguments: Arguments
@@ -116,9 +118,9 @@ class _Near:
 
 
 def _nearest(mapping: Mapping, before: State, after: State) -> list[_Near]:
-    """The abstract steps that come nearest to a change, of each action at most one."""
+    """Return the abstract steps that best match a change of state, at most one per action."""
     wanted = {change.path for change in changes(before, after)}
-    found: list[_Near] = []
+    misses: list[_Near] = []
     for number, action in enumerate(mapping.abstract.actions):
         tried = [
             near
@@ -126,9 +128,9 @@ def _nearest(mapping: Mapping, before: State, after: State) -> list[_Near]:
             if wanted & {change.path for change in changes(before, near.result)}
         ]
         if tried:
-            found.append(min(tried, key=lambda near: near.distance))
-    found.sort(key=lambda near: near.distance)
-    return [near for near in found if near.distance == 0 or near is found[0]][:MOST_SHOWN]
+            misses.append(min(tried, key=lambda near: near.distance))
+    misses.sort(key=lambda near: near.distance)
+    return [near for near in misses if near.distance == 0 or near is misses[0]][:MOST_SHOWN]
 
 
 def _tried(mapping: Mapping, number: int, action: Action, before: State, after: State) -> Iterator[_Near]:
@@ -147,35 +149,37 @@ def _tried(mapping: Mapping, number: int, action: Action, before: State, after: 
 def _choices(
     mapping: Mapping, number: int, action: Action, state: State
 ) -> Iterator[tuple[Arguments, str | None]]:
-    """Choices of an action's parameters; where one has nothing to range over, any value, with its name."""
-    found = False
+    """Yield an action's argument tuples. Tuples with a placeholder for a state-dependent parameter come with
+    its name.
+    """
+    has_arguments = False
     for arguments in mapping.system.available(number, state):
-        found = True
+        has_arguments = True
         yield arguments, None
     free = next((parameter.name for parameter in action.parameters if not parameter.over_type), None)
-    if found and free is None:
+    if has_arguments and free is None:
         return
     for arguments in product(*[_some(p.type, all_=p.over_type) for p in action.parameters]):
         yield arguments, free
 
 
 def _some(kind: Any, *, all_: bool) -> list[Any]:
-    """All values of a type, or one to stand for what a parameter does not range over; none of a type without end."""
+    """Return the values of a type, or a single placeholder unless `all_`. Empty for an infinite type."""
     try:
         return list(islice(kind.members(), MOST_TRIED if all_ else 1))
     except OverflowError:  # `n: int = one_of(...)`
         return []
 
 
-# -- words ----------------------------------------------------------------------------------------
+# -- formatting -----------------------------------------------------------------------------------
 
 
 def _told(mapping: Mapping, near: _Near, before: State, after: State) -> list[str]:
     if near.empty is not None:
         names = [parameter.name for parameter in near.action.parameters]
-        given = [(n, v) for n, v in zip(names, near.arguments, strict=True) if n != near.empty]
-        shown = call(near.action.name, given)
-        lines = [f"nearest is {shown}: not enabled, since there is nothing for `{near.empty}` to range over"]
+        fixed = [(n, v) for n, v in zip(names, near.arguments, strict=True) if n != near.empty]
+        label = call(near.action.name, fixed)
+        lines = [f"nearest is {label}: not enabled, since there is nothing for `{near.empty}` to range over"]
         guards = explain_disabled(mapping.abstract, near.action, before, near.arguments)
         if (
             len(guards) > 1
@@ -196,9 +200,9 @@ def _told(mapping: Mapping, near: _Near, before: State, after: State) -> list[st
     return lines
 
 
-def _listed(found: Sequence[Change]) -> list[str]:
-    lines = [_changed(change) for change in found[:MOST_CHANGES]]
-    more = len(found) - MOST_CHANGES
+def _listed(differences: Sequence[Change]) -> list[str]:
+    lines = [_changed(change) for change in differences[:MOST_CHANGES]]
+    more = len(differences) - MOST_CHANGES
     return [*lines, f"and {more} more"] if more > 0 else lines
 
 

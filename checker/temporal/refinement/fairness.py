@@ -1,17 +1,14 @@
-"""What the fairness of an abstract model asks of the model that refines it, as temporal formulas.
+"""Translates the fairness of an abstract model into temporal formulas over the refining model.
 
-Each assumption of fairness that the abstract model declares must hold of what a fair behaviour is mapped to.
-That is said of the behaviour itself:
+Each abstract fairness assumption must hold on the image of every fair concrete behaviour:
 
-    weak fairness      again and again such an abstract step is not enabled, or is taken
-    strong fairness    if it is enabled again and again, it is taken again and again
+- weak fairness: infinitely often, the abstract step is disabled or taken
+- strong fairness: if it is enabled infinitely often, it is taken infinitely often
 
-where an abstract step is *enabled* in a state if one from what the state is mapped to changes that, and
-*taken* by a step that is mapped to such an abstract step.  A step that is mapped to none stutters and takes
-nothing.
+An abstract step is *enabled* in a concrete state if it can change that state's image, and *taken* by a
+concrete step that maps to it. A concrete step that leaves the image unchanged stutters and takes nothing.
 
-Engines that compile predicates find in `AbstractMark` which refinement, and which of its abstract assumptions, a
-predicate is made of.
+`AbstractMark` tells a compiling engine which refinement and abstract assumption a predicate belongs to.
 """
 
 from __future__ import annotations
@@ -42,43 +39,43 @@ from checker.temporal.refinement.abstract import abstract_of
 from checker.temporal.refinement.mapping import Mapping
 
 MOST_ENABLED = 100_000
-"""So many abstract states are remembered with what is enabled there, before starting afresh."""
+"""Maximum number of abstract states whose outgoing steps are cached. A full cache is cleared."""
 
 
 @frozen(eq=False)
 class Marks:
-    """The marks of abstract steps: which are enabled in an abstract state, and which a step takes."""
+    """Computes the marks of abstract steps: those enabled in an abstract state, and those that a step takes."""
 
     mapping: Mapping
     letters: Letters
     _steps: dict[State, dict[State, int]] = field(factory=dict)
 
     def steps(self, abstract: State) -> dict[State, int]:
-        """The marks of the abstract steps out of a state that change it, by where they lead.
+        """Return the marks of the non-stuttering steps from an abstract state, keyed by successor.
 
-        Steps that leave the bounds of types are enabled too, as everywhere.
+        As elsewhere, steps that exceed a type bound count as enabled.
         """
-        found = self._steps.get(abstract)
-        if found is None:
+        marks = self._steps.get(abstract)
+        if marks is None:
             if len(self._steps) >= MOST_ENABLED:
                 self._steps.clear()
-            found = self._steps[abstract] = self._listed(abstract)
-        return found
+            marks = self._steps[abstract] = self._listed(abstract)
+        return marks
 
     def _listed(self, abstract: State) -> dict[State, int]:
-        found: dict[State, int] = {}
+        marks: dict[State, int] = {}
         system = self.mapping.system
         for action, arguments, after in system.successors(abstract):
             if after != abstract:
                 inside = system.fault(after, None) is None
                 bits = self.letters.step(abstract, action, arguments, after, inside=inside)
-                found[after] = found.get(after, 0) | bits
-        return found
+                marks[after] = marks.get(after, 0) | bits
+        return marks
 
 
 @frozen(eq=False)
 class AbstractMark:
-    """One mark of abstract steps, seen through a mapping: the predicates of the formulas are its methods."""
+    """One abstract mark seen through a mapping. Its methods are the predicates in the fairness formulas."""
 
     marks: Marks
     mark: int
@@ -88,12 +85,12 @@ class AbstractMark:
 
     @property
     def title(self) -> str:
-        """The abstract steps, and whose they are."""
+        """The description of the abstract steps, with the name of the abstract model."""
         return f"{self.marks.letters.marks[self.mark].title} of {self.marks.mapping.abstract.name}"
 
     @property
     def __quorate_titles__(self) -> dict[str, str]:
-        """What reports call its methods: see `checker.temporal.titles`."""
+        """The display names of this object's methods (see `checker.temporal.titles`)."""
         return {
             "enabled": f"enabled({self.title})",
             "disabled": f"~enabled({self.title})",
@@ -102,38 +99,38 @@ class AbstractMark:
 
     @property
     def actions(self) -> tuple[int, ...] | None:
-        """The abstract actions all of whose steps have the mark; None where it asks for more than these."""
+        """The abstract actions that make up the mark; None if it also constrains arguments or has a `where`."""
         chosen = self.marks.letters.marks[self.mark].chosen
-        if any(one.arguments or one.where is not None for one in chosen):
+        if any(pattern.arguments or pattern.where is not None for pattern in chosen):
             return None
-        return tuple(one.action for one in chosen)
+        return tuple(pattern.action for pattern in chosen)
 
     @property
     def __quorate_told_apart__(self) -> tuple[type[Sort], ...]:
-        """The sorts whose members it tells apart: those that the abstract steps name."""
+        """The sorts whose members the abstract steps name, and which this mark therefore distinguishes."""
         letters = self.marks.letters
         return tuple(sorts_of_mark(letters.marks[self.mark], letters.declaration))
 
     def enabled(self, s: State) -> bool:
-        """Whether such an abstract step is enabled in what a state is mapped to."""
-        here = self.marks.mapping.image(s)
-        return any(bits >> self.mark & 1 for bits in self.marks.steps(here).values())
+        """True if a step with this mark is enabled in the state's image."""
+        image = self.marks.mapping.image(s)
+        return any(bits >> self.mark & 1 for bits in self.marks.steps(image).values())
 
     def disabled(self, s: State) -> bool:
-        """Whether none is."""
+        """True if no step with this mark is enabled in the state's image."""
         return not self.enabled(s)
 
     def taken(self, s: State, after: State) -> bool:
-        """Whether a step is mapped to such an abstract step."""
+        """True if a concrete step maps to an abstract step with this mark."""
         mapping = self.marks.mapping
-        here, there = mapping.image(s), mapping.image(after)
-        return here != there and bool(self.marks.steps(here).get(there, 0) >> self.mark & 1)
+        source, target = mapping.image(s), mapping.image(after)
+        return source != target and bool(self.marks.steps(source).get(target, 0) >> self.mark & 1)
 
 
 def fairness_formulas(mapping: Mapping) -> tuple[tuple[str, Formula[Any]], ...]:
-    """What must hold of every fair behaviour for the fairness of the abstract model, each with its title.
+    """Return the title and formula of each abstract fairness condition that the concrete model must satisfy.
 
-    Raises SpecError for what is wrong with the fairness of the abstract model.
+    Raises SpecError if the abstract model's fairness is invalid.
     """
     return tuple((assumption.title, kept.said) for assumption, kept in _kept(mapping))
 
@@ -146,19 +143,19 @@ def _kept(mapping: Mapping) -> Iterator[tuple[Assumption, AbstractFairness]]:
         yield assumption, _of(assumption, AbstractMark(marks, assumption.constraint.mark))
 
 
-def _of(assumption: Assumption, seen: AbstractMark) -> AbstractFairness:
-    step, whose = taken(where=seen.taken), f" of {seen.marks.mapping.abstract.name}"
-    title, kind = assumption.title + whose, assumption.kind + whose
+def _of(assumption: Assumption, mark: AbstractMark) -> AbstractFairness:
+    step, suffix = taken(where=mark.taken), f" of {mark.marks.mapping.abstract.name}"
+    title, kind = assumption.title + suffix, assumption.kind + suffix
     if assumption.constraint.strength == "weak":
-        said = infinitely_often(any_of(now(seen.disabled), step))
-        return AbstractFairness(title, kind, ~now(seen.disabled), said)
-    said = implies(infinitely_often(seen.enabled), infinitely_often(step))
-    return AbstractFairness(title, kind, now(seen.enabled), said)
+        formula = infinitely_often(any_of(now(mark.disabled), step))
+        return AbstractFairness(title, kind, ~now(mark.disabled), formula)
+    formula = implies(infinitely_often(mark.enabled), infinitely_often(step))
+    return AbstractFairness(title, kind, now(mark.enabled), formula)
 
 
 def as_temporal(mapping: Mapping) -> Temporal | None:
-    """The fairness of a refinement as a temporal property of its name; None where there is none to keep."""
-    kept = () if mapping.refinement.steps_only else tuple(one for _, one in _kept(mapping))
+    """Return a refinement's fairness part as a temporal property with the same name; None if it has none."""
+    kept = () if mapping.refinement.steps_only else tuple(condition for _, condition in _kept(mapping))
     if not kept:
         return None
 
@@ -169,26 +166,27 @@ def as_temporal(mapping: Mapping) -> Temporal | None:
 
 
 def fairness_of(mappings: Sequence[Mapping]) -> tuple[Temporal, ...]:
-    """What the refinements of a run ask of its fair behaviours."""
-    return tuple(made for made in map(as_temporal, mappings) if made is not None)
+    """Return the temporal properties that express the fairness parts of these refinements."""
+    return tuple(prop for prop in map(as_temporal, mappings) if prop is not None)
 
 
 def without_fairness(
     declaration: Declaration, chosen: Sequence[Refinement], why: str
 ) -> tuple[tuple[Refinement, ...], tuple[Diagnostic, ...]]:
-    """The parts of refinements that are about initial states and steps, and notes on what that leaves out.
+    """Reduce refinements to their safety parts (initial states and steps), with a note for each skipped
+    fairness part.
 
-    `why` says for what reason.  Nothing is left out of one whose abstract model has no fairness.
+    `why` is the reason given in the notes. A refinement whose abstract model has no fairness is unchanged.
     """
     parts: list[Refinement] = []
     notes: list[Diagnostic] = []
-    for one in chosen:
-        mapping = Mapping(declaration, one, abstract_of(declaration, one))
-        if one.steps_only or not fairness_formulas(mapping):
-            parts.append(one)
+    for refinement in chosen:
+        mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
+        if refinement.steps_only or not fairness_formulas(mapping):
+            parts.append(refinement)
             continue
-        parts.append(one.steps)
+        parts.append(refinement.steps)
         kept = f"that the fairness of {mapping.abstract.name} is kept"
-        text = f"left out: `{one.name}{FAIRNESS}`, {kept}; {why}."
-        notes.append(Diagnostic(NoteCode.PROPERTIES_SKIPPED, text, name=one.name))
+        text = f"left out: `{refinement.name}{FAIRNESS}`, {kept}; {why}."
+        notes.append(Diagnostic(NoteCode.PROPERTIES_SKIPPED, text, name=refinement.name))
     return tuple(parts), tuple(notes)

@@ -1,6 +1,7 @@
-"""What a refinement mapping can do wrong, as located errors.
+"""Builds the errors, with source locations, for mistakes in a refinement mapping.
 
-Each function returns the error to raise.  That a step has no counterpart is no error but a violation.
+Each function returns the error for the caller to raise. A step without an abstract counterpart is a
+violation, not an error.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ def _from(state: State) -> tuple[str, ...]:
 
 
 def raised(declaration: Declaration, refinement: Refinement, error: Exception, state: State) -> Exception:
-    """The mapping raised an exception."""
+    """Return the error for an exception in the mapping."""
     if isinstance(error, InternalError | SpecError):
         return error
     return SpecError(
@@ -34,13 +35,13 @@ def raised(declaration: Declaration, refinement: Refinement, error: Exception, s
 
 
 def undecided(declaration: Declaration, refinement: Refinement, state: State) -> SpecError:
-    """Two runs of the mapping on the same state gave different abstract states."""
+    """Return the error for a mapping that gave two different results for the same state."""
     return SpecError(
         "refinement/nondeterministic",
         f"`{refinement.name}` of `{declaration.name}` gave two different abstract states for one state",
         why="A mapping is a function of the state alone: no randomness, clock, file or variable that outlives "
         "the call.",
-        instead="Compute the abstract state from the state; put what it has to know of the past into the state.",
+        instead="Compute the abstract state from the state; record any history it needs in the state.",
         at=source.at_function(refinement.function),
         notes=_from(state),
     )
@@ -49,7 +50,7 @@ def undecided(declaration: Declaration, refinement: Refinement, state: State) ->
 def wrong_class(
     declaration: Declaration, refinement: Refinement, abstract: Declaration, value: object, state: State
 ) -> SpecError:
-    """The mapping returned something that is no state of the abstract model."""
+    """Return the error for a mapping that returned something other than an abstract state."""
     wanted = abstract.state.cls.__name__
     return SpecError(
         "refinement/wrong-type",
@@ -62,11 +63,11 @@ def wrong_class(
 
 
 def mutable(declaration: Declaration, refinement: Refinement, value: object, state: State) -> SpecError:
-    """The abstract state holds a value that could be changed in place."""
+    """Return the error for an abstract state that contains a mutable value."""
     return SpecError(
         "refinement/wrong-type",
         f"`{refinement.name}` returned {show(value)}, which holds a value that can be changed in place",
-        why="Abstract states are remembered and compared later, so nothing may change them.",
+        why="Abstract states are stored and compared later, so they must be immutable.",
         instead="Write frozenset(...), tuple(...) or Map(...) around lists, sets and dicts.",
         at=source.at_last_line(refinement.function, declaration.model, state),
         notes=_from(state),
@@ -76,8 +77,8 @@ def mutable(declaration: Declaration, refinement: Refinement, value: object, sta
 def outside(
     declaration: Declaration, refinement: Refinement, abstract: Declaration, fault: Fault, state: State
 ) -> SpecError:
-    """The abstract state leaves the types, or the bounds of the types, of the abstract model."""
-    what = (
+    """Return the error for an abstract state that violates the abstract model's types or their bounds."""
+    message = (
         f"`{refinement.name}` puts {show(fault.value)} ({type(fault.value).__name__}) into `{fault.path}` of "
         f"`{abstract.name}`, which should be: {fault.bound or fault.expected}"
     )
@@ -85,22 +86,22 @@ def outside(
     if fault.bound is None:
         return SpecError(
             "refinement/wrong-type",
-            what,
+            message,
             why=f"Every value of a state of `{abstract.name}` belongs to the type of its field.",
-            instead="Mend the value in the mapping.",
+            instead="Fix the value in the mapping.",
             at=at,
             notes=_from(state),
         )
     cls = refinement.abstract.__name__
     example = abstract.constants[0].name if abstract.constants else "size"
-    given = ", ".join(f"{one.name} = {show(one.value)}" for one in abstract.constants)
+    constants = ", ".join(f"{constant.name} = {show(constant.value)}" for constant in abstract.constants)
     return SpecError(
         "refinement/outside-bounds",
-        what,
+        message,
         why=f"Beyond its bounds `{abstract.name}` has no steps, so nothing could be compared. It was checked "
-        f"with {given or 'no constants'}.",
+        f"with {constants or 'no constants'}.",
         instead=f"Enlarge its constants, as expressions over those of `{declaration.name}`: @refines({cls}, "
-        f'{example}="..."), or mend the mapping.',
+        f'{example}="..."), or fix the mapping.',
         at=at,
         notes=_from(state),
     )

@@ -1,11 +1,10 @@
-"""A refinement as CPython checks it, which is the definition.
+"""The reference definition of refinement, evaluated in CPython.
 
-A model refines another through a mapping if each initial state is mapped to an initial state of the other,
-and each step that changes a state to a step of the other, or to none: the same state twice.  Whatever the
-mapping gives must be a state of the abstract model, within the bounds of its types.  The boundary of the
-abstract model bounds a search of it, and says nothing about which steps it has.
+A model refines another if the mapping takes each initial state to an abstract initial state, and each step to
+an abstract step or a stuttering step. Every image must be an abstract state within its type bounds. The
+abstract model's boundary only limits a search of that model; it does not restrict which steps are allowed.
 
-Nothing here knows which states are reachable, or how they are found.
+This module is independent of how reachable states are found.
 """
 
 from __future__ import annotations
@@ -19,20 +18,20 @@ from checker.lang.declarations import Declaration, Refinement
 from checker.temporal.refinement import faults
 
 MOST_IMAGES = 100_000
-"""So many states are remembered with what they are mapped to, before starting afresh."""
+"""Maximum number of cached images. A full cache is cleared."""
 
 MOST_SUCCESSORS = 500_000
-"""So many abstract successors are remembered in all, before starting afresh."""
+"""Maximum total number of cached abstract successors. A full cache is cleared."""
 
 ALWAYS_TWICE = 500
-"""So many runs of the mapping are all repeated, to see that they agree; later ones are sampled."""
+"""Number of initial calls of the mapping that are all repeated to detect nondeterminism."""
 
 SAMPLE_MASK = 15
-"""After those, one run in so many plus one is repeated."""
+"""After `ALWAYS_TWICE` calls, one call in `SAMPLE_MASK + 1` is repeated."""
 
 
 class Mapping:
-    """One refinement: what states are mapped to, and which steps the abstract model has."""
+    """A refinement mapping, with the transition relation of its abstract model."""
 
     def __init__(self, declaration: Declaration, refinement: Refinement, abstract: Declaration) -> None:
         self.declaration = declaration
@@ -46,20 +45,20 @@ class Mapping:
         self._remembered = 0
         self._initial: frozenset[State] | None = None
 
-    # -- what is asked --
+    # -- proof obligations --
 
     @property
     def predicate(self) -> Predicate:
-        """The refinement as a property of steps."""
+        """The refinement as a step property."""
         return Predicate(self.name, self.allows, is_refinement=True)
 
     def allows(self, before: State, after: State) -> bool:
-        """Whether a step is mapped to a step of the abstract model, or to none."""
-        here, there = self.image(before), self.image(after)
-        return here == there or there in self.successors(here)
+        """True if a concrete step maps to an abstract step or a stuttering step."""
+        source, target = self.image(before), self.image(after)
+        return source == target or target in self.successors(source)
 
     def begins(self, state: State) -> bool:
-        """Whether a state is mapped to an initial state of the abstract model."""
+        """True if a state maps to an abstract initial state."""
         if self._initial is None:
             self._initial = frozenset(self.system.initial())
         return self.image(state) in self._initial
@@ -67,13 +66,13 @@ class Mapping:
     # -- states --
 
     def image(self, state: State) -> State:
-        """The abstract state that a state is mapped to; SpecError where it is none."""
-        found = self._images.get(state)
-        if found is None:
+        """Map a state to its abstract state. Raises SpecError if the result is not a valid abstract state."""
+        abstract = self._images.get(state)
+        if abstract is None:
             if len(self._images) >= MOST_IMAGES:
                 self._images.clear()
-            found = self._images[state] = self._mapped(state)
-        return found
+            abstract = self._images[state] = self._mapped(state)
+        return abstract
 
     def _mapped(self, state: State) -> State:
         function, model = self.refinement.function, self.declaration.model
@@ -100,21 +99,21 @@ class Mapping:
     # -- abstract steps --
 
     def successors(self, abstract: State) -> frozenset[State]:
-        """The states to which the abstract model has a step from one."""
-        found = self._successors.get(abstract)
-        if found is None:
-            found = frozenset(after for _, _, after in self._listed(abstract))
+        """Return the successors of an abstract state."""
+        targets = self._successors.get(abstract)
+        if targets is None:
+            targets = frozenset(after for _, _, after in self._listed(abstract))
             if self._remembered >= MOST_SUCCESSORS:
                 self._successors.clear()
                 self._remembered = 0
-            self._successors[abstract] = found
-            self._remembered += 1 + len(found)
-        return found
+            self._successors[abstract] = targets
+            self._remembered += 1 + len(targets)
+        return targets
 
     def steps(self, before: State, after: State) -> Iterator[tuple[int, Arguments]]:
-        """The abstract actions, with their arguments, that lead from one abstract state to another."""
-        for action, arguments, found in self._listed(before):
-            if found == after:
+        """Yield the abstract actions, with their arguments, that lead from one abstract state to another."""
+        for action, arguments, successor in self._listed(before):
+            if successor == after:
                 yield action, arguments
 
     def _listed(self, abstract: State) -> Iterator[tuple[int, Arguments, State]]:
@@ -127,14 +126,17 @@ class Mapping:
 
 
 def mappings_of(declaration: Declaration, abstracts: dict[str, Declaration]) -> tuple[Mapping, ...]:
-    """The refinements of a model as they are checked, given their abstract models by the names of the whole."""
-    return tuple(Mapping(declaration, one, abstracts[one.whole]) for one in declaration.refinements)
+    """Build a `Mapping` for each refinement. `abstracts` holds the abstract models, keyed by `Refinement.whole`."""
+    return tuple(
+        Mapping(declaration, refinement, abstracts[refinement.whole])
+        for refinement in declaration.refinements
+    )
 
 
 def misbegun(mapping: Mapping, initial: Iterator[State], fault: Callable[[State], Any]) -> State | None:
-    """The first initial state that is mapped to no initial state of the abstract model.
+    """Return the first initial state that does not map to an abstract initial state, or None.
 
-    Those that leave their types are passed over: the search has to tell of them.
+    Ill-typed states are skipped, because the search reports them.
     """
     seen: set[State] = set()
     for state in initial:

@@ -1,8 +1,8 @@
-"""A refinement as part of a program: the mapping, and each step of it as a step of the abstract model.
+"""Compiles a refinement into a program: the mapping, and a step property that matches each step to an abstract step.
 
-The abstract model is compiled by itself.  Its functions get names of their own, and its constants become
-literals.  What cannot be put together is a `SpecError` with a code `subset/...`; the reference engine
-checks such a refinement.
+The abstract model is compiled separately; its functions get a name prefix and its constants become literals.
+A refinement that cannot be compiled raises a `SpecError` with a `subset/...` code, and the reference engine
+checks it instead.
 """
 
 from __future__ import annotations
@@ -51,9 +51,9 @@ BEFORE, AFTER, HERE, THERE = "before", "after", "here__", "there__"
 
 
 def with_refinements(program: Program, declaration: Declaration, letters: Letters | None = None) -> Program:
-    """The program with a step property for each refinement of the model, of the name of its mapping.
+    """Add a step property for each refinement of the model, named after its mapping.
 
-    The letters that abstract fairness is made of are put in as well.
+    If `letters` is given, the atoms and marks for abstract fairness are compiled too.
     """
     for refinement in declaration.refinements:
         program = _Refined(program, declaration, refinement).program()
@@ -63,7 +63,7 @@ def with_refinements(program: Program, declaration: Declaration, letters: Letter
 
 
 def _with_seen(program: Program, refinement: Refinement, letters: Letters) -> Program:
-    """The program with the letters that are about what states are mapped to, where they are whole actions."""
+    """Compile the atoms and marks that refer to whole abstract actions into the program."""
     atoms = [
         evolve(
             atom,
@@ -84,47 +84,51 @@ def _with_seen(program: Program, refinement: Refinement, letters: Letters) -> Pr
 def _seen(
     program: Program, refinement: Refinement, predicate: Any, before: str, after: str | None = None
 ) -> Expr | None:
-    """What a method of `AbstractMark` asks, as an expression; None for other predicates, and for single steps."""
-    seen = getattr(predicate, "__self__", None)
+    """Compile a method of `AbstractMark` to an expression; None for other predicates and for marks that are
+    not whole actions.
+    """
+    mark = getattr(predicate, "__self__", None)
     if (
-        not isinstance(seen, AbstractMark)
-        or seen.marks.mapping.refinement != refinement
-        or seen.actions is None
+        not isinstance(mark, AbstractMark)
+        or mark.marks.mapping.refinement != refinement
+        or mark.actions is None
     ):
         return None
     prefix = f"{refinement.name}__"
-    names = [seen.marks.mapping.abstract.actions[number].name for number in seen.actions]
+    names = [mark.marks.mapping.abstract.actions[number].name for number in mark.actions]
     abstract = program.function(prefix).body.type
     here, there = Local(HERE, type=abstract), Local(THERE, type=abstract)
     image = Call(prefix, (Local(before, type=program.state),), type=abstract)
     if after is None:
-        asked = _any(Call(f"{prefix}moves_{name}", (here, here), type=BOOL) for name in names)
-        asked = Not(asked, type=BOOL) if predicate.__name__ == "disabled" else asked
-        return Let(HERE, image, asked, type=BOOL)
-    led = _any(Call(f"{prefix}takes_{name}", (here, there), type=BOOL) for name in names)
-    changed = And((Not(Equal(here, there, type=BOOL), type=BOOL), led), type=BOOL)
+        condition = _any(Call(f"{prefix}moves_{name}", (here, here), type=BOOL) for name in names)
+        condition = Not(condition, type=BOOL) if predicate.__name__ == "disabled" else condition
+        return Let(HERE, image, condition, type=BOOL)
+    is_taken = _any(Call(f"{prefix}takes_{name}", (here, there), type=BOOL) for name in names)
+    changed = And((Not(Equal(here, there, type=BOOL), type=BOOL), is_taken), type=BOOL)
     goal = Call(prefix, (Local(after, type=program.state),), type=abstract)
     return Let(HERE, image, Let(THERE, goal, changed, type=BOOL), type=BOOL)
 
 
 def _any(tests: Iterable[Expr]) -> Expr:
-    found = tuple(tests)
-    return found[0] if len(found) == 1 else Or(found, type=BOOL)
+    operands = tuple(tests)
+    return operands[0] if len(operands) == 1 else Or(operands, type=BOOL)
 
 
 def initially(program: Program, refinement: str) -> Predicate:
-    """Whether a state is mapped to an initial state, as a property of the program of `with_refinements`."""
+    """Return the predicate that a state maps to an abstract initial state. `program` must come from
+    `with_refinements`.
+    """
     prefix = f"{refinement}__"
-    begins = [one for one in program.functions if one.name.startswith(f"{prefix}begins_")]
+    begins = [function for function in program.functions if function.name.startswith(f"{prefix}begins_")]
     here = Local(HERE, type=begins[0].parameters[0].type)
-    made = Call(prefix, (Local(BEFORE, type=program.state),), type=here.type)
-    one_of = [Call(one.name, (here,), type=BOOL) for one in begins]
-    asked: Expr = one_of[0] if len(one_of) == 1 else Or(tuple(one_of), type=BOOL)
-    return Predicate(refinement, "always", (BEFORE,), Let(HERE, made, asked, type=BOOL))
+    image = Call(prefix, (Local(BEFORE, type=program.state),), type=here.type)
+    one_of = [Call(function.name, (here,), type=BOOL) for function in begins]
+    condition: Expr = one_of[0] if len(one_of) == 1 else Or(tuple(one_of), type=BOOL)
+    return Predicate(refinement, "always", (BEFORE,), Let(HERE, image, condition, type=BOOL))
 
 
 class _Refined:
-    """Puts one refinement into a program."""
+    """Compiles one refinement into a program."""
 
     def __init__(self, program: Program, declaration: Declaration, refinement: Refinement) -> None:
         self._program = program
@@ -141,28 +145,32 @@ class _Refined:
         steps = Steps(abstract, f"{self._prefix}takes_")
         taken = tuple(steps.functions())
         begins = tuple(Steps(abstract, self._prefix).beginnings())
-        made = evolve(mapping, name=self._prefix, body=self._renamed(mapping.body, "of_"))
-        mine = tuple(evolve(one, name=f"{self._prefix}of_{one.name}", body=self._renamed(one.body, "of_"))
-                     for one in called)  # fmt: skip
+        image_function = evolve(mapping, name=self._prefix, body=self._renamed(mapping.body, "of_"))
+        helpers = tuple(evolve(function, name=f"{self._prefix}of_{function.name}", body=self._renamed(function.body, "of_"))
+                     for function in called)  # fmt: skip
         moves = tuple(Steps(abstract, f"{self._prefix}moves_").moves())
-        parts = (*mine, made, *abstract.functions, *map(_tidied, (*taken, *moves, *begins)))
+        parts = (*helpers, image_function, *abstract.functions, *map(_tidied, (*taken, *moves, *begins)))
         sources = dict.fromkeys((*self._program.sources, *files, *abstract.sources))
-        found = evolve(self._program, functions=(*self._program.functions, *parts), sources=tuple(sources))
-        return evolve(found, properties=(*found.properties, self._predicate(found, made, taken)))
+        extended = evolve(self._program, functions=(*self._program.functions, *parts), sources=tuple(sources))
+        return evolve(
+            extended, properties=(*extended.properties, self._predicate(extended, image_function, taken))
+        )
 
     def _predicate(self, program: Program, mapping: Function, taken: tuple[Function, ...]) -> Predicate:
-        """Whether a step is mapped to a step of the abstract model, or to none."""
+        """Build the step property: each step maps to an abstract step or a stuttering step."""
         before, after = (Local(name, type=program.state) for name in (BEFORE, AFTER))
         here, there = (Local(name, type=self._abstract.state) for name in (HERE, THERE))
         same = Equal(here, there, type=BOOL)
-        steps = [Call(one.name, (here, there), type=BOOL) for one in taken]
-        asked: Expr = Or((same, *steps), type=BOOL)
+        steps = [Call(function.name, (here, there), type=BOOL) for function in taken]
+        condition: Expr = Or((same, *steps), type=BOOL)
         if not Facts(program).fits(
             mapping.body, self._abstract.state, frozenset({mapping.parameters[0].name})
         ):
             within = both([part for part in (self._within(here), self._within(there)) if part is not YES])
-            asked = If(within, asked, Stuck("the mapping leaves the abstract types", type=BOOL), type=BOOL)
-        second = Let(THERE, Call(mapping.name, (after,), type=there.type), asked, type=BOOL)
+            condition = If(
+                within, condition, Stuck("the mapping leaves the abstract types", type=BOOL), type=BOOL
+            )
+        second = Let(THERE, Call(mapping.name, (after,), type=there.type), condition, type=BOOL)
         body = Let(HERE, Call(mapping.name, (before,), type=here.type), second, type=BOOL)
         doc = self._refinement.doc
         return Predicate(
@@ -175,14 +183,14 @@ class _Refined:
     # -- the abstract model --
 
     def _abstract_program(self) -> Program:
-        """The abstract model with functions of other names, no constants, and conditions put early."""
+        """Compile the abstract model, with prefixed function names, inlined constants and hoisted guards."""
         kept = evolve(self._abstract, properties=(), lemmas=(), final=(), boundary=(), refinements=())
         program = compile_model(kept)
-        known = {name: (kind, value) for name, kind, value in program.constants}
+        constants = {name: (kind, value) for name, kind, value in program.constants}
 
         def change(node: Expr) -> Expr:
             if isinstance(node, Constant):
-                value = known[node.name][1]
+                value = constants[node.name][1]
                 if holds_identity(value):
                     raise outside(
                         "subset/refinement",
@@ -195,22 +203,22 @@ class _Refined:
             return self._call(node, "")
 
         renamed = with_bodies(program, lambda body, _: transformed(body, change))
-        functions = tuple(evolve(one, name=f"{self._prefix}{one.name}") for one in renamed.functions)
-        found = evolve(renamed, functions=functions)
-        for one in (fold_constants, split_conditions, hoist_guards):
-            found = one(found)
-        return found
+        functions = tuple(evolve(item, name=f"{self._prefix}{item.name}") for item in renamed.functions)
+        optimised = evolve(renamed, functions=functions)
+        for item in (fold_constants, split_conditions, hoist_guards):
+            optimised = item(optimised)
+        return optimised
 
     def _renamed(self, body: Expr, group: str) -> Expr:
         return transformed(body, lambda node: self._call(node, group))
 
     def _call(self, node: Expr, group: str) -> Expr:
-        """A call of a function by its new name."""
+        """Add the prefix to the callee's name if the node is a call."""
         return (
             evolve(node, function=f"{self._prefix}{group}{node.function}") if isinstance(node, Call) else node
         )
 
 
 def _tidied(function: Function) -> Function:
-    """With names that are bound once."""
-    return evolve(function, body=unique(function.body, [one.name for one in function.parameters]))
+    """Rename a function's variables so that each name is bound only once."""
+    return evolve(function, body=unique(function.body, [parameter.name for parameter in function.parameters]))

@@ -1,8 +1,8 @@
-"""A refinement as a proof sees it: a property of steps that is asked of initial states as well.
+"""Adapts refinements for the prover, as step properties that also constrain the initial states.
 
-To a proof a refinement is a step property with a function that answers for one state, an initial one, or
-for two; its results become those of refinements again.  Where the abstract model has fairness, what is proved
-is the part about initial states and steps, under its own name, and the part about fairness stays unknown.
+The property's function takes either one state (an initial state) or two (a step), and its results are
+converted back to refinement results. If the abstract model has fairness, only the safety part is proved,
+under its own name, and the fairness part stays unknown.
 """
 
 from __future__ import annotations
@@ -27,27 +27,27 @@ from checker.temporal.refinement.fairness import fairness_formulas
 from checker.temporal.refinement.mapping import Mapping
 
 BEGINNINGS_S = 10.0
-"""CPython looks at initial states so long; a proof by induction shows the same of all of them."""
+"""Time limit for checking initial states in CPython. An inductive proof covers all of them anyway."""
 
 
 @frozen(eq=False)
 class RefinementGoal:
-    """What answers for a refinement in place of a method of the model."""
+    """The callable that represents a refinement, in place of a property method of the model."""
 
     mapping: Mapping
 
     def __call__(self, _: Model[object], *states: State) -> bool:
-        """Whether an initial state, or a step, has a counterpart."""
+        """True if an initial state, or a step, has an abstract counterpart."""
         return self.mapping.begins(*states) if len(states) == 1 else self.mapping.allows(*states)
 
     def explain(self, behaviour: Sequence[Move]) -> list[str]:
-        """Why the end of a behaviour has none."""
+        """Explain why the last step of a trace has no abstract counterpart."""
         return explain_refinement(self.mapping, behaviour)
 
 
 @frozen(eq=False)
 class Proving:
-    """The refinements that are to be proved; `declaration` has them among its properties."""
+    """The refinements to prove. `declaration` includes them among its properties."""
 
     refined: Refining
     declaration: Declaration
@@ -55,37 +55,37 @@ class Proving:
     """The properties that are methods of the model."""
     added: tuple[Property, ...]
     fairness: dict[str, PropertyResult]
-    """What is left open of refinements that were asked for as a whole, by the names of the parts proved."""
+    """The unknown result for the fairness part of each refinement, keyed by the name of its safety part."""
 
     @property
     def mappings(self) -> dict[str, Mapping]:
-        """The refinements by their names."""
-        return {one.name: one for one in self.refined.mappings}
+        """The refinement mappings by name."""
+        return {mapping.name: mapping for mapping in self.refined.mappings}
 
     def judged(self, results: Sequence[PropertyResult]) -> tuple[PropertyResult, ...]:
-        """Results as those of refinements, where they are; what is open of one comes after it."""
-        found: list[PropertyResult] = []
-        for one in results:
-            found.append(self._result(one) if one.name in self.mappings else one)
-            found += [self.fairness[one.name]] if one.name in self.fairness else []
-        return tuple(found)
+        """Convert step-property results back to refinement results, each followed by its fairness part, if any."""
+        converted: list[PropertyResult] = []
+        for result in results:
+            converted.append(self._result(result) if result.name in self.mappings else result)
+            converted += [self.fairness[result.name]] if result.name in self.fairness else []
+        return tuple(converted)
 
     def _result(self, result: PropertyResult) -> PropertyResult:
         mapping = self.mappings[result.name]
         result = evolve(result, kind="refinement", trace=self._beside(result.trace, mapping))
         bounded = result.verdict.evidence is Evidence.BOUNDED
-        if bounded and self.refined.stopped is not None:  # steps were looked at, and not all beginnings
-            ground = f"not every initial state was looked at: {self.refined.stopped}"
-            return evolve(result, verdict=Verdict(Evidence.UNKNOWN), evidence=ground)
+        if bounded and self.refined.stopped is not None:  # the steps were checked, but not all initial states
+            evidence = f"not every initial state was checked: {self.refined.stopped}"
+            return evolve(result, verdict=Verdict(Evidence.UNKNOWN), evidence=evidence)
         return result
 
     @property
     def refuted(self) -> dict[str, Violation]:
-        """The refinements that an initial state refutes; a proof has nothing to say of them."""
+        """The refinements that an initial state violates, regardless of what is proved about steps."""
         return {violation.name: violation for violation in self.refined.violations}
 
     def shown(self, failure: InductionFailure) -> InductionFailure:
-        """A counterexample to induction with what it is mapped to."""
+        """Add the abstract trace to a counterexample to induction."""
         mapping = self.mappings.get(failure.conjunct)
         return failure if mapping is None else evolve(failure, trace=self._beside(failure.trace, mapping))
 
@@ -97,31 +97,33 @@ class Proving:
 
 
 def proving(declaration: Declaration, chosen: Sequence[Refinement]) -> Proving:
-    """The chosen refinements of a model as a proof takes them."""
+    """Prepare the chosen refinements for a proof."""
     until = time.monotonic() + BEGINNINGS_S
 
     def poll() -> None:
         if time.monotonic() > until:
             raise OutOfBudget(
-                Diagnostic(StopReason.PHASE_TIME_LIMIT, f"CPython looks at them for {BEGINNINGS_S:g} s")
+                Diagnostic(StopReason.PHASE_TIME_LIMIT, f"CPython checks them for at most {BEGINNINGS_S:g} s")
             )
 
-    parts = {one.whole: _provable(declaration, one) for one in chosen}
+    parts = {item.whole: _provable(declaration, item) for item in chosen}
     refined = refining(declaration, [part for part, _ in parts.values()], poll)
-    open_ = {part.name: left for part, left in parts.values() if left is not None}
+    unproved = {part.name: remainder for part, remainder in parts.values() if remainder is not None}
     added = tuple(
-        Property(one.name, "step", RefinementGoal(one), one.refinement.doc) for one in refined.mappings
+        Property(item.name, "step", RefinementGoal(item), item.refinement.doc) for item in refined.mappings
     )
-    given = evolve(refined.declaration, properties=(*declaration.properties, *added))
-    return Proving(refined, given, declaration.properties, added, open_)
+    extended = evolve(refined.declaration, properties=(*declaration.properties, *added))
+    return Proving(refined, extended, declaration.properties, added, unproved)
 
 
 def _provable(declaration: Declaration, refinement: Refinement) -> tuple[Refinement, PropertyResult | None]:
-    """The part of a refinement that Z3 is asked of, and what that leaves open; None where it is all."""
+    """Split a refinement into the part that Z3 can prove and an unknown result for the rest (None if nothing
+    remains).
+    """
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
     if refinement.steps_only or not fairness_formulas(mapping):
         return refinement, None
     kept = f"the fairness of {mapping.abstract.name} is kept"
-    ground = f"Z3 proves steps, not that {kept}; `quorate check` decides it"
+    evidence = f"Z3 proves steps, not that {kept}; `quorate check` decides it"
     name, doc = f"{refinement.name}{FAIRNESS}", refinement.doc
-    return refinement.steps, PropertyResult(name, "refinement", doc, Verdict(Evidence.UNKNOWN), ground)
+    return refinement.steps, PropertyResult(name, "refinement", doc, Verdict(Evidence.UNKNOWN), evidence)

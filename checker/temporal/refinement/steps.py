@@ -1,8 +1,9 @@
-"""The steps of an abstract model as functions of the IR: whether an action leads from one state to another.
+"""Compiles the transition relation of an abstract model to IR functions: does an action lead from one state
+to another?
 
-For each action, any choice of its parameters will do.  Conditions come as early as the passes have put
-them, and a successor is compared field by field, those that stay as they are first: so most actions are
-ruled out before anything is enumerated.
+The action's parameters are existentially quantified. Guards stay where the optimisation passes hoisted them,
+and the successor is compared field by field, unchanged fields first, so most actions are ruled out before any
+enumeration.
 """
 
 from __future__ import annotations
@@ -45,11 +46,11 @@ from checker.lang.types import BagType, FiniteType, IntType, MapType, NoneType, 
 from checker.temporal.refinement.type_bounds import NO, YES, Inside, both
 
 GOAL = "goal__"
-"""The name of the state that a step should lead to."""
+"""The name of the parameter that holds the target state."""
 
 
 class Steps:
-    """Makes the functions of one abstract program, of which the passes have been over."""
+    """Builds the relation functions for an abstract program that has already been optimised."""
 
     def __init__(self, program: Program, prefix: str) -> None:
         self._program = program
@@ -58,15 +59,16 @@ class Steps:
         self._inside = Inside("item__")
 
     def functions(self) -> Iterator[Function]:
-        """For each action, whether it leads from one state to another."""
+        """Yield, for each action, a function that tests whether it leads from one state to another."""
         for action in self._program.actions:
             assert action.state is not None
             name = f"{self._prefix}{action.name}"
             yield self._function(name, action, (Variable(action.state, self._program.state),))
 
     def moves(self) -> Iterator[Function]:
-        """For each action, whether it is enabled in a state and would change it: to the function's second
-        state, which is the same again."""
+        """Yield, for each action, a function that tests whether it can change a state. Callers pass that
+        state twice.
+        """
         for action in self._program.actions:
             assert action.state is not None
             name = f"{self._prefix}{action.name}"
@@ -74,7 +76,7 @@ class Steps:
             yield self._function(name, action, before, leads_away=True)
 
     def beginnings(self) -> Iterator[Function]:
-        """For each source of initial states, whether it makes a state."""
+        """Yield, for each @initial method, a function that tests whether it can produce a given state."""
         for source in self._program.initial:
             yield self._function(f"{self._prefix}begins_{source.name}", source, ())
 
@@ -85,18 +87,22 @@ class Steps:
         known = known_before(transition)
         qualifiers: list[Qualifier] = []
         body = self._reaches(transition.body, goal, leads_away)
-        for place in range(len(transition.choices) + 1):
-            qualifiers += [Where(guard) for at, guard in transition.guards if at == place]
-            if place < len(transition.choices):
-                qualifiers += self._chosen(transition.choices[place], known[place])
-        if any(isinstance(one, For) for one in qualifiers):
-            asked: Expr = Quantifier("any", tuple(qualifiers), body, type=BOOL)
+        for position in range(len(transition.choices) + 1):
+            qualifiers += [Where(guard) for at, guard in transition.guards if at == position]
+            if position < len(transition.choices):
+                qualifiers += self._chosen(transition.choices[position], known[position])
+        if any(isinstance(qualifier, For) for qualifier in qualifiers):
+            condition: Expr = Quantifier("any", tuple(qualifiers), body, type=BOOL)
         else:
-            asked = both([*(one.test for one in qualifiers if isinstance(one, Where)), body])
+            condition = both(
+                [*(qualifier.test for qualifier in qualifiers if isinstance(qualifier, Where)), body]
+            )
         for choice in transition.choices:
-            asked = _seen_at(asked, choice)
+            condition = _seen_at(condition, choice)
         title = f"{self._program.name}.{transition.name}"
-        return Function(name, (*before, Variable(GOAL, self._program.state)), asked, title, at=transition.at)
+        return Function(
+            name, (*before, Variable(GOAL, self._program.state)), condition, title, at=transition.at
+        )
 
     # -- choices --
 
@@ -113,10 +119,10 @@ class Steps:
         base = _as_set(choice.domain, item, f"{choice.name}__item")
         assert isinstance(choice.type, SetType)
         if has_bounds(choice.type.item):
-            one = f"{choice.name}__member"
-            tests = list(self._belongs(one, choice.type.item, base, item, known))
+            member = f"{choice.name}__member"
+            tests = list(self._belongs(member, choice.type.item, base, item, known))
             yield from (
-                Where(Quantifier("all", (For(one, base),), test.test, type=BOOL))
+                Where(Quantifier("all", (For(member, base),), test.test, type=BOOL))
                 for test in tests
                 if isinstance(test, Where)
             )
@@ -125,7 +131,7 @@ class Steps:
     def _belongs(
         self, name: str, kind: FiniteType, domain: Expr, item: FiniteType, known: frozenset[str]
     ) -> Iterator[Qualifier]:
-        """That an item of a domain is one of the parameter's type: CPython has an error for others."""
+        """Yield the test that a domain element has the parameter's type. CPython raises an error if it does not."""
         if not has_bounds(kind) or (contains(kind, item) and self._facts.within(domain, known)):
             return
         value = Local(name, type=item)
@@ -136,7 +142,7 @@ class Steps:
     # -- successors --
 
     def _reaches(self, body: Expr, goal: Expr, away: bool = False) -> Expr:
-        """Whether the body of an action is a given state; with `away`, whether it is another one."""
+        """Build the condition that an action body yields `goal`; with `away`, that it yields any other state."""
         match body:
             case _ if is_nothing(body):
                 return NO
@@ -158,7 +164,7 @@ class Steps:
                 return Equal(body, Coerce(goal, type=body.type), type=BOOL)
 
     def _equal(self, value: Expr, goal: Expr) -> Expr:
-        """Whether a record is the goal; what is not changed is compared first."""
+        """Build the condition that a record equals `goal`, comparing unchanged fields first."""
         kind = value.type
         assert isinstance(kind, RecordType)
         if isinstance(value, Update) and isinstance(value.record, Local):
@@ -168,33 +174,33 @@ class Steps:
             ]
             pairs.sort(key=lambda pair: pair[1] in changed)
         elif isinstance(value, MakeRecord):
-            pairs = [(one, name, of) for one, (name, of) in zip(value.values, kind.fields, strict=True)]
+            pairs = [(part, name, of) for part, (name, of) in zip(value.values, kind.fields, strict=True)]
         else:
             return Equal(value, goal, type=BOOL)
-        return both([Equal(one, Field(goal, name, type=of), type=BOOL) for one, name, of in pairs])
+        return both([Equal(part, Field(goal, name, type=of), type=BOOL) for part, name, of in pairs])
 
 
 def _as_set(domain: Expr, item: FiniteType, name: str) -> Expr:
-    """The set of the items of a collection."""
+    """Convert a collection to the set of its elements."""
     match domain.type:
         case MapType():
             return Keys(domain, type=SetType(item))
         case BagType():
             return Support(domain, type=SetType(item))
         case SeqType():
-            one = Local(name, type=item)
-            return Comprehension((For(name, domain),), one, type=SetType(item))
+            element = Local(name, type=item)
+            return Comprehension((For(name, domain),), element, type=SetType(item))
         case _:
             return domain
 
 
-def _seen_at(asked: Expr, choice: Choice) -> Expr:
-    """With the variable of a choice at the type that it has in its domain, which differs in bounds alone."""
+def _seen_at(condition: Expr, choice: Choice) -> Expr:
+    """Retype a parameter's variable to its domain's element type, which differs only in its bounds."""
     item = None if choice.domain is None else item_of(choice.domain.type)
     if item is None or item == choice.type or choice.subsets or not isinstance(item, IntType):
-        return asked
+        return condition
 
     def change(node: Expr) -> Expr:
         return evolve(node, type=item) if isinstance(node, Local) and node.name == choice.name else node
 
-    return transformed(asked, change)
+    return transformed(condition, change)

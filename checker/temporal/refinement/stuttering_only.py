@@ -1,4 +1,4 @@
-"""Refinements that hold because every step is mapped to none: the abstract model never moves."""
+"""Detects refinements that hold vacuously, because every concrete step maps to a stuttering step."""
 
 from __future__ import annotations
 
@@ -13,21 +13,21 @@ from checker.temporal.refinement.mapping import Mapping
 def unmoved(
     system: ReferenceSystem, steps: Sequence[Predicate], states: Sequence[State]
 ) -> tuple[Diagnostic, ...]:
-    """Return a warning for each refinement among some properties of steps that no step tests.
+    """Return a warning for each refinement among `steps` whose abstract state never changes.
 
-    `states` are all that the model reaches, one for each orbit at least; of a part of them nothing follows.
+    `states` must include a state from every reachable orbit. A partial search cannot show vacuity.
     """
-    found = []
+    warnings = []
     for predicate in steps:
         mapping = getattr(predicate.holds, "__self__", None)
         if isinstance(mapping, Mapping) and not _moves(system, mapping, states):
             text = f"every step is mapped to none of {mapping.abstract.name}, so nothing tests `{predicate.name}`."
-            found.append(Diagnostic(WarningCode.VACUOUS_PROPERTY, text, name=predicate.name))
-    return tuple(found)
+            warnings.append(Diagnostic(WarningCode.VACUOUS_PROPERTY, text, name=predicate.name))
+    return tuple(warnings)
 
 
 def _moves(system: ReferenceSystem, mapping: Mapping, states: Sequence[State]) -> bool:
-    """Whether some step changes what a state is mapped to."""
+    """True if some step changes the abstract state."""
     return any(
         mapping.image(after) != mapping.image(state)
         for state in states

@@ -1,7 +1,7 @@
-"""Whether a value lies within the bounds of a type, as an expression of the IR.
+"""Builds IR expressions that test whether a value is within the bounds of a type.
 
-Inside an expression the bounds of integers, lengths and sizes are not promised; where a state of the
-abstract model is made by a mapping, or an item is taken from a domain, they have to be asked.
+Intermediate values are not guaranteed to respect the bounds on integers, lengths and sizes. So the bounds
+must be tested when a mapping builds an abstract state, or when an element is taken from a domain.
 """
 
 from __future__ import annotations
@@ -48,32 +48,34 @@ NO: Expr = Literal(False, type=BOOL)
 
 
 def both(conditions: list[Expr]) -> Expr:
-    """That all of these hold."""
+    """Return the conjunction of the conditions."""
     return conditions[0] if len(conditions) == 1 else And(tuple(conditions), type=BOOL) if conditions else YES
 
 
 class Inside:
-    """Makes the expressions, with names that are bound nowhere else."""
+    """Builds bounds tests, using fresh variable names."""
 
     def __init__(self, prefix: str) -> None:
         self._prefix = prefix
         self._number = 0
 
     def __call__(self, value: Expr, kind: FiniteType) -> Expr:
-        """Whether a value, cheap to compute again, lies within a type of its shape."""
+        """Build the test that a value is within a type's bounds. `value` is duplicated, so it must be cheap
+        to evaluate.
+        """
         if not has_bounds(kind):
             return YES
         parts = _PARTS[type(kind)](self, value, kind)
         return both([part for part in parts if part is not YES])
 
-    def each(self, collection: Expr, item: FiniteType, ask: Callable[[Expr], Expr]) -> Expr:
-        """Whether something is so of each item of a collection."""
+    def each(self, collection: Expr, item: FiniteType, condition: Callable[[Expr], Expr]) -> Expr:
+        """Build the test that a condition holds for every element of a collection."""
         self._number += 1
-        one = Local(f"{self._prefix}{self._number}", type=item)
-        body = ask(one)
+        element = Local(f"{self._prefix}{self._number}", type=item)
+        body = condition(element)
         if body is YES:
             return YES
-        return Quantifier("all", (For(one.name, collection),), body, type=BOOL)
+        return Quantifier("all", (For(element.name, collection),), body, type=BOOL)
 
 
 def _at_most(value: Expr, limit: int | None) -> Expr:
@@ -90,32 +92,32 @@ def _record(inside: Inside, value: Expr, kind: RecordType) -> list[Expr]:
 
 
 def _tuple(inside: Inside, value: Expr, kind: TupleType) -> list[Expr]:
-    return [inside(Item(value, place, type=of), of) for place, of in enumerate(kind.items)]
+    return [inside(Item(value, index, type=of), of) for index, of in enumerate(kind.items)]
 
 
 def _union(inside: Inside, value: Expr, kind: UnionType) -> list[Expr]:
-    asked: list[Expr] = []
+    conditions: list[Expr] = []
     for option in kind.options:
         if has_bounds(option):
             other = Not(Is(value, option, type=BOOL), type=BOOL)
-            asked.append(Or((other, inside(As(value, type=option), option)), type=BOOL))
-    return asked
+            conditions.append(Or((other, inside(As(value, type=option), option)), type=BOOL))
+    return conditions
 
 
 def _sequence(inside: Inside, value: Expr, kind: SeqType) -> list[Expr]:
-    items = inside.each(value, kind.item, lambda one: inside(one, kind.item))
+    items = inside.each(value, kind.item, lambda element: inside(element, kind.item))
     return [_at_most(Length(value, type=INT), kind.limit), items]
 
 
 def _set(inside: Inside, value: Expr, kind: SetType) -> list[Expr]:
-    items = inside.each(value, kind.item, lambda one: inside(one, kind.item))
+    items = inside.each(value, kind.item, lambda element: inside(element, kind.item))
     return [_at_most(Length(value, type=INT), kind.capacity), items]
 
 
 def _bag(inside: Inside, value: Expr, kind: BagType) -> list[Expr]:
-    def member(one: Expr) -> Expr:
-        copies = _at_most(CountOf(value, one, type=INT), kind.max_count)
-        return both([part for part in (copies, inside(one, kind.item)) if part is not YES])
+    def member(element: Expr) -> Expr:
+        copies = _at_most(CountOf(value, element, type=INT), kind.max_count)
+        return both([part for part in (copies, inside(element, kind.item)) if part is not YES])
 
     return [_at_most(Total(value, type=INT), kind.capacity), inside.each(value, kind.item, member)]
 

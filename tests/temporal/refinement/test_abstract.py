@@ -119,8 +119,8 @@ def test_constants_are_given_as_expressions() -> None:
         ({"most": "5"}, "refinement/constant-outside-type", "is 5, not one of"),
         ({"sizes": True}, "refinement/sort-size", "`Node` has 3 members in `Made`, and 2 in `Above`"),
         ({"result": Table}, "refinement/result", "leads to `Table`"),
-        ({"abstract": Needy}, "refinement/missing-constant", "says nothing of the constant `needed`"),
-        ({"abstract": Number}, "refinement/not-a-model", "which is no model"),
+        ({"abstract": Needy}, "refinement/missing-constant", "gives no value for the constant `needed`"),
+        ({"abstract": Number}, "refinement/not-a-model", "which is not a model"),
     ],
 )
 def test_what_does_not_fit_together_is_told_at_the_mapping(
