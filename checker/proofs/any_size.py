@@ -1,13 +1,13 @@
-"""From a model to the result of a proof for any size: `quorate prove --any-size`.
+"""Proves properties for every size of a model: `quorate prove --any-size`.
 
-1. The prover for one size is asked first, with the constants that the model has.  What it refutes there is refuted, and
-   its counterexample is shown.  If lemmas are to be found, it finds them there.
-2. What it proves there is proved for any size, as far as that can be done (`checker.proofs.first_order`).
-3. Of what is left, the prover for one size is asked at other sizes.  A behaviour that violates a property there is the
-   result.  Otherwise the verdict is `unknown`, with the sizes for which the property holds.
-4. What is proved is cross-checked by searching two larger instances (`checker.proofs.cross_check`).
+1. The finite-instance prover runs first, with the model's own constants. A counterexample found there is the
+result. Lemma inference, if requested, also happens there.
+2. Whatever it proves is then attempted for all sizes in first-order logic (`checker.proofs.first_order`).
+3. For the remaining properties, the finite-instance prover tries other sizes. A counterexample found there is
+the result. Otherwise the verdict is `unknown`, with the sizes for which the property holds.
+4. The proved properties are cross-checked by searching two larger instances (`checker.proofs.cross_check`).
 
-Only an answer "unsat" of step 2 is ever called `proved for any size`.
+Only an "unsat" answer in step 2 yields the verdict `proved for any size`.
 """
 
 from __future__ import annotations
@@ -42,19 +42,19 @@ from checker.result.proof import WELL_DEFINED, Obligation
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 KNOWN = (Evidence.PROVED, Evidence.EXHAUSTIVE)
-"""The verdicts of one size that say that a property holds there."""
+"""The verdicts that establish a property for one instance."""
 
 RECHECK_S = 10.0
-"""The most time for one question to the second solver, unless told otherwise."""
+"""Default time limit for one query to the second solver."""
 
 INSTANCE_S = 15.0
-"""The most time for one other instance: large ones of some models take hours."""
+"""Time limit for each additional instance. Large instances of some models take hours."""
 
 ONE_SIZE = Plan("induction", None, find_lemmas=False)
 
 
 def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
-    """The result of a proof for any size, within the budgets of a session."""
+    """Run a proof for any size within the session's budgets and return its result."""
     limit = sys.getrecursionlimit()
     sys.setrecursionlimit(max(limit, RECURSION))
     try:
@@ -64,7 +64,7 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         small, attempt = attempted_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
         if _real(small):
             return small
-        for lemma in attempt.lemmas.found:  # proved or given up for any size like all others
+        for lemma in attempt.lemmas.found:  # inferred lemmas must be proved for any size too
             claims.add(lemma.predicate)
         return _AnySize(request, session, claims, free, small, attempt.rests_on).result()
     finally:
@@ -72,12 +72,12 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
 
 
 def _real(result: Result) -> bool:
-    """Whether a behaviour violates a property, and not only a lemma."""
-    return any(one.kind != "lemma" for one in result.violated)
+    """True if a property other than a lemma is violated."""
+    return any(prop.kind != "lemma" for prop in result.violated)
 
 
 def claims_of(request: ProofRequest) -> tuple[Claims, FreeConstants]:
-    """The claims about the model; SpecError where an action has no formula for any size."""
+    """Encode the model and its properties in first-order logic. Raises SpecError if an action cannot be encoded."""
     declaration = request.declaration
     if request.refined is not None:
         declaration = evolve(declaration, properties=request.refined.own)
@@ -85,28 +85,28 @@ def claims_of(request: ProofRequest) -> tuple[Claims, FreeConstants]:
     free = with_unread(free_constants(declaration), declaration, program)
     require_uniform(declaration, program, free)
     model = FormulaModel(program, free)
-    about = "the state"
+    subject = "the state"
     try:
         refined = () if request.refined is None else request.refined.mappings.values()
         refinements, without = [], {}
-        for one in refined:
+        for item in refined:
             try:
-                refinements.append(Refined(declaration, one.refinement, model))
+                refinements.append(Refined(declaration, item.refinement, model))
             except Outside as outside:
-                without[one.name] = outside
-        claims = Claims(model, [one for one in program.properties if one.kind != "sometimes"], refinements)
+                without[item.name] = outside
+        claims = Claims(model, [item for item in program.properties if item.kind != "sometimes"], refinements)
         claims.outside.update(without)
         for transition in (*program.initial, *program.actions):
-            about = transition.name
+            subject = transition.name
             model.steps(transition, None if transition.state is None else model.state)
     except Outside as outside:
-        raise outside.error(about) from outside
+        raise outside.error(subject) from outside
     return claims, free
 
 
 @frozen
 class _AnySize:
-    """Judges the properties of one model; `small` is the result for one size."""
+    """Decides a model's properties for all sizes. `small` is the result for the model's own constants."""
 
     request: ProofRequest
     session: Session
@@ -114,37 +114,37 @@ class _AnySize:
     free: FreeConstants
     small: Result
     rests_on: Mapping[tuple[str, str], frozenset[str]]
-    """What each claim follows from for the constants of the model: a good guess for others."""
+    """The conjuncts that each obligation needed in the finite instance, used as a first guess for all sizes."""
 
     def result(self) -> Result:
-        """The result for any size, or that of a size at which a property is violated."""
+        """Return the result for all sizes, or the result for an instance that violates a property."""
         assert self.small.proof is not None
         self.session.obligations = []
         names = self._candidates(self.small.proof.invariant)
-        goals = [one.name for one in self.small.properties if one.name in names and one.kind != "lemma"]
+        goals = [prop.name for prop in self.small.properties if prop.name in names and prop.kind != "lemma"]
         inductor = Inductor(self.claims, self.session, guesses=self.rests_on)
-        found = inductor.largest(names, [*goals, WELL_DEFINED])
-        if self._proves(found):
+        induction = inductor.largest(names, [*goals, WELL_DEFINED])
+        if self._proves(induction):
             self.session.begin("bounds that steps can leave")
-            found.bounds = inductor.bounds_left(found)
-        open_ones = [one.name for one in self.small.properties if self._is_open(one, found)]
+            induction.bounds = inductor.bounds_left(induction)
+        undecided = [prop.name for prop in self.small.properties if self._is_open(prop, induction)]
         tried: list[tuple[int, Result | None]] = []
-        for instance in small_instances(self.request.declaration, self.free) if open_ones else ():
-            other = self._at(instance.declaration, open_ones)
+        for instance in small_instances(self.request.declaration, self.free) if undecided else ():
+            other = self._at(instance.declaration, undecided)
             if other is not None and _real(other):
                 return other
             if instance.size is not None:
                 tried.append((instance.size, other))
-        held = {name: self._holds_for(name, tried) for name in open_ones}
-        shown = [one for one in self.small.properties if one.name not in found.unneeded]
-        judged = tuple(self._judged(one, found, held) for one in shown)
+        held = {name: self._holds_for(name, tried) for name in undecided}
+        reported = [prop for prop in self.small.properties if prop.name not in induction.unneeded]
+        results = tuple(self._judged(prop, induction, held) for prop in reported)
         notes = self._cross_checked(
-            [one.name for one in judged if one.verdict.evidence is Evidence.PROVED_ANY]
+            [prop.name for prop in results if prop.verdict.evidence is Evidence.PROVED_ANY]
         )
-        return evolve(self._composed(judged, found), notes=(*self.small.notes, *notes))
+        return evolve(self._composed(results, induction), notes=(*self.small.notes, *notes))
 
     def _cross_checked(self, proved: Sequence[str]) -> list[Diagnostic]:
-        """Cross-check what is proved; returns a note that says how far."""
+        """Cross-check the proved properties, and return a note on the extent of the check."""
         if not proved:
             return []
         refinements = {} if self.request.refined is None else self.request.refined.mappings
@@ -157,74 +157,80 @@ class _AnySize:
         return [Diagnostic(NoteCode.NOT_CROSS_CHECKED, f"not cross-checked by a search: {why}.")]
 
     def _holds_for(self, name: str, tried: Sequence[tuple[int, Result | None]]) -> str:
-        """For which sizes a property holds in all instances that were tried, and what their other constants are."""
+        """Describe the sizes for which a property holds in every instance tried, and the other constants used."""
         failed = {size for size, result in tried if not _holds(name, result)}
         sizes = sorted({size for size, _ in tried} - failed)
         if not sizes:
             return ""
-        given = ["all sorts of that size"] if len(self.free.sizes) > 1 else []
-        given += [f"each admissible {one} from 0 to that size" for one in self.free.quorums]
-        given += [f"{one}={self.free.values[one]}" for one in self.free.highest]
+        settings = ["all sorts of that size"] if len(self.free.sizes) > 1 else []
+        settings += [f"each admissible {constant} from 0 to that size" for constant in self.free.quorums]
+        settings += [f"{constant}={self.free.values[constant]}" for constant in self.free.highest]
         if any(result is not None and result.limits for size, result in tried if size in sizes):
-            given.append("within the bounds")
-        return f"holds for {_sizes(sizes)}" + (f" ({', '.join(given)})" if given else "")
+            settings.append("within the bounds")
+        return f"holds for {_sizes(sizes)}" + (f" ({', '.join(settings)})" if settings else "")
 
     def _candidates(self, invariant: Sequence[str]) -> list[str]:
-        """What is inductive at one size, and has a formula: nothing else can be inductive for any."""
-        known = {*self.claims.predicates, *self.claims.refinements, WELL_DEFINED, DEADLOCK}
-        return [name for name in invariant if name in known and name not in self.claims.outside]
+        """Return the conjuncts that are inductive in the finite instance and can be encoded. No others can be
+        proved.
+        """
+        encoded = {*self.claims.predicates, *self.claims.refinements, WELL_DEFINED, DEADLOCK}
+        return [name for name in invariant if name in encoded and name not in self.claims.outside]
 
-    def _proves(self, found: Induction) -> bool:
-        """Whether anything is proved that a reader asked for."""
-        return any(self._proved(one, found) for one in self.small.properties)
-
-    @staticmethod
-    def _proved(one: PropertyResult, found: Induction) -> bool:
-        return one.name in found.invariant and WELL_DEFINED in found.invariant
-
-    def _is_open(self, one: PropertyResult, found: Induction) -> bool:
-        return one.kind != "lemma" and not self._settled(one) and not self._proved(one, found)
+    def _proves(self, induction: Induction) -> bool:
+        """True if at least one requested property is proved."""
+        return any(self._proved(prop, induction) for prop in self.small.properties)
 
     @staticmethod
-    def _settled(one: PropertyResult) -> bool:
-        """Whether a result says all that there is to say: no proof by induction is about what happens for ever."""
+    def _proved(prop: PropertyResult, induction: Induction) -> bool:
+        return prop.name in induction.invariant and WELL_DEFINED in induction.invariant
+
+    def _is_open(self, prop: PropertyResult, induction: Induction) -> bool:
+        return prop.kind != "lemma" and not self._settled(prop) and not self._proved(prop, induction)
+
+    @staticmethod
+    def _settled(prop: PropertyResult) -> bool:
+        """True if a result is final: a violation, or a reachability or fairness property, which induction
+        cannot prove.
+        """
         return (
-            one.kind == "sometimes"
-            or one.verdict.evidence is Evidence.VIOLATED
-            or one.name.endswith(FAIRNESS)
+            prop.kind == "sometimes"
+            or prop.verdict.evidence is Evidence.VIOLATED
+            or prop.name.endswith(FAIRNESS)
         )
 
-    def _judged(self, one: PropertyResult, found: Induction, held: Mapping[str, str]) -> PropertyResult:
-        if self._settled(one):
-            return one
-        if self._proved(one, found):
-            if one.verdict.evidence is not Evidence.PROVED:
+    def _judged(self, prop: PropertyResult, induction: Induction, held: Mapping[str, str]) -> PropertyResult:
+        if self._settled(prop):
+            return prop
+        if self._proved(prop, induction):
+            if prop.verdict.evidence is not Evidence.PROVED:
                 raise InternalError(
-                    f"`{one.name}` is proved for any size, and for this one it is {one.verdict}"
+                    f"`{prop.name}` is proved for any size, and for this one it is {prop.verdict}"
                 )
-            others = sum(name in self.claims.here and name != one.name for name in found.invariant)
-            ground = f"inductive together with {others} other{'s' * (others != 1)}" if others else "inductive"
-            if found.bounds:
-                ground = f"{ground}; for states within the bounds only"
-            return evolve(one, verdict=Verdict(Evidence.PROVED_ANY), evidence=ground)
-        ground = f"{held.get(one.name, '')}; not proved for any size: {self._why_not(one, found)}"
-        return evolve(one, verdict=Verdict(Evidence.UNKNOWN), evidence=ground.removeprefix("; "))
+            others = sum(name in self.claims.here and name != prop.name for name in induction.invariant)
+            evidence = (
+                f"inductive together with {others} other{'s' * (others != 1)}" if others else "inductive"
+            )
+            if induction.bounds:
+                evidence = f"{evidence}; for states within the bounds only"
+            return evolve(prop, verdict=Verdict(Evidence.PROVED_ANY), evidence=evidence)
+        evidence = f"{held.get(prop.name, '')}; not proved for any size: {self._why_not(prop, induction)}"
+        return evolve(prop, verdict=Verdict(Evidence.UNKNOWN), evidence=evidence.removeprefix("; "))
 
-    def _why_not(self, one: PropertyResult, found: Induction) -> str:
-        """What stands in the way of a proof for any size."""
-        if one.name in self.claims.outside:
-            return str(self.claims.outside[one.name].error(one.name).problem.what)
-        if one.name in found.undecided:
-            return found.undecided[one.name]
-        if WELL_DEFINED in found.undecided:
-            return f"an error could not be ruled out in {found.undecided[WELL_DEFINED]}"
-        return f"for the constants of the model it is {one.verdict} ({one.evidence})"
+    def _why_not(self, prop: PropertyResult, induction: Induction) -> str:
+        """Explain why a property is not proved for any size."""
+        if prop.name in self.claims.outside:
+            return str(self.claims.outside[prop.name].error(prop.name).problem.what)
+        if prop.name in induction.undecided:
+            return induction.undecided[prop.name]
+        if WELL_DEFINED in induction.undecided:
+            return f"an error could not be ruled out in {induction.undecided[WELL_DEFINED]}"
+        return f"for the constants of the model it is {prop.verdict} ({prop.evidence})"
 
     def _at(self, declaration: Declaration, names: Sequence[str]) -> Result | None:
-        """The result for one instance; None where nothing is to be shown of it, or time is over."""
+        """Run the finite-instance prover on one instance; None if it has nothing to prove or time has run out."""
         if self.session.out_of_budget():
             return None
-        selected = tuple(one for one in declaration.properties if one.name in names)
+        selected = tuple(prop for prop in declaration.properties if prop.name in names)
         request = evolve(
             self.request,
             declaration=declaration,
@@ -240,61 +246,67 @@ class _AnySize:
         with self.session.within(INSTANCE_S, "looking at one instance"):
             return proof_of(request, self.session)
 
-    def _evidence(self, found: Induction) -> tuple[str, frozenset[tuple[str, str]]] | None:
-        """Write the conditions down and ask the second solver, as far as that is wanted."""
+    def _evidence(self, induction: Induction) -> tuple[str, frozenset[tuple[str, str]]] | None:
+        """Write the verification conditions and recheck them with the second solver, if requested."""
         request, signature = self.request, self.claims.model.signature
         folder = None if request.emit is None else Path(request.emit)
-        about = f"{request.spec}, for any {', '.join(self.free.names)}"
-        if request.recheck and found.proofs:
+        title = f"{request.spec}, for any {', '.join(self.free.names)}"
+        if request.recheck and induction.proofs:
             self.session.begin("asking cvc5")
             limit, stopped = (
                 self.session.query_timeout_s or RECHECK_S,
                 lambda: bool(self.session.out_of_budget()),
             )
-            return ask_again(found.proofs, signature, folder, about, timeout_s=limit, stopped=stopped)
+            return ask_again(induction.proofs, signature, folder, title, timeout_s=limit, stopped=stopped)
         if folder is not None:
-            write(found.proofs, signature, folder, about)
+            write(induction.proofs, signature, folder, title)
         return None
 
     @staticmethod
     def _agreed(
-        one: Obligation, first: str, second: tuple[str, frozenset[tuple[str, str]]] | None
+        obligation: Obligation, first: str, second: tuple[str, frozenset[tuple[str, str]]] | None
     ) -> tuple[str, ...]:
-        if not one.solvers:
+        if not obligation.solvers:
             return ()
-        agrees = second is not None and one.outcome == "proved" and (one.conjunct, one.action) in second[1]
+        agrees = (
+            second is not None
+            and obligation.outcome == "proved"
+            and (obligation.conjunct, obligation.action) in second[1]
+        )
         return (first, second[0]) if agrees and second is not None else (first,)
 
-    def _composed(self, judged: tuple[PropertyResult, ...], found: Induction) -> Result:
+    def _composed(self, results: tuple[PropertyResult, ...], induction: Induction) -> Result:
         assert self.small.proof is not None
         solver = f"Z3 {version()}"
-        second = self._evidence(found)
-        obligations = [evolve(one, solvers=self._agreed(one, solver, second)) for one in found.obligations]
+        second = self._evidence(induction)
+        obligations = [
+            evolve(item, solvers=self._agreed(item, solver, second)) for item in induction.obligations
+        ]
         proof = evolve(
             self.small.proof,
-            invariant=tuple(found.invariant),
+            invariant=tuple(induction.invariant),
             obligations=tuple(obligations),
-            bounds=found.bounds,
-            found=tuple(one for one in self.small.proof.found if one.name in found.invariant),
+            bounds=induction.bounds,
+            found=tuple(item for item in self.small.proof.found if item.name in induction.invariant),
             queries=self.session.queries,
             memory_mib=self.session.memory_mib,
             solvers=(solver,) if second is None else (solver, second[0]),
-            emitted=self.request.emit if found.proofs else None,
+            emitted=self.request.emit if induction.proofs else None,
             any_size=tuple(self.free.sizes),
             any_bound=(*self.free.quorums, *self.free.highest),
             provided=self.free.conditions,
         )
-        seconds, verdict = self.session.seconds, overall(judged)
-        return evolve(self.small, properties=judged, verdict=verdict, seconds=seconds, proof=proof)
+        seconds, verdict = self.session.seconds, overall(results)
+        return evolve(self.small, properties=results, verdict=verdict, seconds=seconds, proof=proof)
 
 
 def _holds(name: str, result: Result | None) -> bool:
     properties = () if result is None else result.properties
-    return any(one.name == name and one.verdict.evidence in KNOWN for one in properties)
+    return any(prop.name == name and prop.verdict.evidence in KNOWN for prop in properties)
 
 
 def _sizes(sizes: Sequence[int]) -> str:
-    """Some sizes in words."""
+    """Format a list of sizes, as a range if they are consecutive."""
     if len(sizes) > 1 and list(sizes) == list(range(sizes[0], sizes[-1] + 1)):
         return f"sizes {sizes[0]} to {sizes[-1]}"
     return f"size{'s' * (len(sizes) > 1)} {', '.join(map(str, sizes))}"

@@ -1,4 +1,4 @@
-"""From a model to the result of a proof: the stages put together."""
+"""Runs a proof from start to finish: compiles the model, runs the prover, and builds the `Result`."""
 
 from __future__ import annotations
 
@@ -36,15 +36,15 @@ from checker.temporal.refinement.program import with_refinements
 from checker.temporal.refinement.step_property import Proving
 
 RECURSION = 20_000
-"""Python's limit while formulas are built: specs nest deeper than its default allows."""
+"""Python's recursion limit while formulas are built. Specs nest deeper than the default allows."""
 
 
 @frozen
 class ProofRequest:
-    """What is to be proved of which model, by which plan, and what is to be written.
+    """The inputs of a proof: the model, the properties, the plan and the output options.
 
-    `search` says how reachable states are searched for violations.  With `all_lemmas` the result has each lemma of the
-    model, and not only those that the proof uses.
+    `search` configures the search of reachable states for violations. With `all_lemmas`, the result lists
+    every lemma of the model, not only those that the proof uses.
     """
 
     declaration: Declaration
@@ -60,12 +60,12 @@ class ProofRequest:
 
 
 def proof_of(request: ProofRequest, session: Session) -> Result:
-    """The result of a proof within the budgets of a session."""
+    """Run a proof within the session's budgets and return its result."""
     return attempted_proof(request, session)[0]
 
 
 def attempted_proof(request: ProofRequest, session: Session) -> tuple[Result, Attempt]:
-    """The result of a proof, and all that was found out for it."""
+    """Run a proof and return its result, together with the prover's intermediate findings."""
     session.begin("compiling")
     _require_free_names(request.declaration)
     program = _program(request)
@@ -89,22 +89,22 @@ def attempted_proof(request: ProofRequest, session: Session) -> tuple[Result, At
 
 
 def _require_free_names(declaration: Declaration) -> None:
-    """SpecError for a property that would be taken for what every proof asks besides, and never be asked itself."""
-    for one in (*declaration.properties, *declaration.lemmas):
-        if one.name in (WELL_DEFINED, DEADLOCK):
+    """Raise SpecError for a property named like a built-in proof goal, which would shadow it and leave it unchecked."""
+    for prop in (*declaration.properties, *declaration.lemmas):
+        if prop.name in (WELL_DEFINED, DEADLOCK):
             raise SpecError(
                 "prove/reserved-name",
-                f"a proof has a claim of its own that is called `{one.name}`",
-                why="It is that no step raises an error."
-                if one.name == WELL_DEFINED
-                else "It is that a step is always possible.",
-                instead=f"Give the property another name, such as `{one.name}_here`.",
-                at=source.at_function(one.function),
+                f"a proof has a claim of its own that is called `{prop.name}`",
+                why="That claim states that no step raises an error."
+                if prop.name == WELL_DEFINED
+                else "That claim states that a step is always enabled.",
+                instead=f"Give the property another name, such as `{prop.name}_here`.",
+                at=source.at_function(prop.function),
             )
 
 
 def _program(request: ProofRequest) -> Program:
-    """The program, with the refinements that are to be proved among its properties."""
+    """Compile the model, adding the refinements to prove as properties."""
     refined = request.refined
     if refined is None:
         return compile_model(request.declaration)
@@ -113,61 +113,63 @@ def _program(request: ProofRequest) -> Program:
 
 
 def _evidence(request: ProofRequest, attempt: Attempt, session: Session) -> Second | None:
-    """Write the verification conditions down and ask the second solver, as far as that is wanted."""
+    """Write the verification conditions and recheck them with the second solver, if requested."""
     total = sum(len(part.questions) for part in attempt.conditions)
     if total == 0:
         return None
-    constants = ", ".join(f"{one.name} = {one.value!r}" for one in request.declaration.constants)
-    about = f"{request.spec} ({constants}), by {attempt.method}"
+    constants = ", ".join(
+        f"{constant.name} = {constant.value!r}" for constant in request.declaration.constants
+    )
+    title = f"{request.spec} ({constants}), by {attempt.method}"
     folder = None if request.emit is None else Path(request.emit)
     if request.recheck:
         session.begin("asking cvc5")
         return ask_again(
             attempt.conditions,
             folder,
-            about,
+            title,
             timeout_s=session.query_timeout_s or DEFAULT_QUERY_S,
             stopped=lambda: bool(session.out_of_budget()),
             told=lambda done: session.begin(f"asking cvc5: {done} of {total}"),
         )
     if folder is not None:
-        write(attempt.conditions, folder, about)
+        write(attempt.conditions, folder, title)
     return None
 
 
 def _agreed(attempt: Attempt, first: str, second: Second | None) -> tuple[Obligation, ...]:
-    """The obligations with the solvers that agreed on each.
+    """Annotate each obligation with the solvers that agreed on it.
 
-    What holds of the first states is asked for each depth, of several conjuncts at once: the second solver
-    agrees on it for one of them only where it agrees on all depths.
+    The base case is one query per depth, covering several conjuncts. The second solver confirms a conjunct's
+    base case only if it confirms every depth.
     """
-    again: dict[tuple[str, str], bool] = {}
+    confirmed: dict[tuple[str, str], bool] = {}
     depths: list[tuple[list[str], bool]] = []
-    for question, answer in () if second is None else second.answers:
-        key, agrees = (question.conjunct, question.action), answer.status == "unsat"
-        again[key] = again.get(key, True) and agrees
-        if question.action.startswith(AT_DEPTH):
-            depths.append(([WELL_DEFINED, *question.conjunct.split(", ")], agrees))
-    found = []
-    for each in attempt.obligations:
-        solvers: tuple[str, ...] = (first,) if each.solvers else ()
-        agreed = again.get((each.conjunct, each.action), attempt.method == "bmc")
-        if each.action == INITIAL:
-            agreed = agreed and all(agrees and each.conjunct in names for names, agrees in depths)
-        if second is not None and each.outcome == "proved" and agreed:
+    for query, answer in () if second is None else second.answers:
+        key, agrees = (query.conjunct, query.action), answer.status == "unsat"
+        confirmed[key] = confirmed.get(key, True) and agrees
+        if query.action.startswith(AT_DEPTH):
+            depths.append(([WELL_DEFINED, *query.conjunct.split(", ")], agrees))
+    obligations = []
+    for obligation in attempt.obligations:
+        solvers: tuple[str, ...] = (first,) if obligation.solvers else ()
+        agreed = confirmed.get((obligation.conjunct, obligation.action), attempt.method == "bmc")
+        if obligation.action == INITIAL:
+            agreed = agreed and all(agrees and obligation.conjunct in names for names, agrees in depths)
+        if second is not None and obligation.outcome == "proved" and agreed:
             solvers = (first, second.name)
-        found.append(evolve(each, solvers=solvers))
-    return tuple(found)
+        obligations.append(evolve(obligation, solvers=solvers))
+    return tuple(obligations)
 
 
-def _pasteable(declaration: Declaration, found: Candidate) -> FoundLemma:
-    """A found lemma as source, headed by what it needs that its module has not imported."""
-    needed = [f"# {each}" for each in imports(type(declaration.model), found.source)]
-    return FoundLemma(found.name, "\n".join([*needed, found.source]), found.text)
+def _pasteable(declaration: Declaration, lemma: Candidate) -> FoundLemma:
+    """Format an inferred lemma as source, preceded by the imports that the spec's module lacks."""
+    needed = [f"# {statement}" for statement in imports(type(declaration.model), lemma.source)]
+    return FoundLemma(lemma.name, "\n".join([*needed, lemma.source]), lemma.text)
 
 
 def _notes(request: ProofRequest, attempt: Attempt, second: Second | None) -> Iterator[Diagnostic]:
-    """Yield the notes of a proof: what was tried in vain, and what the written verification conditions cover."""
+    """Yield the notes of a proof: methods that failed, and what the emitted verification conditions cover."""
     if attempt.lemmas.stopped:
         text = f"not all candidates for lemmas were tried: {attempt.lemmas.stopped}."
         yield Diagnostic(NoteCode.LEMMA_SEARCH_INCOMPLETE, text)
@@ -178,7 +180,7 @@ def _notes(request: ProofRequest, attempt: Attempt, second: Second | None) -> It
     if wants_conditions and not attempt.conditions:
         text = "there is no proof, so there are no verification conditions to write or to ask again."
         yield Diagnostic(NoteCode.CONDITIONS_INCOMPLETE, text)
-    elif wants_conditions and any(each.outcome != "proved" for each in attempt.obligations):
+    elif wants_conditions and any(obligation.outcome != "proved" for obligation in attempt.obligations):
         written = sum(len(part.questions) for part in attempt.conditions)
         text = (
             f"the {written} verification conditions that were written or asked again are those of what is "
@@ -186,23 +188,21 @@ def _notes(request: ProofRequest, attempt: Attempt, second: Second | None) -> It
         )
         yield Diagnostic(NoteCode.CONDITIONS_INCOMPLETE, text)
     if second is not None and second.unlimited:
-        text = f"{second.name} ran without a limit of memory, which this system does not set ({second.unlimited})."
+        text = f"{second.name} ran without a memory limit, which this system cannot set ({second.unlimited})."
         yield Diagnostic(NoteCode.SOLVER_MEMORY_UNLIMITED, text)
 
 
 def _warnings(attempt: Attempt) -> tuple[Diagnostic, ...]:
-    """Return the reasons why a proof may mean less than it seems to."""
+    """Return the reasons why a proof may be weaker than it appears."""
     if not attempt.idle:
         return attempt.warnings
     names = ", ".join(f"`{name}`" for name in attempt.idle)
-    text = (
-        f"never taken: {names}. No state of the invariant allows it, so nothing is shown of what it would do."
-    )
+    text = f"never taken: {names}. No state of the invariant enables it, so the proof says nothing about its effects."
     return (*attempt.warnings, Diagnostic(WarningCode.ACTION_NOT_TAKEN, text))
 
 
 def _begun(refined: Proving, declaration: Declaration, result: PropertyResult) -> PropertyResult:
-    """The result of a refinement that an initial state refutes, whatever the steps do."""
+    """Return a violation if an initial state violates this refinement; otherwise the result unchanged."""
     violation = refined.refuted.get(result.name)
     if violation is None or result.verdict.evidence is Evidence.VIOLATED:
         return result
@@ -210,8 +210,8 @@ def _begun(refined: Proving, declaration: Declaration, result: PropertyResult) -
         raise InternalError(f"`{result.name}` is proved, and an initial state refutes it: {violation!r}")
     trace = trace_of(declaration, violation.behaviour, "counterexample")
     why = tuple(explain_refinement(refined.mappings[result.name], violation.behaviour))
-    ground = "a counterexample of 0 steps"
-    return evolve(result, verdict=Verdict(Evidence.VIOLATED), evidence=ground, why=why, trace=trace)
+    evidence = "a counterexample of 0 steps"
+    return evolve(result, verdict=Verdict(Evidence.VIOLATED), evidence=evidence, why=why, trace=trace)
 
 
 def _result(request: ProofRequest, attempt: Attempt, session: Session, second: Second | None) -> Result:
@@ -221,12 +221,14 @@ def _result(request: ProofRequest, attempt: Attempt, session: Session, second: S
     )
     if attempt.method == "bmc":
         lemmas = ()
-    judged = Verdicts(declaration, attempt, lemmas).all(request.selected, request.deadlock)
+    results = Verdicts(declaration, attempt, lemmas).all(request.selected, request.deadlock)
     failures = tuple(attempt.failures)
     if request.refined is not None:
-        judged = request.refined.judged(tuple(_begun(request.refined, declaration, one) for one in judged))
+        results = request.refined.judged(
+            tuple(_begun(request.refined, declaration, item) for item in results)
+        )
         failures = tuple(map(request.refined.shown, failures))
-    places = places_of(declaration, (prop.name for prop in judged))
+    places = places_of(declaration, (prop.name for prop in results))
     warnings = locate((*declaration_warnings(declaration), *_warnings(attempt)), places)
     first = f"Z3 {version()}"
     proof = Proof(
@@ -234,7 +236,7 @@ def _result(request: ProofRequest, attempt: Attempt, session: Session, second: S
         invariant=attempt.invariant,
         obligations=_agreed(attempt, first, second),
         failures=failures,
-        found=tuple(_pasteable(declaration, one) for one in attempt.lemmas.found),
+        found=tuple(_pasteable(declaration, item) for item in attempt.lemmas.found),
         depth=attempt.k,
         bounds=attempt.bounds,
         solvers=(first,) if second is None else (first, second.name),
@@ -250,10 +252,10 @@ def _result(request: ProofRequest, attempt: Attempt, session: Session, second: S
         constants=tuple((constant.name, constant.value) for constant in declaration.constants),
         engine="z3",
         mode="prove",
-        verdict=overall(judged),
+        verdict=overall(results),
         states=None,
         seconds=session.seconds,
-        properties=judged,
+        properties=results,
         actions=(),
         bounds_reached=(),
         stopped=attempt.stopped or None,

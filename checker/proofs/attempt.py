@@ -1,7 +1,7 @@
-"""What is to be tried, and what has been found out so far: the data that the stages of a proof share.
+"""The data shared by the stages of a proof: the plan, and the findings so far.
 
-The rule it keeps: an attempt holds what was shown, each with what shows it.  `prover` decides which stage comes next,
-and `verdicts` what follows for a verdict.
+Invariant: an attempt records only established facts, each with its evidence. `prover` chooses the next stage,
+and `verdicts` derives the verdicts.
 """
 
 from __future__ import annotations
@@ -20,27 +20,27 @@ from checker.result.result import Evidence, PropertyResult, Result
 Method = Literal["auto", "induction", "k-induction", "bmc"]
 
 SEARCH_S = 20.0
-"""The most time for the search of step 2."""
+"""Time limit for searching the reachable states."""
 
 LEMMAS_S = 30.0
-"""The most time that `auto` spends on looking for lemmas."""
+"""Time limit for lemma inference in `auto`."""
 
 K_S = 30.0
-"""The most time that `auto` spends on each number of states in a row."""
+"""Time limit for each k of k-induction in `auto`."""
 
 BOUNDED_S = 60.0
-"""The most time that `auto` spends on unrolling."""
+"""Time limit for bounded model checking in `auto`."""
 
 AUTO_K = 3
-"""How many states in a row `auto` tries."""
+"""The largest k that `auto` tries."""
 
 DEPTH = {"auto": 10, "k-induction": 5, "bmc": 10, "induction": 1}
-"""How deep a method goes unless told otherwise."""
+"""The default depth of each method."""
 
 
 @frozen
 class Plan:
-    """What is to be done."""
+    """The proof method and its options."""
 
     method: Method = "auto"
     depth: int | None = None
@@ -48,33 +48,33 @@ class Plan:
 
     @property
     def limit(self) -> int:
-        """How deep, or how many states in a row."""
+        """The maximum depth of bounded model checking, or the maximum k of k-induction."""
         return self.depth or DEPTH[self.method]
 
     @property
     def finds(self) -> bool:
-        """Whether lemmas are looked for."""
+        """True if lemma inference is enabled."""
         return self.method == "auto" if self.find_lemmas is None else self.find_lemmas
 
 
 @frozen
 class LemmaSearch:
-    """What a search for lemmas has come to."""
+    """The outcome of lemma inference."""
 
     found: tuple[Candidate, ...] = ()
-    """The lemmas that a proof uses."""
+    """The inferred lemmas that the proof uses."""
     tried: int = 0
-    """How many candidates were tried; none where something ended the search early."""
+    """The number of candidates tried; 0 if the search ended early."""
     stopped: str = ""
-    """What ended the search early."""
+    """The stop reason, if the search ended early."""
 
 
 @define
 class Attempt:
-    """All that was found out."""
+    """The accumulated findings of a proof attempt."""
 
     proved: dict[str, str] = field(factory=dict)
-    """What is proved, and how, in words."""
+    """The proved properties, each with a description of its proof."""
     invariant: tuple[str, ...] = ()
     method: Literal["induction", "k-induction", "bmc"] = "induction"
     k: int | None = None
@@ -88,16 +88,16 @@ class Attempt:
     conditions: list[Conditions] = field(factory=list)
     stopped: str = ""
     rests_on: dict[tuple[str, str], frozenset[str]] = field(factory=dict)
-    """For each conjunct and action, which conjuncts its proof needed."""
+    """For each conjunct and action, the conjuncts that its proof depends on."""
     idle: tuple[str, ...] = ()
-    """The actions that no state of the invariant allows."""
+    """The actions that are disabled in every state of the invariant."""
     warnings: tuple[Diagnostic, ...] = ()
-    """Why what is proved may say less than its reader thinks."""
+    """Reasons why the proof may be weaker than it appears."""
     tried_k: int = 1
-    """How many states in a row were tried."""
+    """The largest k tried for k-induction."""
 
     def kept(self) -> Attempt:
-        """A copy of what is known now, which later stages do not change."""
+        """Return a snapshot that later stages do not modify."""
         return evolve(
             self,
             proved=dict(self.proved),
@@ -108,34 +108,34 @@ class Attempt:
 
 
 def settled(failure: InductionFailure, searched: Result) -> InductionFailure:
-    """A counterexample to induction with what a search says about it."""
+    """Use a search result to decide whether a counterexample to induction is reachable."""
     if failure.reachable:
         return failure
-    found = next((prop for prop in searched.properties if prop.name == failure.conjunct), None)
-    if found is not None and found.verdict.evidence is Evidence.VIOLATED and found.trace:
-        return _real(failure, found)
+    checked = next((prop for prop in searched.properties if prop.name == failure.conjunct), None)
+    if checked is not None and checked.verdict.evidence is Evidence.VIOLATED and checked.trace:
+        return _real(failure, checked)
     if searched.stopped is not None:
-        why = f"The search of the reachable states did not come to its end: {searched.stopped}"
+        why = f"The search of the reachable states did not finish: {searched.stopped}"
         return evolve(failure, explanation=why)
-    seen = "" if found is None else f" ({found.evidence})"
-    why = f"A search found that no reachable state violates {failure.conjunct}{seen}, so a lemma is missing that "
+    evidence = "" if checked is None else f" ({checked.evidence})"
+    why = f"A search found that no reachable state violates {failure.conjunct}{evidence}, so a lemma is missing that "
     return evolve(failure, reachable=False, explanation=f"{why}excludes this one")
 
 
-def _real(failure: InductionFailure, found: PropertyResult) -> InductionFailure:
-    """The last step of a real behaviour in place of one from any state."""
-    assert found.trace is not None
-    steps = found.trace.steps
-    begins = [evolve(step, action=None, arguments=(), event=None, types=()) for step in steps[-2:-1]]
-    last = evolve(found.trace, kind=failure.trace.kind, steps=(*begins, steps[-1]), beside=None)
-    what = "The lemma is false" if found.kind == "lemma" else "A real bug"
+def _real(failure: InductionFailure, violated: PropertyResult) -> InductionFailure:
+    """Replace a counterexample to induction with the last step of a real counterexample."""
+    assert violated.trace is not None
+    steps = violated.trace.steps
+    previous = [evolve(step, action=None, arguments=(), event=None, types=()) for step in steps[-2:-1]]
+    last = evolve(violated.trace, kind=failure.trace.kind, steps=(*previous, steps[-1]), beside=None)
+    headline = "The lemma is false" if violated.kind == "lemma" else "A real bug"
     number = len(steps) - 1
     return evolve(
         failure,
         action=steps[-1].action or "",
         trace=last,
-        why=found.why,
+        why=violated.why,
         reachable=True,
         minimal=False,
-        explanation=f"{what}: a behaviour of {number} step{'s' * (number != 1)} from an initial state ends like this",
+        explanation=f"{headline}: a behaviour of {number} step{'s' * (number != 1)} from an initial state ends like this",
     )

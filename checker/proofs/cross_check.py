@@ -90,8 +90,8 @@ def cross_check(
 
 
 def _is_searchable(instance: Declaration) -> bool:
-    """Whether each action has few enough choices.  The budget of states does not limit the work for one state."""
+    """True if every action has few enough argument tuples. The state limit does not bound the work per state."""
     return all(
-        prod(one.type.count() for one in action.parameters if one.over_type) <= MAX_CHOICES
+        prod(parameter.type.count() for parameter in action.parameters if parameter.over_type) <= MAX_CHOICES
         for action in (*instance.initial, *instance.actions)
     )

@@ -1,16 +1,16 @@
-"""How a model is proved: which methods are tried, in which order, and what each leaves to the next.
+"""The proof strategy: which methods are tried, and in which order.
 
-`auto`:
+The method `auto` runs these stages:
 
-1. *Induction*: the largest inductive part of all `always` properties and lemmas.
-2. *Search*: is what is left violated?  A search of the reachable states says so, or that it is not, as far
-   as it comes in its time.  It also says of a counterexample to induction whether it can happen.
-3. *Lemmas*: where a property is true and not inductive, look for lemmas, and try induction again.
-4. *k-induction*, with more and more states in a row.
-5. *Bounded model checking*, where no search came to its end.
+1. *Induction*: find the largest inductive subset of the `always` properties and lemmas.
+2. *Search*: look for violations of the remaining properties in the reachable states, for a limited time. This
+also shows whether a counterexample to induction is reachable.
+3. *Lemma inference*: if a property is true but not inductive, infer lemmas and retry induction.
+4. *k-induction*, with increasing k.
+5. *Bounded model checking*, if the search was incomplete.
 
-It ends where something is known to be violated: that is to be mended first.  What one method has shown is not
-asked again.  What an attempt holds when time ends is what was shown by then.
+The prover stops at a known violation, which has to be fixed first. A goal that one method has proved is not
+attempted again. If time runs out, the attempt keeps everything proved so far.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ from checker.temporal.refinement.program import initially
 
 
 class Prover:
-    """Tries to prove some properties of one program; `search` is how reachable states are searched."""
+    """Tries to prove the selected properties of a program. `search` configures the search of reachable states."""
 
     def __init__(
         self,
@@ -80,17 +80,17 @@ class Prover:
         self.attempt = Attempt()
         self._base_conditions: list[Conditions] = []
         self._begins = [
-            initially(program, one.name)
-            for one in declaration.refinements
-            if any(part.name == one.name for part in program.properties)
+            initially(program, refinement.name)
+            for refinement in declaration.refinements
+            if any(part.name == refinement.name for part in program.properties)
         ]
 
     def run(self) -> Attempt:
-        """Try what the plan says."""
-        begins = beginning(self.declaration, self.session)
-        self.attempt.warnings = (with_code(WarningCode.NO_STEPS, begins.warning),) if begins.warning else ()
-        if begins.empty:
-            self._nothing(begins.empty)
+        """Run the methods of the plan."""
+        vacuity = beginning(self.declaration, self.session)
+        self.attempt.warnings = (with_code(WarningCode.NO_STEPS, vacuity.warning),) if vacuity.warning else ()
+        if vacuity.empty:
+            self._nothing(vacuity.empty)
         elif self.plan.method == "bmc":
             self._stage(self._bounded)
         else:
@@ -100,14 +100,14 @@ class Prover:
         return self.attempt
 
     def _nothing(self, why: str) -> None:
-        """No behaviour begins: nothing is proved, and an initial state may still violate something."""
+        """Handle a model with no behaviours: nothing is proved, but an initial state may still violate a property."""
         self.attempt.why_not = dict.fromkeys([*self.goals, *self.reachable], why)
         self._searched()
 
     def _stage(self, work: Callable[[], None], seconds: float | None = None, what: str = "") -> None:
-        """One method; a formula that grows too large, or takes too long to build, ends it and not the others.
+        """Run one method. A formula that is too large, or too slow to build, ends only this method.
 
-        Where time ends it in the midst of something, what was known before is what counts.
+        If time runs out in the middle of it, the attempt is rolled back to its previous state.
         """
         before = self.attempt.kept()
         try:
@@ -148,20 +148,20 @@ class Prover:
             self._stage(self._bounded, BOUNDED_S, "unrolling")
 
     def _more(self) -> bool:
-        """Whether something is open, and something left to spend on it."""
+        """True if some goal is undecided and budget remains."""
         return bool(self._open()) and not self.session.out_of_budget()
 
     def _over(self) -> bool:
         return bool(self.session.out_of_budget())
 
     def _violated(self) -> set[str]:
-        """What a search, or a step from an initial state, is known to violate."""
+        """Return the properties known to be violated, by the search or by a step from an initial state."""
         searched = self.attempt.searched
-        found = {prop.name for prop in searched.violated} if searched is not None else set()
-        return found | {each.conjunct for each in self.attempt.failures if each.reachable}
+        violated = {prop.name for prop in searched.violated} if searched is not None else set()
+        return violated | {failure.conjunct for failure in self.attempt.failures if failure.reachable}
 
     def _open(self) -> list[str]:
-        """Goals that are neither proved nor known to be violated."""
+        """Return the goals that are neither proved nor known to be violated."""
         violated = self._violated()
         return [name for name in self.missing if name not in violated]
 
@@ -175,39 +175,39 @@ class Prover:
     # -- induction --
 
     def _names(self, theory: Theory) -> list[str]:
-        """Everything that may help, and the goals."""
+        """Return the conjuncts to try: the goals and every invariant that might support them."""
         of_steps = [name for name in self.goals if name in theory.of_steps]
         rest = [name for name in self.goals if name == DEADLOCK]
         return [*theory.invariants, *of_steps, WELL_DEFINED, *rest]
 
-    def _induction(self, k: int, found: Sequence[Candidate]) -> None:
-        theory = self._theory(found, k)
+    def _induction(self, k: int, lemmas: Sequence[Candidate]) -> None:
+        theory = self._theory(lemmas, k)
         names = self._names(theory)
-        base = self._base(k, names, found) if k > 1 else []
+        base = self._base(k, names, lemmas) if k > 1 else []
         before, self.session.obligations = self.session.obligations, []
         with Inductor(theory, self.session) as inductor:
-            done = inductor.largest([name for name in names if name not in base])
+            outcome = inductor.largest([name for name in names if name not in base])
             if not self.session.out_of_budget():
                 self.attempt.tried_k = max(self.attempt.tried_k, k)
-            if k == 1 and not found:
-                self._failed(theory, done)
-            proved = [name for name in done.invariant if name in self.goals]
-            if WELL_DEFINED not in done.invariant:
+            if k == 1 and not lemmas:
+                self._failed(theory, outcome)
+            proved = [name for name in outcome.invariant if name in self.goals]
+            if WELL_DEFINED not in outcome.invariant:
                 proved = []
             if k > 1 and len(proved) <= len(self.attempt.proved):
                 self.session.obligations = before
                 return
-            self._won(theory, inductor, done, k, proved)
+            self._won(theory, inductor, outcome, k, proved)
 
     def _won(
-        self, theory: Theory, inductor: Inductor, done: Induction, k: int, proved: Sequence[str]
+        self, theory: Theory, inductor: Inductor, outcome: Induction, k: int, proved: Sequence[str]
     ) -> None:
-        """Keep what was proved, with its evidence."""
-        bounds = self._bounds(theory, inductor, done)
+        """Record the proved goals and their evidence."""
+        bounds = self._bounds(theory, inductor, outcome)
         attempt = self.attempt
         attempt.method, attempt.k = ("induction", None) if k == 1 else ("k-induction", k)
         helpers = len(
-            [name for name in done.invariant if name in theory.invariants and name not in self.goals]
+            [name for name in outcome.invariant if name in theory.invariants and name not in self.goals]
         )
         with_help = f" together with {helpers} other{'s' * (helpers != 1)}" if helpers else ""
         how = f"inductive{with_help}" if k == 1 else f"inductive over {k} states in a row{with_help}"
@@ -215,30 +215,34 @@ class Prover:
             how = f"{how}; for states within the bounds only"
         attempt.proved = dict.fromkeys(proved, how)
         attempt.bounds = bounds
-        attempt.idle = inductor.idle(done.invariant) if proved and not attempt.warnings else ()
-        attempt.invariant = tuple(done.invariant)
+        attempt.idle = inductor.idle(outcome.invariant) if proved and not attempt.warnings else ()
+        attempt.invariant = tuple(outcome.invariant)
         attempt.rests_on = inductor.rests_on()
-        attempt.failures = [each for each in attempt.failures if each.conjunct not in done.invariant]
-        named = {theory.here(name): name for name in done.invariant if name in theory.invariants}
+        attempt.failures = [
+            failure for failure in attempt.failures if failure.conjunct not in outcome.invariant
+        ]
+        named = {theory.here(name): name for name in outcome.invariant if name in theory.invariants}
         attempt.conditions = [
             *self._base_conditions,
-            Conditions(theory.circuit, tuple(done.questions), named),
+            Conditions(theory.circuit, tuple(outcome.questions), named),
         ]
         attempt.obligations = tuple(self.session.obligations)
-        attempt.why_not = {**attempt.why_not, **done.undecided}
+        attempt.why_not = {**attempt.why_not, **outcome.undecided}
 
-    def _bounds(self, theory: Theory, inductor: Inductor, done: Induction) -> tuple[str, ...]:
-        """The bounds that a proof does not look beyond, in words; of no interest where nothing is proved."""
-        if WELL_DEFINED not in done.invariant or len(done.invariant) == 1:
+    def _bounds(self, theory: Theory, inductor: Inductor, outcome: Induction) -> tuple[str, ...]:
+        """Describe the bounds that the proof assumes; empty if nothing is proved."""
+        if WELL_DEFINED not in outcome.invariant or len(outcome.invariant) == 1:
             return ()
         self.session.begin("bounds that steps can leave")
         failures = Failures(self.declaration, theory, self.session)
-        return tuple(failures.bound(each) for each in inductor.bounds_left(done.invariant))
+        return tuple(failures.bound(bound) for bound in inductor.bounds_left(outcome.invariant))
 
-    def _base(self, k: int, names: Sequence[str], found: Sequence[Candidate]) -> list[str]:
-        """The names that behaviours of up to k states violate, or that could not be looked at."""
+    def _base(self, k: int, names: Sequence[str], lemmas: Sequence[Candidate]) -> list[str]:
+        """Check the base case of k-induction. Return the names that are violated within k states or could not
+        be checked.
+        """
         hopeless = [name for name in names if name == DEADLOCK and name in self.attempt.why_not]
-        targets = self._targets([name for name in names if name not in hopeless], found)
+        targets = self._targets([name for name in names if name not in hopeless], lemmas)
         checker = BoundedChecker(self.declaration, self.program, self.session)
         bounded = checker.look(targets, k, every=True)
         if bounded.stopped:
@@ -246,12 +250,12 @@ class Prover:
         self._base_conditions = [Conditions(checker.circuit, tuple(bounded.questions), {})]
         return [*hopeless, *bounded.behaviours]
 
-    def _failed(self, theory: Theory, done: Induction) -> None:
-        """Show why goals and lemmas are not inductive."""
+    def _failed(self, theory: Theory, outcome: Induction) -> None:
+        """Record counterexamples to induction for the goals and lemmas that are not inductive."""
         wanted = {*self.goals, WELL_DEFINED, *(lemma.name for lemma in self.declaration.lemmas)}
         failures = Failures(self.declaration, theory, self.session)
         self.session.begin("making counterexamples to induction small")
-        for name, failure in done.failures.items():
+        for name, failure in outcome.failures.items():
             if name in wanted and not self.session.out_of_budget():
                 try:
                     self.attempt.failures.append(failures.shown(failure))
@@ -261,28 +265,30 @@ class Prover:
     # -- search --
 
     def _searched(self) -> None:
-        """Look for violations of what is not proved, and settle which failures can happen."""
+        """Search the reachable states for violations of unproved goals, and classify the counterexamples to
+        induction.
+        """
         self.session.begin("searching reachable states")
-        left = self.session.left(SEARCH_S)
-        lemmas = [each.conjunct for each in self.attempt.failures if each.conjunct != WELL_DEFINED]
+        remaining_s = self.session.left(SEARCH_S)
+        lemmas = [failure.conjunct for failure in self.attempt.failures if failure.conjunct != WELL_DEFINED]
         names = dict.fromkeys([*self.missing, *lemmas, *self.reachable])
         if not names or self.session.out_of_budget():
             return
         model, options = self.declaration.model, self.search
         try:
             searched = self.attempt.searched = search_reachable_states(
-                model, list(names), options, timeout_s=left or SEARCH_S, stopped=options.stopped
+                model, list(names), options, timeout_s=remaining_s or SEARCH_S, stopped=options.stopped
             )
         except SpecError as error:
-            if error.problem.code != "run/unfinished":  # then nothing was found out
+            if error.problem.code != "run/unfinished":  # that code means the search had no result
                 raise
             return
-        self.attempt.failures = [settled(each, searched) for each in self.attempt.failures]
+        self.attempt.failures = [settled(failure, searched) for failure in self.attempt.failures]
 
     # -- lemmas --
 
     def _lemmas(self) -> None:
-        """Look for lemmas that make what is open inductive, and try induction again with them."""
+        """Infer lemmas that make the undecided goals inductive, and retry induction with them."""
         before = self.attempt
         try:
             useful, search = self._useful()
@@ -293,7 +299,7 @@ class Prover:
             self.attempt.lemmas = LemmaSearch(stopped=_stop_reason(error))
             raise
         if len(self.attempt.proved) > len(before.proved):
-            used = tuple(one for one in useful if one.name in self.attempt.invariant)
+            used = tuple(lemma for lemma in useful if lemma.name in self.attempt.invariant)
             self.attempt.lemmas = LemmaSearch(used, search.tried)
             return
         self.attempt = before
@@ -301,37 +307,37 @@ class Prover:
         before.lemmas = LemmaSearch(stopped=stopped) if stopped else search
 
     def _useful(self) -> tuple[list[Candidate], LemmaSearch]:
-        """Few candidates that help, and how the search for them went."""
+        """Return a small set of useful candidate lemmas, and the statistics of the search for them."""
         session = self.session
         session.begin("looking for lemmas: enumerating a small instance")
         instance = small_instance(self.declaration, stopped=self._over)
-        found = candidates(self.program, self.declaration, instance, stopped=self._over)
-        session.begin(f"looking for lemmas: {len(found)} candidates")
-        useful, stopped = useful_lemmas(self._theory(found, 1), session, self._wanted(), found)
-        return useful, LemmaSearch(tried=len(found), stopped=stopped)
+        generated = candidates(self.program, self.declaration, instance, stopped=self._over)
+        session.begin(f"looking for lemmas: {len(generated)} candidates")
+        useful, stopped = useful_lemmas(self._theory(generated, 1), session, self._wanted(), generated)
+        return useful, LemmaSearch(tried=len(generated), stopped=stopped)
 
-    def _theory(self, found: Sequence[Candidate], k: int) -> Theory:
-        extra = [candidate.predicate for candidate in found]
+    def _theory(self, lemmas: Sequence[Candidate], k: int) -> Theory:
+        extra = [candidate.predicate for candidate in lemmas]
         poll = self.session.out_of_budget
         return Theory(self.program, extra=extra, begins=self._begins, goals=self.goals, k=k, poll=poll)
 
     def _wanted(self) -> list[str]:
-        """What lemmas are looked for to show."""
+        """Return the goals that inferred lemmas should help to prove."""
         defined = WELL_DEFINED in self.attempt.invariant
         return [*self._open(), *([] if defined else [WELL_DEFINED])]
 
     # -- bounded --
 
-    def _targets(self, names: Sequence[str], found: Sequence[Candidate] = ()) -> list[Target]:
-        predicates = [*self.program.properties, *(candidate.predicate for candidate in found)]
-        known = {predicate.name: predicate for predicate in predicates}
+    def _targets(self, names: Sequence[str], lemmas: Sequence[Candidate] = ()) -> list[Target]:
+        predicates = [*self.program.properties, *(candidate.predicate for candidate in lemmas)]
+        by_name = {predicate.name: predicate for predicate in predicates}
         out_of_bounds = checked_out_of_bounds(self.program, self.goals, [one.name for one in self._begins])
         targets = []
         for name in names:
             if name == DEADLOCK:
                 targets.append(Target(name, "deadlock", None))
-            elif name != WELL_DEFINED:  # which is always looked for
-                targets.append(Target(name, known[name].kind, known[name], name in out_of_bounds))
+            elif name != WELL_DEFINED:  # errors are always checked
+                targets.append(Target(name, by_name[name].kind, by_name[name], name in out_of_bounds))
         return targets
 
     def _bounded(self) -> None:

@@ -1,4 +1,4 @@
-"""Whether reachable states violate what a proof has left open: an engine searches them, for a limited time."""
+"""A time-limited search of the reachable states, for violations of properties that a proof left undecided."""
 
 from __future__ import annotations
 
@@ -23,9 +23,10 @@ def search_reachable_states(
     timeout_s: float | None,
     stopped: Callable[[], bool] | None = None,
 ) -> Result:
-    """The result of a check of these properties, within so many seconds.
+    """Check the named properties within `timeout_s` seconds.
 
-    Raises SpecError for a mistake in the spec, and another, `run/unfinished`, where nothing was found out.
+    Raises SpecError for an error in the spec, and SpecError `run/unfinished` if time ran out before there was
+    any result.
     """
     budget = evolve(options.budget, timeout_s=timeout_s)
     return run_check(model, evolve(options, properties=names, budget=budget, stopped=stopped))

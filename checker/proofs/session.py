@@ -1,8 +1,8 @@
-"""One attempt at a proof: its budgets, its solvers, what it has asked, and where it reports its progress.
+"""The context of one proof attempt: its budgets, solvers, query count and progress reporting.
 
-Every question to a solver goes through `Session.ask`, which counts it, gives it no more time than is left,
-and turns running out of anything into an answer "unknown" with the reason.  What is to be shown to others
-(`Question`) is kept, so that it can be written down and asked of a second solver.
+Every solver query goes through `Session.ask`, which counts it, limits it to the remaining time, and turns an
+exhausted budget into an "unknown" answer with a reason. Verification conditions are kept, so that they can be
+written to files and rechecked with a second solver.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from checker.proofs.symbolic.circuit import Circuit, Lit
 from checker.result.proof import Obligation, ProofProgress, ProofSink
 
 DEFAULT_QUERY_S = 120.0
-"""The most time for one question, unless told otherwise."""
+"""Default time limit for one query."""
 
 DEFAULT_MEMORY_MB = 4000
 
@@ -30,13 +30,13 @@ MIB = 1 << 20
 
 
 def memory_of(gib: float | None) -> int:
-    """The memory of the solvers in MB, from a budget in GiB or none."""
+    """Convert a memory budget in GiB, or None, to the solvers' limit in MB."""
     return DEFAULT_MEMORY_MB if gib is None else max(64, int(gib * 1024))
 
 
 @frozen
 class Question:
-    """A verification condition: that these cannot hold together.  `names` says what each stands for."""
+    """A verification condition: the conjunction of `lits` must be unsatisfiable. `names` labels each literal."""
 
     conjunct: str
     action: str
@@ -55,7 +55,7 @@ class Conditions:
 
 @define
 class Session:
-    """What one attempt may use, and what it has used."""
+    """The budgets and resource usage of one proof attempt."""
 
     seed: int = 0
     timeout_s: float | None = None
@@ -88,7 +88,7 @@ class Session:
 
     @contextmanager
     def within(self, seconds: float | None, what: str) -> Iterator[None]:
-        """What is done here may take no more than so many seconds; `what` is named where they run out."""
+        """Limit the block to `seconds`. `what` names the phase in the stop reason."""
         before = self._until
         if seconds is not None:
             reason = Diagnostic(StopReason.PHASE_TIME_LIMIT, f"the {seconds:g} s for {what} ran out")
@@ -99,7 +99,7 @@ class Session:
             self._until = before
 
     def left(self, most: float | None = None) -> float | None:
-        """How many seconds may still be spent, at most so many; None for no limit."""
+        """Return the remaining seconds, capped at `most`; None if there is no limit."""
         limits = [] if most is None else [most]
         if self.timeout_s is not None:
             limits.append(max(0.01, self.timeout_s - self.seconds))
@@ -108,22 +108,22 @@ class Session:
         return min(limits, default=None)
 
     def solver(self, circuit: Circuit) -> Z3Solver:
-        """A new solver, which the caller must close."""
+        """Create a solver, which the caller must close."""
         return Z3Solver(circuit, seed=self.seed, memory_mb=self.memory_mb, stopped=self.stopped)
 
     def ask(self, solver: Z3Solver, assumptions: Sequence[Lit], most_s: float | None = None) -> Answer:
-        """The solver's answer, within what is left of the budgets."""
+        """Run one query within the remaining budgets."""
         reason = self.out_of_budget()
         if reason:
             return Answer("unknown", 0.0, reason)
         self.queries += 1
         default = DEFAULT_QUERY_S if self.timeout_s is None else None
-        limits = [each for each in (most_s, self.query_timeout_s or default) if each is not None]
+        limits = [seconds for seconds in (most_s, self.query_timeout_s or default) if seconds is not None]
         limit = self.left(min(limits, default=None))
         answer = solver.check(assumptions, limit)
         if answer.status == "unknown" and limit is not None and answer.seconds >= limit:
             too_slow = Diagnostic(
-                StopReason.QUERY_TIME_LIMIT, f"a question took longer than {limit:g} s (--query-timeout)"
+                StopReason.QUERY_TIME_LIMIT, f"a query took longer than {limit:g} s (--query-timeout)"
             )
             answer = evolve(answer, reason=self.out_of_budget() or too_slow)
         self.memory_mib = max(self.memory_mib, psutil.Process().memory_info().rss / MIB)
@@ -132,13 +132,13 @@ class Session:
     # -- progress --
 
     def begin(self, phase: str, conjuncts: Sequence[str] = (), actions: Sequence[str] = ()) -> None:
-        """A new phase begins, of which obligations for these are expected."""
+        """Start a proof phase, and register the conjuncts and actions of its expected obligations."""
         self.phase = phase
         self.expected = (tuple(conjuncts), tuple(actions))
         self.tell()
 
     def settle(self, obligation: Obligation) -> None:
-        """An obligation is settled, perhaps anew."""
+        """Record the outcome of an obligation, replacing any earlier outcome."""
         key = (obligation.conjunct, obligation.action)
         self.obligations = [o for o in self.obligations if (o.conjunct, o.action) != key]
         self.obligations.append(obligation)

@@ -1,10 +1,10 @@
-"""From an attempt at a proof to verdicts: for each property the strongest that something shows, and no more.
+"""Derives verdicts from a proof attempt: for each property, the strongest one that the evidence supports.
 
-violated                    a real behaviour refutes it, run by CPython
-proved for this size        it is part of an inductive invariant, and no step from there raises
-exhaustive …                a search of the reachable states came to its end
-bounded to depth k          no behaviour of so many states violates it
-unknown                     none of these, and why
+violated                    a trace replayed in CPython violates it
+proved for this size        it is part of an inductive invariant, and no step from that invariant raises
+exhaustive …                a search of the reachable states was completed
+bounded to depth k          no trace of up to k states violates it
+unknown                     none of the above; the evidence gives the reason
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ SEARCHED = (Evidence.EXHAUSTIVE, Evidence.WITHIN_BOUNDS)
 
 @frozen
 class Verdicts:
-    """Judges the properties of one attempt."""
+    """Derives the verdict on each property from one proof attempt."""
 
     declaration: Declaration
     attempt: Attempt
@@ -36,27 +36,27 @@ class Verdicts:
     """The lemmas that are reported."""
 
     def all(self, selected: Sequence[Property], deadlock: bool) -> tuple[PropertyResult, ...]:
-        """A result for each property, in the order of the spec, then for the lemmas."""
-        found = [self._property(prop) for prop in selected]
+        """Return a result for each property in spec order, followed by the lemmas."""
+        results = [self._property(prop) for prop in selected]
         if deadlock:
-            found.append(self._safety(DEADLOCK, self._blank(DEADLOCK)))
-        shown = {prop.name for prop in selected}
-        return (*found, *(self._property(lemma) for lemma in self.lemmas if lemma.name not in shown))
+            results.append(self._safety(DEADLOCK, self._blank(DEADLOCK)))
+        reported = {prop.name for prop in selected}
+        return (*results, *(self._property(lemma) for lemma in self.lemmas if lemma.name not in reported))
 
     def _blank(self, name: str) -> PropertyResult:
-        """A property of which nothing is known."""
+        """Return an `unknown` result for a property."""
         if name == DEADLOCK:
             doc = "Every reachable state that is not final has a successor."
             return PropertyResult(DEADLOCK, "deadlock", doc, _UNKNOWN, "")
-        known = (*self.declaration.properties, *self.declaration.lemmas)
-        prop = next(prop for prop in known if prop.name == name)
+        properties = (*self.declaration.properties, *self.declaration.lemmas)
+        prop = next(prop for prop in properties if prop.name == name)
         return PropertyResult(prop.name, prop.kind, prop.doc, _UNKNOWN, "")
 
     def _property(self, prop: Property) -> PropertyResult:
         blank = self._blank(prop.name)
         return self._sometimes(prop, blank) if prop.kind == "sometimes" else self._safety(prop.name, blank)
 
-    # -- what must hold in every state --
+    # -- safety properties --
 
     def _safety(self, name: str, blank: PropertyResult) -> PropertyResult:
         refuted, attempt = self._refuted(name), self.attempt
@@ -68,20 +68,20 @@ class Verdicts:
             return evolve(blank, verdict=Verdict(Evidence.PROVED), evidence=attempt.proved[name])
         if name in attempt.invariant and WELL_DEFINED in attempt.invariant:
             within = "; for states within the bounds only" if attempt.bounds else ""
-            ground = f"part of the inductive invariant{within}"
-            return evolve(blank, verdict=Verdict(Evidence.PROVED), evidence=ground)
+            evidence = f"part of the inductive invariant{within}"
+            return evolve(blank, verdict=Verdict(Evidence.PROVED), evidence=evidence)
         searched = self._searched(name)
         if searched is not None and searched.verdict.evidence in SEARCHED:
             return evolve(searched, evidence=f"{self._why_not(name)}; {searched.evidence}")
         bounded = attempt.bounded
         if bounded is not None and bounded.depth > 0 and bounded.looked_for(name):
-            ends = f"; {bounded.stopped}" if bounded.stopped else ""
-            text = f"no behaviour of up to {bounded.depth} states violates it{ends}"
+            suffix = f"; {bounded.stopped}" if bounded.stopped else ""
+            text = f"no behaviour of up to {bounded.depth} states violates it{suffix}"
             return evolve(blank, verdict=Verdict(Evidence.BOUNDED, bounded.depth), evidence=text)
         return evolve(blank, evidence=self._why_not(name))
 
     def _refuted(self, name: str) -> PropertyResult | None:
-        """The result of a property that a real behaviour violates."""
+        """Return the result for a property that has a real counterexample; None if it has none."""
         searched = self._searched(name)
         if searched is not None and searched.verdict.evidence is Evidence.VIOLATED:
             return searched
@@ -91,13 +91,15 @@ class Verdicts:
         real = next((f for f in self.attempt.failures if f.conjunct == name and f.reachable), None)
         return None if real is None else self._from(real)
 
-    def _from(self, real: InductionFailure) -> PropertyResult:
-        """The result of a property that a step from an initial state violates, or an initial state."""
-        blank = self._blank(real.conjunct)
-        steps = len(real.trace.steps) - 1
-        ground = f"a counterexample of {steps} step{'s' * (steps != 1)}"
-        trace = evolve(real.trace, kind="counterexample")
-        return evolve(blank, verdict=Verdict(Evidence.VIOLATED), evidence=ground, why=real.why, trace=trace)
+    def _from(self, failure: InductionFailure) -> PropertyResult:
+        """Convert a counterexample to induction that starts in an initial state into a violation."""
+        blank = self._blank(failure.conjunct)
+        steps = len(failure.trace.steps) - 1
+        evidence = f"a counterexample of {steps} step{'s' * (steps != 1)}"
+        trace = evolve(failure.trace, kind="counterexample")
+        return evolve(
+            blank, verdict=Verdict(Evidence.VIOLATED), evidence=evidence, why=failure.why, trace=trace
+        )
 
     def _why_not(self, name: str) -> str:
         attempt = self.attempt
@@ -111,7 +113,7 @@ class Verdicts:
             return "inductive, but a step from a state of the invariant raises"
         return "not inductive" if not attempt.stopped else f"not inductive; {attempt.stopped}"
 
-    # -- what must be reachable --
+    # -- reachability properties --
 
     def _sometimes(self, prop: Property, blank: PropertyResult) -> PropertyResult:
         bounded = self.attempt.bounded
@@ -124,7 +126,7 @@ class Verdicts:
         stopped = (bounded is not None and bounded.stopped) or self.attempt.stopped
         return evolve(blank, evidence=f"not reached{depth}" + (f": {stopped}" if stopped else ""))
 
-    # -- what others found --
+    # -- results of the search and of bounded model checking --
 
     def _searched(self, name: str) -> PropertyResult | None:
         searched = self.attempt.searched
@@ -133,27 +135,33 @@ class Verdicts:
         return next((prop for prop in searched.properties if prop.name == name), None)
 
     def _shown(self, name: str) -> PropertyResult:
-        """The result of a property for which bounded checking found a behaviour."""
+        """Return the result for a property for which bounded model checking found a trace."""
         bounded = self.attempt.bounded
         assert bounded is not None
-        found = Violation(name, bounded.behaviours[name])
-        known = (*self.declaration.properties, *self.declaration.lemmas)
-        selected = [prop for prop in known if prop.name == name]
+        violation = Violation(name, bounded.behaviours[name])
+        properties = (*self.declaration.properties, *self.declaration.lemmas)
+        selected = [prop for prop in properties if prop.name == name]
         reached = bool(selected) and selected[0].kind == "sometimes"
-        seen = Exploration(
+        exploration = Exploration(
             distinct=1,
             generated=1,
             depth=bounded.depth,
             seconds=0.0,
-            violations=() if reached else (found,),
-            reached=(found,) if reached else (),
+            violations=() if reached else (violation,),
+            reached=(violation,) if reached else (),
             actions={},
             bounds=(),
             stopped=Diagnostic(StopReason.DEPTH_LIMIT, "bounded"),
             complete=False,
         )
         result = judge(
-            self.declaration, selected, seen, spec="", engine="z3", mode="check", deadlock=name == DEADLOCK
+            self.declaration,
+            selected,
+            exploration,
+            spec="",
+            engine="z3",
+            mode="check",
+            deadlock=name == DEADLOCK,
         )
         return result.properties[0]
 
@@ -161,8 +169,8 @@ class Verdicts:
 _UNKNOWN = Verdict(Evidence.UNKNOWN)
 
 
-def overall(judged: Sequence[PropertyResult]) -> Verdict:
-    """The weakest verdict; a `sometimes` that is reached weakens none."""
-    counted = [prop.verdict for prop in judged if not (prop.kind == "sometimes" and prop.holds)]
-    everything = counted or [prop.verdict for prop in judged]
+def overall(results: Sequence[PropertyResult]) -> Verdict:
+    """Return the weakest verdict, ignoring `sometimes` properties that were reached."""
+    counted = [prop.verdict for prop in results if not (prop.kind == "sometimes" and prop.holds)]
+    everything = counted or [prop.verdict for prop in results]
     return min(everything, key=lambda verdict: STRENGTH.index(verdict.evidence), default=_UNKNOWN)

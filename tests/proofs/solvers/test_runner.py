@@ -64,7 +64,7 @@ def test_a_proof_goes_on_with_a_note(tmp_path: Path, monkeypatch: pytest.MonkeyP
     pytest.importorskip("cvc5")
     pretend(KINDS["macOS"][0], tmp_path, monkeypatch)
     found = prove(RingWithLemma(), method="induction", recheck=True)
-    (note,) = (note for note in found.notes if "limit of memory" in note)
+    (note,) = (note for note in found.notes if "memory limit" in note)
     assert note.startswith("cvc5 ")
     assert found.proof is not None
     assert all(len(each.solvers) != 1 for each in found.proof.obligations)
