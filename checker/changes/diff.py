@@ -205,7 +205,7 @@ class _Comparison:
     def _properties(self, new: Result) -> tuple[ComparedProperty, ...]:
         """Decide each property in both versions, given the first search of the new version."""
         constants = dict(new.constants)
-        results = {one.name: one for one in new.properties}
+        results = {prop.name: prop for prop in new.properties}
         budget = (
             MOST if new.states is None else max(MOST, 2 * (new.states.represented or new.states.distinct))
         )
@@ -220,9 +220,11 @@ class _Comparison:
             )
         if new.violated and old.states is not None:
             results |= self._further(new, max(LEAST, REPEATED * old.states.distinct), constants)
-        before = {one.name: one for one in old.properties}
+        before = {prop.name: prop for prop in old.properties}
         if old.stopped or constants != constants_of(self.new_model):
-            before |= self._as_deep(results, constants) | {one.name: one for one in old.violated if one.trace}
+            before |= self._as_deep(results, constants) | {
+                prop.name: prop for prop in old.violated if prop.trace
+            }
         untested = {name for name in results if _says_untested(new, name) and not _says_untested(old, name)}
         compared = [
             _compare(name, before.get(name), results.get(name), untested=name in untested)
@@ -235,10 +237,10 @@ class _Comparison:
     ) -> Iterator[ComparedProperty]:
         """Check the old definition on the new steps, for each property that is not known to be the same."""
         names = [
-            one.name
-            for one in compared
-            if one.outcome in ("kept", "gained", "vacuous", "removed")
-            and self.matches[one.name] is not Match.SAME
+            prop.name
+            for prop in compared
+            if prop.outcome in ("kept", "gained", "vacuous", "removed")
+            and self.matches[prop.name] is not Match.SAME
         ]
         verdicts = (
             check_old_properties(names, self.original, self.matcher, self.searching, budget) if names else {}
@@ -257,9 +259,9 @@ class _Comparison:
     def _with_old_definitions_at(self, larger: WithLarger, diff: Difference) -> Difference:
         """Check the old definitions that hold so far at larger bounds, at which the new ones were checked."""
         names = [
-            one.name
-            for one in diff.properties
-            if one.old_on_new is not None and one.old_on_new.holds and one.old_on_new.kind != "sometimes"
+            prop.name
+            for prop in diff.properties
+            if prop.old_on_new is not None and prop.old_on_new.holds and prop.old_on_new.kind != "sometimes"
         ]
         if not names:
             return diff
@@ -284,11 +286,11 @@ class _Comparison:
         before = self._as_deep(failing, constants)
         properties = tuple(
             with_old_definition(
-                attrs.evolve(one, old=before.get(one.name, one.old)), verdicts[one.name], restated=False
+                attrs.evolve(prop, old=before.get(prop.name, prop.old)), verdicts[prop.name], restated=False
             )
-            if one.name in failing or (finished and one.name in verdicts and not verdicts[one.name].holds)
-            else one
-            for one in diff.properties
+            if prop.name in failing or (finished and prop.name in verdicts and not verdicts[prop.name].holds)
+            else prop
+            for prop in diff.properties
         )
         return attrs.evolve(
             diff, properties=properties, constants=tuple(constants.items()) if failing else diff.constants
@@ -296,29 +298,29 @@ class _Comparison:
 
     def _with_larger_bounds(self, diff: Difference) -> tuple[Difference, tuple[WithLarger, ...]]:
         """Try larger bounds for the properties that hold: a property that still fails ended the first search early."""
-        names = [one.name for one in diff.properties if one.new is not None and one.new.holds]
+        names = [prop.name for prop in diff.properties if prop.new is not None and prop.new.holds]
         if not names or not any(True for _ in larger_models(self.new_model, self.free)):
             return diff, ()
         new = self.searching.check(self.new_model, properties=names, larger_bounds=self.free)
-        failing = {one.name: one for one in new.violated}
+        failing = {prop.name: prop for prop in new.violated}
         before = self._as_deep(failing, dict(new.constants))
         properties = tuple(
-            _compare(one.name, before.get(one.name), failing[one.name]) if one.name in failing else one
-            for one in diff.properties
+            _compare(prop.name, before.get(prop.name), failing[prop.name]) if prop.name in failing else prop
+            for prop in diff.properties
         )
         if failing:
             diff = attrs.evolve(diff, properties=properties, constants=new.constants)
         return diff, new.larger_bounds
 
     def _exposed(self, diff: Difference) -> tuple[str, ...]:
-        """The properties that fail in both versions, but are not known to fail within the old version's own bounds."""
+        """Return the properties that fail in both versions, but are not known to fail within the old version's own bounds."""
         names = [one.name for one in diff.still_failing]
         own = self.searching.check(self.original.model, properties=names, keep_going=True, max_states=MOST)
-        violated = {one.name for one in own.violated}
+        violated = {prop.name for prop in own.violated}
         return tuple(name for name in names if name not in violated)
 
     def _narrowed(self, new: Result) -> tuple[str, ...]:
-        """The constants and fields whose new values keep the search from states that the old ones allow."""
+        """Return the constants and fields whose new values exclude states that the old ones allow."""
         fields = narrowed_fields(self.declared[0].state, self.declared[1].state) if new.bounds_reached else []
         return *narrowed_constants(self.original.model, self.new_model), *fields
 
@@ -345,55 +347,57 @@ class _Comparison:
         results: dict[str, PropertyResult] = {}
         if whole := [name for name in known if name not in bounded]:
             results = {
-                one.name: one
-                for one in self.searching.check(model, properties=whole, keep_going=True).properties
+                prop.name: prop
+                for prop in self.searching.check(model, properties=whole, keep_going=True).properties
             }
         if bounded:
             depth = max(failing[name] for name in bounded) + 1  # a deadlock needs the next level
             result = self.searching.check(model, properties=bounded, keep_going=True, max_depth=depth)
-            results |= {one.name: one for one in result.properties}
+            results |= {prop.name: prop for prop in result.properties}
         return results
 
     def _known(self, version: int) -> list[str] | None:
         """Return the requested properties that a version (0 old, 1 new) declares, or None for the default set."""
         if self.asked.properties is None:
-            lemmas = [one.name for one in self.declared[version].lemmas if one.name in self.asked.lemmas]
+            lemmas = [
+                lemma.name for lemma in self.declared[version].lemmas if lemma.name in self.asked.lemmas
+            ]
             return [*_by_default(self.declared[version]), *lemmas] if lemmas else None
         known = (*names_of(self.declared[version]), DEADLOCK)
         return [name for name in self.asked.properties if name in known] or [*self.asked.properties]
 
     def _further(self, first: Result, states: int, constants: Mapping[str, Any]) -> dict[str, PropertyResult]:
         """Check the properties that were left undecided when the first violation ended the search."""
-        decided = {one.name for one in first.properties if one.verdict.evidence is not Evidence.UNKNOWN}
+        decided = {prop.name for prop in first.properties if prop.verdict.evidence is not Evidence.UNKNOWN}
         undecided = [one for one in self._known(1) or _by_default(self.declared[1]) if one not in decided]
         if not undecided:
             return {}
         model = attrs.evolve(self.new_model, **constants)  # type: ignore[misc]
         result = self.searching.check(model, properties=undecided, keep_going=True, max_states=states)
-        return {one.name: one for one in result.properties}
+        return {prop.name: prop for prop in result.properties}
 
     def _with_evidence(self, diff: Difference) -> Difference:
         """Look for a property that tests the change: one that observes it, or else one that needs each changed condition."""
-        holding = [one for one in diff.properties if one.new is not None and one.new.holds]
+        holding = [prop for prop in diff.properties if prop.new is not None and prop.new.holds]
         if not diff.undecided and not diff.still_failing and (diff.differs or diff.behaviours is not None):
             only_removes_steps = diff.only_new is None and diff.behaviours is None
             names = [
-                one.name
-                for one in holding
-                if one.name != DEADLOCK
-                and one.outcome != "vacuous"
-                and (one.new.kind != "sometimes" or only_removes_steps)  # type: ignore[union-attr]
+                prop.name
+                for prop in holding
+                if prop.name != DEADLOCK
+                and prop.outcome != "vacuous"
+                and (prop.new.kind != "sometimes" or only_removes_steps)  # type: ignore[union-attr]
             ]
             same_classes = self.declared[0].state == self.declared[1].state
             sides = [one for one in (diff.only_new, diff.only_old) if same_classes and one and one.steps]
-            if all(one.old is None or one.old.holds for one in holding):
+            if all(prop.old is None or prop.old.holds for prop in holding):
                 shared = [one.trace.steps[-2].state for one in sides]
                 observing = observers(*self.declared, names, shared, self.searching.is_over)
                 diff = attrs.evolve(diff, observed_by=observing)
         if diff.observed_by or not diff.differs:
             return diff
         conditions = untested_conditions(
-            self.old.cls, self.new_model, [one.name for one in holding], self.searching.check
+            self.old.cls, self.new_model, [prop.name for prop in holding], self.searching.check
         )
         return attrs.evolve(
             diff, unnoticed=conditions.unnoticed, tested=conditions.tested, untested=conditions.open
@@ -401,7 +405,7 @@ class _Comparison:
 
     def _needs(self, diff: Difference) -> Difference:
         """Add the assumptions that only the new version needs to the result."""
-        both = [one.name for one in diff.properties if one.old is not None and one.new is not None]
+        both = [prop.name for prop in diff.properties if prop.old is not None and prop.new is not None]
         names = [name for name in both if name != DEADLOCK]
         needs, decided = newly_needed(
             self.old_model, self.new_model, names, self.asked.progress, self.asked.stopped
@@ -421,31 +425,28 @@ class _Comparison:
             return f"the constants of the protocol differ ({names}), and a cluster has one set of constants"
         return unmixed(self.old.cls, self.new.cls, self.same)
 
-    def _rolling(self, kept: Sequence[str]) -> Rolling:
-        return Rolling(self.old.cls, self.new.cls, self.new_model, tuple(kept), self.searching, self.same)
-
     def _rolled(self, diff: Difference) -> Difference:
         """Check the safety properties that both versions satisfy during a rolling upgrade, and add the
         outcome to the result.
         """
         kept = [
-            one.name
-            for one in diff.properties
-            if one.outcome in ("kept", "vacuous")
-            and one.new is not None
-            and one.new.kind in ("always", "step")
+            prop.name
+            for prop in diff.properties
+            if prop.outcome in ("kept", "vacuous")
+            and prop.new is not None
+            and prop.new.kind in ("always", "step")
         ]
         if not kept:
             return diff
         if (why := self._unmixed(diff)) is not None:
             return attrs.evolve(diff, mixture=Mixture((), None, why))
-        rolling = self._rolling(kept)
+        rolling = Rolling(self.old.cls, self.new.cls, self.new_model, tuple(kept), self.searching, self.same)
         mixture = rolling.mixture()
         broken = mixture.refuted
         if broken is None:
             return attrs.evolve(diff, mixture=mixture)
         properties = tuple(
-            attrs.evolve(one, mixed=broken) if one.name == broken.name else one for one in diff.properties
+            attrs.evolve(prop, mixed=broken) if prop.name == broken.name else prop for prop in diff.properties
         )
         if broken.name == UNDERSTOOD:
             properties = (*properties, ComparedProperty(UNDERSTOOD, "kept", None, None, broken))
@@ -461,7 +462,7 @@ def _compare(
 
 def _released(methods: Sequence[ChangedMethod]) -> list[str]:
     """Return the methods that can be released separately: the changed ones that both versions have."""
-    return [one.name for one in methods if one.where == "changed" and "." not in one.name]
+    return [method.name for method in methods if method.where == "changed" and "." not in method.name]
 
 
 # -- names ------------------------------------------------------------------------------------
@@ -475,7 +476,9 @@ def _title(version: Version, other: Version) -> str:
 
 def _says_untested(result: Result, name: str) -> bool:
     """True if the result warns that a property holds vacuously."""
-    return any(one.code is WarningCode.VACUOUS_PROPERTY and one.name == name for one in result.warnings)
+    return any(
+        warning.code is WarningCode.VACUOUS_PROPERTY and warning.name == name for warning in result.warnings
+    )
 
 
 def _by_default(declaration: Declaration) -> list[str]:

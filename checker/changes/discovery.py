@@ -1,7 +1,7 @@
 """Finds the files of a repository that may define a model, without running them.
 
-Loading a file runs it, and a repository has scripts that must not be run.  So this module follows class names through the syntax
-trees.  It only decides which files are loaded: what a spec depends on is recorded while it loads and runs.
+Loading a file runs it, and a repository has scripts that must not be run. So this module follows class names through the syntax
+trees. It only decides which files are loaded: what a spec depends on is recorded while it loads and runs.
 """
 
 from __future__ import annotations
@@ -133,7 +133,7 @@ class _Source:
         self.mentions = {name for node in nodes for name in _mentions(node)}
 
     def imported_modules(self) -> Iterator[str]:
-        """The dotted names of the modules that loading this file imports."""
+        """Yield the dotted names of the modules that loading this file imports."""
         for node in self.statements:
             if isinstance(node, ast.Import):
                 yield from (alias.name for alias in node.names)
@@ -141,7 +141,7 @@ class _Source:
                 yield node.module
 
     def reexports(self, models: Set[str], modules: Set[str]) -> set[str]:
-        """The imported names that may be models and are never used.  `modules` are the names of the spec files."""
+        """Return the imported names that may be models and are never used. `modules` are the names of the spec files."""
         names = set()
         for node in self.statements:
             if (
@@ -161,7 +161,7 @@ class _Source:
         return names - self.used
 
     def carriers(self, models: Set[str], factories: Set[str], known: Carriers) -> set[str]:
-        """The globals of this file that hold or may return a model class."""
+        """Return the globals of this file that hold or may return a model class."""
         names = {node.name for node in self.functions if self.own and node.name in factories}
         for node in self.statements:
             if isinstance(node, ast.ImportFrom) and node.module:
@@ -222,7 +222,7 @@ class _Source:
         return any(self._yields_model(child, models, carriers) for child in children)
 
     def root_models(self, classes: Set[str]) -> set[str]:
-        """The classes that look like models, whatever other files define.  `classes` are those of the repository."""
+        """Return the classes that look like models, whatever other files define. `classes` are those of the repository."""
         packages = {package for package, _ in self.imports.values()}
         for node in self.classes:
             bases = self._names(node.bases)
@@ -282,7 +282,7 @@ class _Source:
         return bool(called & factories)
 
     def _names(self, nodes: Iterable[ast.AST]) -> set[str]:
-        """The identifiers in some expressions, with the original names of those that were imported."""
+        """Return the identifiers in some expressions, with the original names of those that were imported."""
         names = {
             inner.id if isinstance(inner, ast.Name) else inner.attr
             for node in nodes
@@ -293,7 +293,7 @@ class _Source:
 
 
 def _mentions(node: ast.AST) -> list[str]:
-    """The names of the modules and files that a node may refer to."""
+    """Return the names of the modules and files that a node may refer to."""
     if isinstance(node, ast.Constant) and isinstance(node.value, str):
         return [node.value.rpartition("/")[2]]
     if isinstance(node, ast.ImportFrom):
@@ -311,7 +311,7 @@ def _is_declaration(node: ast.AST) -> bool:
 
 
 def module_level(node: ast.AST) -> Iterator[ast.AST]:
-    """The nodes of a module outside the bodies of its functions and classes."""
+    """Yield the nodes of a module outside the bodies of its functions and classes."""
     for child in ast.iter_child_nodes(node):
         yield child
         if not isinstance(child, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):

@@ -1,7 +1,7 @@
 """Collects what a property can read of its model and of the classes of the state, through every function that it calls.
 
-`SameCode` follows globals and closures.  It cannot follow `self.MOST` or `s.is_safe()`, whose meaning depends on the
-model and the state that the function is called with.  A footprint lists those attributes with their values.
+`SameCode` follows globals and closures. It cannot follow `self.MOST` or `s.is_safe()`, whose meaning depends on the
+model and the state that the function is called with. A footprint lists those attributes with their values.
 
 Invariant: a footprint contains every such attribute that the property can read, or is marked `incomplete`.
 """
@@ -211,7 +211,7 @@ class _Collector(Walker):
     def read_of_state(self, cls: type[Any], name: str) -> None:
         if issubclass(cls, Enum) and any(name in ("value", *vars(one)) for one in cls):
             self.enum_values(cls)
-        owner = next((one for one in cls.__mro__ if name in vars(one)), None)
+        owner = next((base for base in cls.__mro__ if name in vars(base)), None)
         if owner is None or is_trusted_module(owner.__module__):
             return
         declared = dict(declared_attributes(owner))
@@ -236,7 +236,11 @@ class _Collector(Walker):
         if attrs.has(cls):
             fields = attrs.fields(cls)
             is_ordered = any("__lt__" in vars(base) for base in cls.__mro__[:-1])
-            special = [(one.name, one.eq_key) for one in fields if is_ordered or one.eq_key or not one.eq]
+            special = [
+                (attribute.name, attribute.eq_key)
+                for attribute in fields
+                if is_ordered or attribute.eq_key or not attribute.eq
+            ]
             if special:
                 self.result.of_state[cls, "=="] = special
         elif issubclass(cls, Enum) and not {int, str, float, tuple, Flag}.isdisjoint(cls.__mro__):
@@ -255,7 +259,7 @@ def _calls_base(call: ast.Call, argument: ast.Name, me: str, targets: dict[ast.A
 
 
 def _value_of(function: FunctionType, node: ast.expr) -> Any:
-    """The value of a global name, or of an attribute of one."""
+    """Return the value of a global name, or of an attribute of one."""
     if isinstance(node, ast.Attribute):
         return member(_value_of(function, node.value), node.attr)
     is_local = isinstance(node, ast.Name) and (node.id,) not in {path[:1] for path in free_paths(function)}

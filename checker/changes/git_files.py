@@ -25,7 +25,7 @@ _kept: list[tempfile.TemporaryDirectory[str]] = []
 
 @frozen
 class Snapshot:
-    """A checkout of a revision in `folder`.  `files` and `submodules` are relative to the root; submodules are empty."""
+    """A checkout of a revision in `folder`. `files` and `submodules` are relative to the root; submodules are empty."""
 
     repository: Path
     revision: str
@@ -34,7 +34,7 @@ class Snapshot:
     submodules: tuple[str, ...]
 
     def relative(self, path: str) -> Path | None:
-        """A path in the working tree or the snapshot, relative to its root; None if it is in neither.
+        """Return a path of the working tree or snapshot relative to its root, or None if it is in neither.
 
         Links are resolved only until the path enters the tree, since those inside may differ between revisions.
         """
@@ -47,7 +47,7 @@ class Snapshot:
         return owner_of(str(self.repository / relative)) in (Owner.USER, Owner.LIBRARY)
 
     def locate(self, path: str) -> str:
-        """The counterpart in the snapshot of a path in the working tree; any other path is returned as it is."""
+        """Return the counterpart in the snapshot of a path in the working tree; any other path is returned as it is."""
         if is_within(path, str(self.folder)) or owner_of(path) not in (Owner.USER, Owner.LIBRARY):
             return path
         relative = self.relative(path)
@@ -151,7 +151,7 @@ def _retarget(snapshot: Snapshot, file: str) -> None:
 
 
 def working_files(repository: Path) -> list[str]:
-    """The files of the working tree that git tracks or would add, relative to the root."""
+    """Return the files of the working tree that git tracks or would add, relative to the root."""
     return _names(git(repository, "ls-files", "--cached", "--others", "--exclude-standard", "-z").stdout)
 
 

@@ -54,11 +54,11 @@ class InheritedSteps:
 
             return evolve(pattern, where=is_new_step)
 
-        patterns = (restrict(one) for one in fair.steps.patterns if one.action in self.added)
+        patterns = (restrict(pattern) for pattern in fair.steps.patterns if pattern.action in self.added)
         return evolve(fair, steps=Taken(tuple(patterns)))
 
     def _marks(self, before: State, after: State) -> int:
-        """The marks of a step in the old version; 0 if it has no such step."""
+        """Return the marks of a step in the old version; 0 if it has no such step."""
         try:
             before, after = translate((before, after), self.counterparts)
         except KeyError:  # a new member of an enumeration

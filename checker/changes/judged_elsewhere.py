@@ -32,11 +32,11 @@ def judges(
 ) -> dict[Mutant, type[Any]]:
     """Map each of a model's mutants that another model tests to that model."""
     owners: dict[Mutant, type[Any]] = {}
-    if all(one.method.owner is cls for one in changes):
+    if all(mutant.method.owner is cls for mutant in changes):
         return owners
     models = _models(cls)
-    for file in dict.fromkeys(one.at.file for one in changes if one.at is not None):
-        remaining = {one for one in changes if one.at is not None and one.at.file == file}
+    for file in dict.fromkeys(mutant.at.file for mutant in changes if mutant.at is not None):
+        remaining = {mutant for mutant in changes if mutant.at is not None and mutant.at.file == file}
         first = [one for one in models if _file(one) == file]
         for other in takewhile(lambda one: one is not cls, dict.fromkeys([*first, *models])):
             if any(module.__file__ == file for module in modules_of(other)) and _runs(other, remaining):

@@ -1,6 +1,6 @@
 """Detects the changes that loading a spec makes to the modules that it imports, whatever code makes them.
 
-A module's state is copied when spec code first imports it, and again when the spec has loaded.  State that is kept in C, in the
+A module's state is copied when spec code first imports it, and again when the spec has loaded. State that is kept in C, in the
 standard library or in Quorate is not visible.
 """
 
@@ -36,7 +36,7 @@ class ModuleStates:
         self.states: dict[ModuleType, State] = {}
 
     def mutated(self) -> Iterator[tuple[ModuleType, str]]:
-        """The globals that loading a spec has changed."""
+        """Yield the globals that loading a spec has changed."""
         return ((module, name) for module in self.states for name in _mutated.get(module, ()))
 
     def watch(self, call: Call) -> None:
@@ -75,7 +75,7 @@ class ModuleStates:
 
 
 def differing(first: State, second: State) -> set[str]:
-    """The globals whose values differ."""
+    """Return the globals whose values differ."""
     return {name for name in first.keys() | second.keys() if first.get(name) != second.get(name)}
 
 
@@ -126,7 +126,7 @@ def _attributes(namespace: Any) -> dict[str, Any]:
 
 
 def _parts(value: Any, module: ModuleType, referenced: list[ModuleType | None]) -> list[object]:
-    """The objects that a value holds.  A class or function of another module belongs to that module's state."""
+    """Return the objects that a value holds. A class or function of another module belongs to that module's state."""
     cls = type(value)
     if issubclass(cls, type | FunctionType):
         home = sys.modules.get(value.__module__)

@@ -88,71 +88,71 @@ class _Task:
 
 
 def mutate(
-    asked: MutationRequest, progress: Progress | None = None, stopped: Callable[[], bool] | None = None
+    request: MutationRequest, progress: Progress | None = None, stopped: Callable[[], bool] | None = None
 ) -> Mutation:
     """Check each mutant and return the results, which are partial if `stopped` returns True.
 
     Raises CallError if the request is invalid or the original model violates a property.
     """
     start = time.monotonic()
-    asked = _as_reviewed(asked)
-    cls = find(asked.spec)
+    request = _as_reviewed(request)
+    cls = find(request.spec)
 
     def should_stop() -> bool:
-        return asked.budget.is_over or (stopped is not None and stopped())
+        return request.budget.is_over or (stopped is not None and stopped())
 
-    numbers, skipped = _chosen(cls, asked)
-    accepted = _without(accepted_for(asked, cls, "steps"), skipped)
+    numbers, skipped = _chosen(cls, request)
+    accepted = _without(accepted_for(request, cls, "steps"), skipped)
     elsewhere = told_by_spec(skipped)
     if not numbers:
-        return _nothing(cls, asked, accepted, elsewhere)
+        return _nothing(cls, request, accepted, elsewhere)
     mutants = {number: one for number, one in enumerate(every_mutant(cls), 1) if number in numbers}
-    together = tuple(joinable(cls, mutants, _constants(cls, asked.constants)))
+    together = tuple(joinable(cls, mutants, _constants(cls, request.constants)))
     family = joined(cls, {number: mutants[number] for number in together}) if together else cls
-    sizes = [original(family, asked, stopped)]
+    sizes = [original(family, request, stopped)]
     tried: list[Tried] = []
-    for one in _results(asked, numbers, together, sizes, should_stop, _run):
+    for one in _results(request, numbers, together, sizes, should_stop, _run):
         tried += with_reasons([one], accepted)
         if progress is not None:
             progress(tried[-1], len(tried), len(numbers))
     survivors = [index for index, one in enumerate(tried) if one.survives]
-    larger_instance = larger(family, asked, sizes, stopped) if survivors and not should_stop() else None
+    larger_instance = larger(family, request, sizes, stopped) if survivors and not should_stop() else None
     if larger_instance is not None:
         sizes = [*sizes, larger_instance]
         again = _results(
-            asked, [numbers[at] for at in survivors], together, [larger_instance], should_stop, _run
+            request, [numbers[at] for at in survivors], together, [larger_instance], should_stop, _run
         )
         for index, one in zip(survivors, again, strict=False):
             tried[index] = one if one.fate == "noticed" else tried[index]
     survivors = [index for index, one in enumerate(tried) if one.survives]
-    steps = _results(asked, [numbers[at] for at in survivors], together, sizes, should_stop, _compared)
+    steps = _results(request, [numbers[at] for at in survivors], together, sizes, should_stop, _compared)
     for index, nearest in zip(survivors, steps, strict=False):
         notes = filter(None, (tried[index].note, nearest))
         tried[index] = evolve(tried[index], note="; ".join(notes))
     finished = len(tried) == len(numbers) and not should_stop()
-    is_full_run = finished and asked.since is None and asked.operators is None and not asked.properties
+    is_full_run = finished and request.since is None and request.operators is None and not request.properties
     return Mutation(
-        spec=asked.spec,
+        spec=request.spec,
         about="steps",
-        sizes=tuple(tuple(one.constants.items()) for one in sizes),
+        sizes=tuple(tuple(size.constants.items()) for size in sizes),
         tried=tuple(tried),
         total=len(numbers),
         stale=tuple(stale(tried, accepted)) if is_full_run else (),
-        stopped=None if finished else ("the time is over" if asked.budget.is_over else "interrupted"),
+        stopped=None if finished else ("the time is over" if request.budget.is_over else "interrupted"),
         seconds=time.monotonic() - start,
         elsewhere=elsewhere,
     )
 
 
 def _nothing(
-    cls: type[Any], asked: MutationRequest, accepted: Sequence[Accepted], elsewhere: tuple[Elsewhere, ...]
+    cls: type[Any], request: MutationRequest, accepted: Sequence[Accepted], elsewhere: tuple[Elsewhere, ...]
 ) -> Mutation:
     """Return the result of a run with no mutants. Raise CallError for an unknown constant or property."""
-    select(declare(instantiate(cls, asked.constants)), asked.properties or None, True)
-    unchanged = asked.since is not None and _is_unchanged(cls, asked.since)
-    entries = [] if asked.since or asked.operators else accepted
+    select(declare(instantiate(cls, request.constants)), request.properties or None, True)
+    unchanged = request.since is not None and _is_unchanged(cls, request.since)
+    entries = [] if request.since or request.operators else accepted
     return Mutation(
-        asked.spec, "steps", (), (), 0, tuple(stale([], entries)), unchanged=unchanged, elsewhere=elsewhere
+        request.spec, "steps", (), (), 0, tuple(stale([], entries)), unchanged=unchanged, elsewhere=elsewhere
     )
 
 
@@ -164,56 +164,59 @@ def _is_unchanged(cls: type[Any], revision: str) -> bool:
     return not changed_files(repository, revision) and not deleted_files(repository, revision)
 
 
-def _as_reviewed(asked: MutationRequest) -> MutationRequest:
+def _as_reviewed(request: MutationRequest) -> MutationRequest:
     """Fill in the constants that the baseline pins, unless the request has its own."""
-    file = _baseline_of(asked)
-    if asked.constants or file is None:
-        return asked
-    return evolve(asked, constants=constants_reviewed(file, asked.spec))
+    file = _baseline_of(request)
+    if request.constants or file is None:
+        return request
+    return evolve(request, constants=constants_reviewed(file, request.spec))
 
 
-def _baseline_of(asked: MutationRequest) -> Path | None:
+def _baseline_of(request: MutationRequest) -> Path | None:
     """Return the request's baseline file. Library specs default to the library's baseline."""
-    if asked.baseline is not None:
-        return Path(asked.baseline)
-    return None if is_path(asked.spec) or not LIBRARY_BASELINE.exists() else LIBRARY_BASELINE
+    if request.baseline is not None:
+        return Path(request.baseline)
+    return None if is_path(request.spec) or not LIBRARY_BASELINE.exists() else LIBRARY_BASELINE
 
 
-def accepted_for(asked: MutationRequest, cls: type[Any], about: About) -> list[Accepted]:
+def accepted_for(request: MutationRequest, cls: type[Any], about: About) -> list[Accepted]:
     """Return the baseline's entries for mutants of steps or of properties, as `about` selects."""
-    file = _baseline_of(asked)
+    file = _baseline_of(request)
     if file is None:
         return []
     properties = {name for name, (_, role) in marked_methods(cls).items() if role.kind in PROPERTIES}
     return [
         entry
-        for entry in read_baseline(file, asked.spec)
+        for entry in read_baseline(file, request.spec)
         if (entry.method.rpartition(".")[2] in properties) == (about == "properties")
     ]
 
 
-def original(cls: type[Any], asked: MutationRequest, stopped: Callable[[], bool] | None = None) -> Usual:
+def original(cls: type[Any], request: MutationRequest, stopped: Callable[[], bool] | None = None) -> Usual:
     """Check the unmutated model. Raise CallError if it violates a property or the search does not finish."""
-    constants = _constants(cls, asked.constants)
-    reference, result = usual(cls, constants, asked.properties or None, asked.budget, stopped)
+    constants = _constants(cls, request.constants)
+    reference, result = usual(cls, constants, request.properties or None, request.budget, stopped)
     if refuted(result):
         raise CallError(
             "call/contradiction",
-            f"`{asked.spec}` violates {refuted(result)[0]} without any change",
+            f"`{request.spec}` violates {refuted(result)[0]} without any change",
             why="A mutant counts as noticed if a property fails that holds otherwise.",
             instead="Correct the spec first, or name properties that hold with --property.",
         )
     if result.stopped is not None:
         raise CallError(
             "call/contradiction",
-            f"`{asked.spec}` could not be checked completely, even without mutations: {result.stopped}",
+            f"`{request.spec}` could not be checked completely, even without mutations: {result.stopped}",
             instead="Allow more --timeout, or choose smaller constants with -c.",
         )
     return reference
 
 
 def larger(
-    cls: type[Any], asked: MutationRequest, sizes: Sequence[Usual], stopped: Callable[[], bool] | None = None
+    cls: type[Any],
+    request: MutationRequest,
+    sizes: Sequence[Usual],
+    stopped: Callable[[], bool] | None = None,
 ) -> Usual | None:
     """Check the unmutated model on the largest affordable library instance, if that is larger than the default.
 
@@ -222,27 +225,27 @@ def larger(
     requested = next(instance for instance in sizes if instance.asked)
     candidates = [
         instance
-        for instance in _of_manifest(asked, requested.constants)
+        for instance in _of_manifest(request, requested.constants)
         if requested.states < (instance.distinct or 0) <= LARGE_STATES
     ]
-    return _other(cls, candidates[-1], asked, stopped) if candidates else None
+    return _other(cls, candidates[-1], request, stopped) if candidates else None
 
 
 def _other(
-    cls: type[Any], instance: Expected, asked: MutationRequest, stopped: Callable[[], bool] | None
+    cls: type[Any], instance: Expected, request: MutationRequest, stopped: Callable[[], bool] | None
 ) -> Usual | None:
-    other, result = usual(cls, instance.constants, asked.properties or None, asked.budget, stopped)
+    other, result = usual(cls, instance.constants, request.properties or None, request.budget, stopped)
     return evolve(other, asked=False) if result.stopped is None and not refuted(result) else None
 
 
-def _of_manifest(asked: MutationRequest, given: Constants) -> list[Expected]:
+def _of_manifest(request: MutationRequest, given: Constants) -> list[Expected]:
     """Return the spec's other library instances, smallest first, unless the request has its own constants."""
-    if asked.constants or is_path(asked.spec):
+    if request.constants or is_path(request.spec):
         return []
     by_constants = {
         repr(instance.constants): instance
         for instance in instances()
-        if instance.spec == asked.spec
+        if instance.spec == request.spec
         and instance.verdict != "violated"
         and not _is_usual(instance.constants, given)
     }
@@ -268,28 +271,28 @@ def _without(accepted: Sequence[Accepted], skipped: Iterable[Mutant]) -> list[Ac
     return [entry for entry in accepted if not any(entry.is_about(other) for other in others)]
 
 
-def _chosen(cls: type[Any], asked: MutationRequest) -> tuple[list[int], dict[Mutant, type[Any]]]:
+def _chosen(cls: type[Any], request: MutationRequest) -> tuple[list[int], dict[Mutant, type[Any]]]:
     """Return the numbers of the selected mutants, and the skipped mutants with the spec that tests each."""
     selected = [
         (number, mutant)
         for number, mutant in enumerate(every_mutant(cls), 1)
-        if asked.operators is None or mutant.operator in asked.operators
+        if request.operators is None or mutant.operator in request.operators
     ]
-    if asked.since is not None:
+    if request.since is not None:
         lines = changed_lines(
-            [mutant.at.file for _, mutant in selected if mutant.at is not None], asked.since
+            [mutant.at.file for _, mutant in selected if mutant.at is not None], request.since
         )
         selected = [
             (number, mutant)
             for number, mutant in selected
             if mutant.at is not None and not lines[mutant.at.file].isdisjoint(mutant.lines)
         ]
-    elsewhere = {} if asked.inherited else judges(cls, [mutant for _, mutant in selected], every_mutant)
+    elsewhere = {} if request.inherited else judges(cls, [mutant for _, mutant in selected], every_mutant)
     return [number for number, mutant in selected if mutant not in elsewhere], elsewhere
 
 
 def _results(
-    asked: MutationRequest,
+    request: MutationRequest,
     numbers: Sequence[int],
     together: tuple[int, ...],
     sizes: Sequence[Usual],
@@ -299,10 +302,10 @@ def _results(
     """Yield the result of `run` for each of the numbered mutants, in order."""
     wire = tuple(evolve(size, constants={}) if size.asked else size for size in sizes)
     tasks = [
-        _Task(asked.spec, number, together, asked.constants, wire, asked.properties, asked.budget)
+        _Task(request.spec, number, together, request.constants, wire, request.properties, request.budget)
         for number in numbers
     ]
-    at_once = asked.at_once or os.cpu_count() or 1
+    at_once = request.at_once or os.cpu_count() or 1
     if is_spread() or (at_once > 1 and len(tasks) > 1):
         yield from side_by_side(run, tasks, at_once, stopped)
         return

@@ -1,7 +1,7 @@
 """Numbers expressions of the IR so that refactored forms of one expression get the same number.
 
-Calls and local variables are inlined, and all branching becomes a reduced, ordered decision diagram.  So names, helper
-functions, the order of guards and the way a condition is negated make no difference.  Constants stay symbolic.
+Calls and local variables are inlined, and all branching becomes a reduced, ordered decision diagram. So names, helper
+functions, the order of guards and the way a condition is negated make no difference. Constants stay symbolic.
 
 Invariant: two expressions with the same number have the same value wherever neither raises.
 """
@@ -28,7 +28,7 @@ _TYPED = (ir.Every, ir.Fill, ir.MapComprehension)
 
 
 class Terms:
-    """A table of terms, shared by the programs that are compared.  Raises OverflowError when it is full."""
+    """A table of terms, shared by the programs that are compared. Raises OverflowError when it is full."""
 
     def __init__(self) -> None:
         self._numbers: dict[tuple[Any, ...], int] = {}
@@ -37,23 +37,23 @@ class Terms:
         self.true, self.false = self.literal(value=True), self.literal(value=False)
 
     def number(self, *term: Any) -> int:
-        """The number of a term."""
+        """Return the number of a term."""
         if term not in self._numbers:
             self._numbers[term] = len(self._terms)
             self._terms.append(term)
         return self._numbers[term]
 
     def literal(self, value: Any) -> int:
-        """The number of a value; `True` is not `1`."""
+        """Return the number of a value; `True` is not `1`."""
         return self.number("literal", value, repr(value))
 
     def field(self, record: int, name: str) -> int:
-        """The number of a field of a record."""
+        """Return the number of a field of a record."""
         term = self._terms[record]
         return int(dict(term[2])[name]) if term[0] == "record" else self.number("field", record, name)
 
     def choose(self, test: int, then: int, other: int) -> int:
-        """The number of `then if test else other`."""
+        """Return the number of `then if test else other`."""
         if test == self.true or then == other:
             return then
         if test == self.false:
@@ -70,7 +70,7 @@ class Terms:
         return self._choices[key]
 
     def truth(self, test: int) -> int:
-        """A condition as a decision diagram, so that `c` and `not not c` have one number."""
+        """Return a condition as a decision diagram, so that `c` and `not not c` get the same number."""
         return self.choose(test, self.true, self.false)
 
     def _branch(self, number: int, atom: int, side: int) -> int:
@@ -83,12 +83,12 @@ class Numbering:
 
     def __init__(self, program: Program, terms: Terms) -> None:
         self._terms = terms
-        self._functions = {one.name: one for one in program.functions}
+        self._functions = {function.name: function for function in program.functions}
         self._constants = {name: repr(value) for name, _, value in program.constants}
         self._calls: dict[tuple[Any, ...], int] = {}
 
     def of(self, node: ir.Expr, parameters: Sequence[str]) -> int:
-        """The number of an expression whose free variables are these parameters."""
+        """Return the number of an expression whose free variables are these parameters."""
         return self._number(node, *self._bind({}, 0, parameters))
 
     def _bind(self, scope: Scope, depth: int, names: Sequence[str]) -> tuple[Scope, int]:
@@ -160,7 +160,7 @@ class Numbering:
         key = (name, arguments, depth)
         if key not in self._calls:
             function = self._functions[name]
-            scope = dict(zip((one.name for one in function.parameters), arguments, strict=True))
+            scope = dict(zip((parameter.name for parameter in function.parameters), arguments, strict=True))
             self._calls[key] = self._number(function.body, scope, depth)
         return self._calls[key]
 
@@ -178,14 +178,14 @@ class Numbering:
                 case ir.With(name, value):
                     scope = {**scope, name: self._number(value, scope, depth)}
         names = [
-            one.name
-            for one in attrs.fields(type(node))
-            if one.name not in ("type", "at", "qualifiers", "default")
+            attribute.name
+            for attribute in attrs.fields(type(node))
+            if attribute.name not in ("type", "at", "qualifiers", "default")
         ]
         return self._terms.number(*parts, *(self._parts(getattr(node, name), scope, depth) for name in names))
 
     def _parts(self, value: Any, scope: Scope, depth: int) -> Any:
-        """An operand, several operands, or an attribute such as the operator."""
+        """Number an operand, a tuple of operands, or an attribute such as the operator."""
         if isinstance(value, tuple):
             return tuple(self._parts(one, scope, depth) for one in value)
         return self._number(value, scope, depth) if isinstance(value, ir.Expr) else ("attribute", value)

@@ -1,11 +1,11 @@
 """Finds the properties that can observe a change.
 
-Both versions run side by side and take the same actions; a version that lacks a step stays where it is.  A property
+Both versions run side by side and take the same actions; a version that lacks a step stays where it is. A property
 observes the change if the two states then come to differ in a field that the property reads, or in something that
-enables a step which can change such a field.  So a change to a message that matters is observed, and a change to a
+enables a step which can change such a field. So a change to a message that matters is observed, and a change to a
 counter that nothing depends on never is.
 
-Invariant: a property is reported only with a pair of reachable states that shows it.  If the budget ends, none is.
+Invariant: a property is reported only with a pair of reachable states that shows it. If the budget ends, none is.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ MAX_PAIRS = 5_000
 
 Pair = tuple[State, State]
 Label = tuple[str, Any, Any]
-"""An action, the shape of its arguments, and their values.  The first two make up the type of a step."""
+"""An action, the shape of its arguments, and their values. The first two make up the type of a step."""
 Steps = dict[Label, State]
 
 
@@ -176,7 +176,7 @@ class _Lockstep:
         if isinstance(value, Sort):
             return kind.__name__, number_of(value)
         if attrs.has(kind):
-            names = [one.name for one in attrs.fields(self.counterparts.get(kind, kind))]
+            names = [attribute.name for attribute in attrs.fields(self.counterparts.get(kind, kind))]
             names = [name for name in names if name in self.common and hasattr(value, name)]
             names = [name for name in names if name in fields] or names
             parts = ((name, self.view(getattr(value, name), fields)) for name in names)

@@ -1,7 +1,7 @@
 """Checks properties as the old version defines them on the steps of the new version.
 
 An old property keeps its own helpers, class attributes, constants and classes, and the old fairness and boundary.
-It is called on the old model, with each state translated into the old classes.  Where its source can be copied into
+It is called on the old model, with each state translated into the old classes. Where its source can be copied into
 the new model without changing its meaning, it is copied instead, so that the native engine can run it.
 """
 
@@ -67,7 +67,7 @@ def check_old_properties(
         return {
             names[0]: PropertyResult(names[0], "always", "", Verdict(Evidence.UNKNOWN), error.problem.what)
         }
-    return {one.name: hybrid.explain(one) for one in result.properties}
+    return {prop.name: hybrid.explain(prop) for prop in result.properties}
 
 
 class _Hybrid:
@@ -94,17 +94,17 @@ class _Hybrid:
         )
         # An unchanged definition needs no translation, which fails on states that only the new version has.
         unchanged = {
-            one.name
-            for one in chosen
-            if not isinstance(one, Property)
+            prop.name
+            for prop in chosen
+            if not isinstance(prop, Property)
             and self.old.model == self.shared.old.model
-            and self.shared.match(one.name) is Match.SAME
+            and self.shared.match(prop.name) is Match.SAME
         }
-        chosen = [one for one in chosen if one.name not in unchanged]
-        predicates = [one for one in chosen if not isinstance(one, Temporal)]
+        chosen = [prop for prop in chosen if prop.name not in unchanged]
+        predicates = [prop for prop in chosen if not isinstance(prop, Temporal)]
         final = self.shared.old.final if DEADLOCK in names else ()
         boundary = None if self.shared.same_boundary() else self.shared.old.boundary
-        copies = {one.name: self._copy(self.old, one.name) for one in predicates}
+        copies = {prop.name: self._copy(self.old, prop.name) for prop in predicates}
         copies |= {one.name: self._copy(self.shared.old, one.name) for one in (*final, *(boundary or ()))}
         base = type(self.new.model)
         holder = type("OldValues", (), {"__slots__": (), "__module__": base.__module__, **self.values})
@@ -116,24 +116,24 @@ class _Hybrid:
                 prop, function=self._delegate(prop.function, home) if copy is None else vars(cls)[copy]
             )
 
-        moved = [move(one, self.old) for one in predicates]
+        moved = [move(prop, self.old) for prop in predicates]
         new = declare(cls(**constants_of(self.new.model)))
         new = evolve(
             new,
-            properties=tuple(one for one in moved if isinstance(one, Property) and one.kind != "lemma"),
-            lemmas=tuple(one for one in moved if isinstance(one, Property) and one.kind == "lemma"),
+            properties=tuple(prop for prop in moved if isinstance(prop, Property) and prop.kind != "lemma"),
+            lemmas=tuple(prop for prop in moved if isinstance(prop, Property) and prop.kind == "lemma"),
             refinements=(
-                *(self._refinement(one) for one in moved if isinstance(one, Refinement)),
-                *(one for one in new.refinements if one.name in unchanged),
+                *(self._refinement(prop) for prop in moved if isinstance(prop, Refinement)),
+                *(refinement for refinement in new.refinements if refinement.name in unchanged),
             ),
             temporal=(
-                *(self._temporal(one) for one in chosen if isinstance(one, Temporal)),
-                *(one for one in new.temporal if one.name in unchanged),
+                *(self._temporal(prop) for prop in chosen if isinstance(prop, Temporal)),
+                *(prop for prop in new.temporal if prop.name in unchanged),
             ),
-            final=tuple(move(one, self.shared.old) for one in final),
+            final=tuple(move(predicate, self.shared.old) for predicate in final),
             boundary=new.boundary
             if boundary is None
-            else tuple(move(one, self.shared.old) for one in boundary),
+            else tuple(move(predicate, self.shared.old) for predicate in boundary),
         )
         if (new.temporal or new.refinements) and not self.shared.same_fairness():
             self.is_symmetric = False
@@ -180,7 +180,7 @@ class _Hybrid:
         return evolve(prop, function=formula)
 
     def _translating(self, part: Any) -> Any:
-        """A formula, or a part of one, whose predicates accept new states."""
+        """Adapt a formula, or a part of one, so that its predicates accept states of the new version."""
         if not self.counterparts:
             return part
         match part:
@@ -193,7 +193,11 @@ class _Hybrid:
             case Formula():
                 fields = attrs.fields(type(part))
                 return evolve(
-                    part, **{one.name: self._translating(getattr(part, one.name)) for one in fields}
+                    part,
+                    **{
+                        attribute.name: self._translating(getattr(part, attribute.name))
+                        for attribute in fields
+                    },
                 )
         return part
 
@@ -210,7 +214,7 @@ class _Hybrid:
         original = next(one for one in self.old.refinements if one.name == refinement.name)
         wanted = constants_of(abstract_of(self.old, original).model)
         current = constants_of(self.new.model)
-        defaults = {one.name: one.default for one in attrs.fields(refinement.abstract)}  # type: ignore[arg-type]
+        defaults = {attribute.name: attribute.default for attribute in attrs.fields(refinement.abstract)}  # type: ignore[arg-type]
         given = {
             name: repr(value) for name, value in wanted.items() if current.get(name, defaults[name]) != value
         }
@@ -219,7 +223,7 @@ class _Hybrid:
     # -- fairness: the old one for the old steps, while an added action brings its own for new steps --
 
     def _with_old_fairness(self, action: Action, old: Action) -> Action:
-        before, after = ([one.name for one in each.parameters] for each in (old, action))
+        before, after = ([parameter.name for parameter in each.parameters] for each in (old, action))
         names = (
             {name: name for name in after}
             if {*old.per} <= {*after}
@@ -232,9 +236,9 @@ class _Hybrid:
         return evolve(action, fair=old.fair, per=tuple(names[name] for name in old.per))
 
     def _unclear_origins(self) -> dict[str, str]:
-        """The fair actions that may replace an old one with other fairness, or a part of one, with the reasons."""
+        """Return the fair actions that may replace an old one with other fairness, or a part of one, with the reasons."""
         renaming, reasons = self.shared.renaming, {}
-        fair = [one for one in renaming.added if one.fair or _assumed_of(one, self.new)]
+        fair = [action for action in renaming.added if action.fair or _assumed_of(action, self.new)]
         for action in fair:
             fairness = fairness_of(action), _assumed_of(action, self.new)
             for old in renaming.removed:
@@ -256,10 +260,14 @@ class _Hybrid:
         parts: list[Fair[Any]] = []
         for fair in _assumptions(old):
             patterns = tuple(
-                evolve(one, action=names[one.action]) for one in fair.steps.patterns if one.action in names
+                evolve(pattern, action=names[pattern.action])
+                for pattern in fair.steps.patterns
+                if pattern.action in names
             )
             parts.append(evolve(fair, steps=Taken((*self._translating(patterns), *steps.inherited(fair)))))
-        successors = {origins[one.name].name: one for one in self.new.actions if one.name in origins}
+        successors = {
+            origins[action.name].name: action for action in self.new.actions if action.name in origins
+        }
         for action in old.actions:
             successor = successors.get(action.name)
             kept = [] if successor is None else [*action_fairness(self._with_old_fairness(successor, action))]
@@ -275,9 +283,9 @@ class _Hybrid:
         self.unclear = next(iter(unclear.values()), None)
         for fair in (
             *_assumptions(self.new),
-            *(part for one in self.new.actions for part in action_fairness(one)),
+            *(part for action in self.new.actions for part in action_fairness(action)),
         ):
-            if not any(one.action in unclear for one in fair.steps.patterns):
+            if not any(pattern.action in unclear for pattern in fair.steps.patterns):
                 parts.append(steps.own(fair))
         return all_of(*(fair for fair in parts if fair.steps.patterns))
 
@@ -305,7 +313,8 @@ class _Hybrid:
             drafts = [renamed(cls, method, copies.get, copy) for method, copy in copies.items()]
             if extended_types(cls):  # inherited annotations refer to the extended types
                 drafts = [
-                    evolve(one, like=seeing(one.like, method_hints(cls, one.like), {})) for one in drafts
+                    evolve(draft, like=seeing(draft.like, method_hints(cls, draft.like), {}))
+                    for draft in drafts
                 ]
         except SpecError:
             return None
@@ -328,7 +337,7 @@ def _rename_values(node: ast.FunctionDef, method: Method, names: Collection[str]
 
 
 def _instance(fair: Fair[Any]) -> tuple[str, ...]:
-    """The values of `per` in an action's own fairness, as text, because each version has its own classes."""
+    """Return the values of `per` in an action's own fairness, as text, because each version has its own classes."""
     return tuple(show(value) for _, value in fair.steps.patterns[0].arguments)
 
 

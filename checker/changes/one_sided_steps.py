@@ -68,7 +68,7 @@ class OneSidedSteps:
         if not all(isinstance(value, int) for value in changed.values()):
             return f"behaviours were not compared: the constants {', '.join(map(repr, changed))} differ"
         result = self.searching.check(
-            self.asked_for_steps(model, other), properties=[MAPPING], deadlock=False, **options
+            self._with_step_refinement(model, other), properties=[MAPPING], deadlock=False, **options
         )
         verdict = result[MAPPING]
         if verdict.verdict.evidence is Evidence.VIOLATED:
@@ -81,7 +81,7 @@ class OneSidedSteps:
             return OneSided(verdict.trace, explain_one_sided(verdict.trace, declare(raised), title))
         return None if verdict.holds else f"not all behaviours were compared: {verdict.evidence}"
 
-    def asked_for_steps(self, model: Model[Any], other: Model[Any]) -> Model[Any]:
+    def _with_step_refinement(self, model: Model[Any], other: Model[Any]) -> Model[Any]:
         """Derive a model with the property that each of its steps is also a step of `other`."""
         cls = type(other)
         if cls.__name__ == type(model).__name__:
@@ -106,7 +106,7 @@ MAX_CHANGES = 6
 
 
 def explain_one_sided(trace: Trace, other: Declaration, title: str) -> tuple[str, ...]:
-    """Explain the last step of a trace, which `other` cannot take.  `title` is "the old version" or "the new version"."""
+    """Explain the last step of a trace, which `other` cannot take. `title` is "the old version" or "the new version"."""
     before, step = trace.steps[-2].state, trace.steps[-1]
     heading = f"step {len(trace.steps) - 1}, {call(step.action or '', step.arguments)}, has this effect:"
     counterparts = pair_classes(other.state, trace.state_type)

@@ -34,45 +34,45 @@ PART = "part of a property left out"
 
 
 def weigh(
-    asked: MutationRequest, progress: Progress | None = None, stopped: Callable[[], bool] | None = None
+    request: MutationRequest, progress: Progress | None = None, stopped: Callable[[], bool] | None = None
 ) -> Mutation:
     """Determine which parts of the properties matter for at least one of the checked instances."""
     start = time.monotonic()
-    cls = find(asked.spec)
-    accepted = accepted_for(asked, cls, "properties")
-    sizes = [original(cls, asked, stopped)]
+    cls = find(request.spec)
+    accepted = accepted_for(request, cls, "properties")
+    sizes = [original(cls, request, stopped)]
     usual_sizes = len(sizes)
-    parts = [one for one in parts_of(cls) if not asked.properties or one.method.name in asked.properties]
-    elsewhere = {} if asked.inherited else judges(cls, parts, parts_of)
-    parts = [one for one in parts if one not in elsewhere]
+    parts = [one for one in parts_of(cls) if not request.properties or one.method.name in request.properties]
+    elsewhere = {} if request.inherited else judges(cls, parts, parts_of)
+    parts = [part for part in parts if part not in elsewhere]
     needed: dict[Mutant, str] = {}
     stop_reason: str | None = None
     waiting = list(sizes)
     while waiting and stop_reason is None and len(needed) < len(parts):
-        rest = [one for one in parts if one not in needed]
-        newly_needed, stop_reason = _needed(cls, rest, waiting.pop(0), asked, stopped)
+        rest = [part for part in parts if part not in needed]
+        newly_needed, stop_reason = _needed(cls, rest, waiting.pop(0), request, stopped)
         needed |= newly_needed
         if not waiting and len(sizes) == usual_sizes and len(needed) < len(parts):
-            larger_instance = larger(cls, asked, sizes, stopped)
+            larger_instance = larger(cls, request, sizes, stopped)
             sizes += [] if larger_instance is None else [larger_instance]
             waiting += [] if larger_instance is None else [larger_instance]
     outcomes = [
-        tried(one, "noticed", (one.method.name,), needed[one])
-        if one in needed
-        else tried(one, "same states" if stop_reason is None else "undecided", note=stop_reason or "")
-        for one in parts
+        tried(part, "noticed", (part.method.name,), needed[part])
+        if part in needed
+        else tried(part, "same states" if stop_reason is None else "undecided", note=stop_reason or "")
+        for part in parts
     ]
     outcomes = with_reasons(outcomes, accepted)
     for number, one in enumerate(outcomes, 1):
         if progress is not None:
             progress(one, number, len(outcomes))
     return Mutation(
-        spec=asked.spec,
+        spec=request.spec,
         about="properties",
-        sizes=tuple(tuple(one.constants.items()) for one in sizes),
+        sizes=tuple(tuple(size.constants.items()) for size in sizes),
         tried=tuple(outcomes),
         total=len(parts),
-        stale=tuple(stale(outcomes, accepted)) if stop_reason is None and not asked.properties else (),
+        stale=tuple(stale(outcomes, accepted)) if stop_reason is None and not request.properties else (),
         stopped=stop_reason,
         seconds=time.monotonic() - start,
         elsewhere=told_by_spec(elsewhere),
@@ -135,7 +135,7 @@ def _needed(
     cls: type[Any],
     parts: list[Mutant],
     size: Usual,
-    asked: MutationRequest,
+    request: MutationRequest,
     stopped: Callable[[], bool] | None,
 ) -> tuple[dict[Mutant, str], str | None]:
     """Return the parts whose removal violates a property, each with a note, and the reason if the search
@@ -151,8 +151,8 @@ def _needed(
                 model(**size.constants),
                 properties=batch,
                 keep_going=True,
-                timeout_s=asked.budget.left_s,
-                engine=asked.budget.engine,
+                timeout_s=request.budget.left_s,
+                engine=request.budget.engine,
                 stopped=stopped,
             )
         except SpecError as error:

@@ -20,7 +20,7 @@ class Renaming:
 
 
 def pair_actions(old: Declaration, new: Declaration) -> Renaming:
-    """Pair actions by name, then by body.  If that leaves one action in each version, those are a pair too."""
+    """Pair actions by name, then by body. If that leaves one action in each version, those are a pair too."""
     removed = {action.name: action for action in old.actions}
     origins = {action.name: removed.pop(action.name) for action in new.actions if action.name in removed}
     added = []
@@ -37,8 +37,8 @@ def pair_actions(old: Declaration, new: Declaration) -> Renaming:
 
 
 def fairness_of(action: Action) -> tuple[str | None, list[int]]:
-    """The fairness in an action's decorator, regardless of the names of its parameters."""
-    names = [one.name for one in action.parameters]
+    """Return the fairness in an action's decorator, regardless of the names of its parameters."""
+    names = [parameter.name for parameter in action.parameters]
     return action.fair, sorted(map(names.index, action.per))
 
 

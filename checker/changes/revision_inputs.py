@@ -37,9 +37,13 @@ def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tupl
     inputs = [source for recorded in recordings for source in recorded.inputs]
     by_reason = {
         GapReason.ESCAPED: [event for recorded in recordings for event in recorded.escapes],
-        GapReason.UNTRACKED: [path for each in snapshots for path in _untracked(inputs, each, snapshots)],
+        GapReason.UNTRACKED: [
+            path for other_snapshot in snapshots for path in _untracked(inputs, other_snapshot, snapshots)
+        ],
         # Identical code is assumed to behave identically, which is false if it reads different files.
-        GapReason.READ_LATE: [path for each in snapshots for path in _differing(late.inputs, each, other)],
+        GapReason.READ_LATE: [
+            path for other_snapshot in snapshots for path in _differing(late.inputs, other_snapshot, other)
+        ],
         GapReason.NOT_REDIRECTED: [
             path for version in versions for path in _from_working_tree(version, versions)
         ],
@@ -78,7 +82,7 @@ def _paths(inputs: Iterable[Input]) -> Iterator[Input]:
 
 
 def _differing(inputs: Iterable[Input], snapshot: Snapshot, other: Path) -> Iterator[str]:
-    """The paths that differ between a snapshot and another tree, or that lead to different files there."""
+    """Yield the paths that differ between a snapshot and another tree, or that lead to different files there."""
 
     def observe(source: Input, root: Path, path: Path) -> tuple[str, str]:
         real = os.path.realpath(root / path)
@@ -91,7 +95,7 @@ def _differing(inputs: Iterable[Input], snapshot: Snapshot, other: Path) -> Iter
 
 
 def _untracked(inputs: Iterable[Input], snapshot: Snapshot, known: Iterable[Snapshot] = ()) -> Iterator[str]:
-    """The paths whose old content git does not know: outside the repository, in a submodule, or ignored."""
+    """Yield the paths whose old content git does not know: outside the repository, in a submodule, or ignored."""
     roots = [str(snapshot.repository), str(snapshot.folder), *(str(each.folder) for each in known)]
     inside = []
     for source in _paths(inputs):

@@ -174,10 +174,10 @@ def derived(
     number = next(_numbers[name])
     module = ModuleType(f"quorate_written_{name}_{number}")
     module.__file__ = file = f"<{name} {number}>"
-    drafts = [evolve(one, node=_Private(one.like).visit(deepcopy(one.node))) for one in drafts]
+    drafts = [evolve(draft, node=_Private(draft.like).visit(deepcopy(draft.node))) for draft in drafts]
     for draft in drafts:
         setattr(draft.node, "type_params", [])  # noqa: B010 - new in Python 3.12; `_function` makes them globals
-    body: list[ast.stmt] = [one.node for one in drafts] or [ast.Pass()]
+    body: list[ast.stmt] = [draft.node for draft in drafts] or [ast.Pass()]
     shown = ast.parse(f"class {name}({base.__name__}): pass").body[0]
     assert isinstance(shown, ast.ClassDef)
     shown.body = body

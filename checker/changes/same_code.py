@@ -1,10 +1,10 @@
 """Decides whether two functions, classes or values mean the same, regardless of where they are defined.
 
 Two functions are the same if their syntax is, apart from docstrings and signatures' annotations, and every global,
-closure variable and default that they use has the same value.  Values are compared as they are at run time, so it does
+closure variable and default that they use has the same value. Values are compared as they are at run time, so it does
 not matter whether they were written in the source, computed, or loaded from a file.
 
-Invariant: "same" is never a guess.  Whatever cannot be inspected counts as different.
+Invariant: "same" is never a guess. Whatever cannot be inspected counts as different.
 """
 
 from __future__ import annotations
@@ -150,7 +150,7 @@ class SameCode:
 
 
 def _parts(value: Any) -> Any:
-    """Everything that determines a value, as a list.  Raises if that is not known."""
+    """Everything that determines a value, as a list. Raises if that is not known."""
     kind = type(value)
     if kind in (dict, MappingProxyType):
         return list(value.items())
@@ -176,13 +176,15 @@ def _parts(value: Any) -> Any:
 
 
 def _settings(function: FunctionType) -> list[Any]:
-    """The defaults and attributes of a function.  Its role belongs to the class, where overrides inherit it."""
+    """Return the defaults and attributes of a function. Its role belongs to the class, where overrides inherit it."""
     attributes = {name: value for name, value in vars(function).items() if name not in (ROLE, SEEN)}
     return [function.__defaults__, function.__kwdefaults__, attributes]
 
 
 def _body(function: FunctionType) -> Any:
-    """What a function does, regardless of its position.  Its decorators have run, and are compared by their results."""
+    """Return a function's code without positions. Decorators have already run, so they are compared by their
+    results.
+    """
     node = definition(function)
     if not isinstance(node, ast.FunctionDef):
         return _instructions(function.__code__)
@@ -197,14 +199,15 @@ def _body(function: FunctionType) -> Any:
 
 def _instructions(code: CodeType) -> tuple[Any, ...]:
     constants = tuple(
-        _instructions(one) if isinstance(one, CodeType) else repr(one) for one in code.co_consts
+        _instructions(constant) if isinstance(constant, CodeType) else repr(constant)
+        for constant in code.co_consts
     )
     signature = code.co_argcount, code.co_kwonlyargcount, code.co_flags, code.co_varnames
     return code.co_code, code.co_exceptiontable, constants, code.co_names, code.co_freevars, signature
 
 
 def _syntax(node: ast.FunctionDef | ast.ClassDef) -> str:
-    """A definition without its docstrings."""
+    """Return a definition without its docstrings."""
     tree = ast.parse(ast.unparse(node))
     for inner in ast.walk(tree):
         if isinstance(inner, ast.FunctionDef | ast.ClassDef) and ast.get_docstring(inner) is not None:
@@ -213,7 +216,7 @@ def _syntax(node: ast.FunctionDef | ast.ClassDef) -> str:
 
 
 def _fields(cls: type[Any]) -> list[list[Any]]:
-    return [[getattr(one, option) for option in _FIELD_OPTIONS] for one in attrs.fields(cls)]
+    return [[getattr(attribute, option) for option in _FIELD_OPTIONS] for attribute in attrs.fields(cls)]
 
 
 def _class_parts(cls: type[Any], node: ast.ClassDef) -> list[Any]:

@@ -23,7 +23,7 @@ def same_steps(old: Declaration, new: Declaration) -> bool:
     if old.state != new.state or _conditions(old) != _conditions(new):
         return False
     terms = Terms()
-    shared = {one.name for one in old.actions} & {one.name for one in new.actions}
+    shared = {action.name for action in old.actions} & {action.name for action in new.actions}
     try:
         return _meaning(old, terms, shared) == _meaning(new, terms, shared)
     except (SpecError, OverflowError, RecursionError):
@@ -68,8 +68,8 @@ def _meaning(declaration: Declaration, terms: Terms, named: Collection[str]) -> 
 def _step(step: Transition, numbering: Numbering) -> tuple[Any, ...]:
     names = (step.state or "", *(choice.name for choice in step.choices))
     choices = tuple(
-        (one.type, one.subsets, None if one.domain is None else numbering.of(one.domain, names))
-        for one in step.choices
+        (choice.type, choice.subsets, None if choice.domain is None else numbering.of(choice.domain, names))
+        for choice in step.choices
     )
     return choices, numbering.of(step.body, names), step.fault
 

@@ -1,6 +1,6 @@
 """Decides whether a property of the old version is the same in the new one.
 
-Invariant: SAME means that checking the new version's property also checks the old one.  For any other answer the old
+Invariant: SAME means that checking the new version's property also checks the old one. For any other answer the old
 property has to be checked on the new steps.
 """
 
@@ -32,7 +32,7 @@ MAX_ENUMERATED = 20_000
 
 
 class Match(IntEnum):
-    """How two versions of a property compare.  The match of a whole is the maximum of those of its parts."""
+    """How two versions of a property compare. The match of a whole is the maximum of those of its parts."""
 
     SAME = 0
     UNKNOWN = 1
@@ -42,13 +42,13 @@ class Match(IntEnum):
 
 def properties_of(declaration: Declaration) -> dict[str, Property | Temporal | Refinement]:
     """Everything that can be checked by name, except deadlock freedom."""
-    steps = [one.steps for one in declaration.refinements]
+    steps = [refinement.steps for refinement in declaration.refinements]
     groups = declaration.properties, declaration.lemmas, declaration.temporal, declaration.refinements, steps
     return {one.name: one for group in groups for one in group}
 
 
 def method_name(prop: Property | Temporal | Refinement) -> str:
-    """The name of the method that defines a property."""
+    """Return the name of the method that defines a property."""
     return prop.whole if isinstance(prop, Refinement) else prop.name
 
 
@@ -64,7 +64,7 @@ class PropertyMatcher:
         self.same_constants = self.same.values(constants_of(old.model), constants_of(new.model))
 
     def match(self, name: str) -> Match:
-        """Compare the property with this name.  Deadlock freedom is defined by the `@final` predicates."""
+        """Compare the property with this name. Deadlock freedom is defined by the `@final` predicates."""
         if name == DEADLOCK:
             return self._group(self.old.final, self.new.final)
         old, new = properties_of(self.old).get(name), properties_of(self.new).get(name)
@@ -74,12 +74,12 @@ class PropertyMatcher:
 
     def same_boundary(self) -> bool:
         """True if the new version's `@boundary` predicates prune nothing that the old ones allow."""
-        names = {one.name for one in self.new.boundary}
-        shared = [one for one in self.old.boundary if one.name in names]
+        names = {predicate.name for predicate in self.new.boundary}
+        shared = [predicate for predicate in self.old.boundary if predicate.name in names]
         return self._group(shared, self.new.boundary) is Match.SAME
 
     def same_fairness(self) -> bool:
-        """True if both versions assume the same fairness.  An added action may take over steps, and so change it."""
+        """True if both versions assume the same fairness. An added action may take over steps, and so change it."""
         if self.renaming.added and any(
             one.fairness or any(action.fair for action in one.actions) for one in (self.old, self.new)
         ):
@@ -106,7 +106,7 @@ class PropertyMatcher:
                 return bool(old.kind == new.kind)
             case Temporal(), Temporal():
                 return self.same.values(
-                    *([_values(one.type) for one in each.parameters] for each in (old, new))
+                    *([_values(parameter.type) for parameter in each.parameters] for each in (old, new))
                 )
             case Refinement(), Refinement():
                 try:
@@ -137,7 +137,7 @@ class PropertyMatcher:
         }
         tables: tuple[dict[Any, Any], ...] = (reads.values, reads.sizes, of_state)
         return [
-            [(one.name, vars(one.owner)[one.name]) for one in reads.methods],
+            [(method.name, vars(method.owner)[method.name]) for method in reads.methods],
             *({key: table[key] for key in sorted(table)} for table in tables),
         ]
 
@@ -173,7 +173,7 @@ class PropertyMatcher:
 
 
 def all_inputs(state: RecordType, fields: Collection[str], kind: str) -> Iterator[tuple[Any, ...]] | None:
-    """Every argument list of a predicate of this kind that reads only these fields; None if there are too many."""
+    """Return every argument list of a predicate of this kind that reads only these fields; None if there are too many."""
     arity = 2 if kind == "step" else 1
     types = {name: part for name, part in state.fields if name in fields}
     try:
@@ -185,7 +185,12 @@ def all_inputs(state: RecordType, fields: Collection[str], kind: str) -> Iterato
     def states() -> Iterator[Any]:
         for values in product(*(part.members() for part in types.values())):
             given = dict(zip(types, values, strict=True))
-            yield state.cls(**{one.alias: given.get(one.name, _Unread()) for one in attrs.fields(state.cls)})
+            yield state.cls(
+                **{
+                    attribute.alias: given.get(attribute.name, _Unread())
+                    for attribute in attrs.fields(state.cls)
+                }
+            )
 
     return (
         ((one,) for one in states()) if arity == 1 else ((one, two) for one in states() for two in states())

@@ -31,7 +31,7 @@ def conflicting_patches(old: Version, new: Version) -> list[str]:
 
 
 def _mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
-    """The shared globals that changed while a version loaded.  Both versions assign the same literal to those in `agreed`.
+    """Return the shared globals that changed while a version loaded. Both versions assign the same literal to those in `agreed`.
 
     Equal states after each load prove little, since the second version may simply have inherited the change of the first.
     """
@@ -109,7 +109,7 @@ def _parse(module: ModuleType | None) -> ast.Module:
 
 
 def _imported_names(nodes: list[ast.AST]) -> Iterator[tuple[str, str]]:
-    """Each name that an absolute import binds, with the module that it comes from."""
+    """Yield each name that an absolute import binds, with the module that it comes from."""
     for node in nodes:
         if isinstance(node, ast.Import):
             yield from ((alias.asname or alias.name.partition(".")[0], alias.name) for alias in node.names)
@@ -118,7 +118,7 @@ def _imported_names(nodes: list[ast.AST]) -> Iterator[tuple[str, str]]:
 
 
 def _assignments(nodes: list[ast.AST]) -> Iterator[tuple[ast.expr, ast.expr | None]]:
-    """Each attribute or item that is assigned, with its value if the assignment is a plain one."""
+    """Yield each attribute or item that is assigned, with its value if the assignment is a plain one."""
     values = {target: node.value for node in nodes if isinstance(node, ast.Assign) for target in node.targets}
     for node in nodes:
         match node:

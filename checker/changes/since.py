@@ -1,6 +1,6 @@
 """Decides which specs of a repository have changed since a revision, and which exist on one side only.
 
-Each spec of the working tree is loaded and run while its dependencies are recorded.  If every input is the same in the revision,
+Each spec of the working tree is loaded and run while its dependencies are recorded. If every input is the same in the revision,
 the old version would have done the same, and the spec is unchanged.
 """
 
@@ -40,10 +40,10 @@ from checker.temporal.check import liveness_of
 from checker.temporal.refinement.program import with_refinements
 
 MAX_STATES = 20_000
-"""A model that does not compile is run to see what it reads.  If it has more states than this, it counts as changed."""
+"""A model that does not compile is run to see what it reads. If it has more states than this, it counts as changed."""
 
 SAMPLE_STATES = 50
-"""A model that compiles reads nothing in its steps.  A short search runs the code that prepares a check."""
+"""A model that compiles reads nothing in its steps. A short search runs the code that prepares a check."""
 
 
 Models = dict[str, type[Model[Any]]]
@@ -52,7 +52,7 @@ Constants = dict[str, list[tuple[str, ...]]]
 
 @frozen
 class Listed:
-    """An entry of `[tool.quorate]`.  A path in `spec` is relative to the root of the repository."""
+    """An entry of `[tool.quorate]`. A path in `spec` is relative to the root of the repository."""
 
     spec: str
     constants: tuple[str, ...]
@@ -80,7 +80,7 @@ def changed_specs(
     listed: Sequence[Listed] = (),
     listed_before: Sequence[Listed] = (),
 ) -> tuple[list[Pair], list[Gap]]:
-    """The specs to compare, and those that cannot be compared.  Models that are broken in both versions are left out."""
+    """Return the specs to compare, and those that cannot be compared. Models that are broken in both versions are left out."""
     survey = _Survey(snapshot, request or ComparisonRequest(), listed, listed_before)
     files = {file_and_name(entry.spec)[0] for entry in (*listed, *listed_before) if is_path(entry.spec)}
     uncertain: set[str] = set()
@@ -193,14 +193,14 @@ class _Survey:
                 ]
 
     def _exported(self, file: str, module: ModuleType, version: VersionModules) -> Set[str]:
-        """The names under which an imported model is a spec of this file: all of them if it configures another module."""
+        """Return the names under which an imported model is a spec of this file: all of them if it configures another module."""
         names = self.reexports.get(file, set())
         return vars(module).keys() if "*" in names or any(version.imports.mutated()) else names
 
     def _configured_models(
         self, module: ModuleType, entries: Sequence[Listed], exported: Set[str]
     ) -> tuple[Models, Constants]:
-        """The models of a file, including imported ones that `[tool.quorate]` names, and their constants there."""
+        """Return the models of a file, including imported ones that `[tool.quorate]` names, and their constants there."""
         models = _models(module, exported)
         constants: Constants = {}
         for entry in entries:
@@ -213,7 +213,7 @@ class _Survey:
         return models, constants
 
     def _instances(self, name: str, constants: Constants) -> list[tuple[str, ...]]:
-        """The constants of each instance of a model.  Those on the command line take precedence."""
+        """Return the constants of each instance of a model. Those on the command line take precedence."""
         overridden = {name_in(text) for text in self.request.constants}
         instances = (
             (*(text for text in given if name_in(text) not in overridden), *self.request.constants)
@@ -259,7 +259,7 @@ class _Survey:
 def _pair_instances(
     new: Sequence[tuple[str, ...]], old: Sequence[tuple[str, ...]]
 ) -> Iterator[tuple[tuple[str, ...], tuple[str, ...]]]:
-    """Each new set of constants with the old one that it equals or replaces.  An added set goes with the first old one."""
+    """Yield each new set of constants with the old one that it equals or replaces. An added set goes with the first old one."""
     replaced = (constants for constants in old if constants not in new)
     for constants in new:
         yield constants, constants if constants in old else next(replaced, old[0])

@@ -119,7 +119,7 @@ def survival(
     mutant_cls = mutated(cls, [mutant])
     fate: Fate = "same states"
     notes: list[str] = []
-    wanted = next((one.constants for one in sizes if one.asked), None)
+    wanted = next((size.constants for size in sizes if size.asked), None)
     for number, size in enumerate(sizes):
         if budget.is_over or (stopped is not None and stopped()):
             return tried(mutant, "undecided", note="there was no time left")
@@ -236,7 +236,10 @@ def is_same_program(first: Model[Any], second: Model[Any]) -> bool:
 def _normal(model: Model[Any]) -> str:
     """Format a program without source locations or titles, numbering functions in order of first reference."""
     program = optimised(compile_model(declare(model)))
-    bodies = {one.name: repr(evolve(one, name="", title="", doc="", at=None)) for one in program.functions}
+    bodies = {
+        function.name: repr(evolve(function, name="", title="", doc="", at=None))
+        for function in program.functions
+    }
     numbers: dict[str, int] = {}
 
     def numbered(word: re.Match[str]) -> str:
@@ -255,8 +258,8 @@ def _bare(program: Program) -> Program:
         sources=(),
         functions=(),
         initial=tuple(evolve(one, at=None) for one in program.initial),
-        actions=tuple(evolve(one, at=None) for one in program.actions),
-        properties=tuple(evolve(one, at=None) for one in program.properties),
-        final=tuple(evolve(one, at=None) for one in program.final),
-        boundary=tuple(evolve(one, at=None) for one in program.boundary),
+        actions=tuple(evolve(action, at=None) for action in program.actions),
+        properties=tuple(evolve(prop, at=None) for prop in program.properties),
+        final=tuple(evolve(predicate, at=None) for predicate in program.final),
+        boundary=tuple(evolve(predicate, at=None) for predicate in program.boundary),
     )

@@ -72,13 +72,15 @@ def changed_conditions(old: type[Any], new: type[Any]) -> list[list[Mutant]]:
     false.
     """
     by_condition: dict[Any, list[Mutant]] = {}
-    removed = [one for one in steps_of(old) if find_method(new, one.name) is None]  # perhaps only renamed
+    removed = [
+        method for method in steps_of(old) if find_method(new, method.name) is None
+    ]  # perhaps only renamed
     for method in steps_of(new):
         before = find_method(old, method.name)
         if before is not None and before.function is method.function:
             continue
         origins = removed if before is None else [before]
-        old_texts = {one.text for one in mutants_of(old, origins, [LEFT_OUT])} if origins else set()
+        old_texts = {mutant.text for mutant in mutants_of(old, origins, [LEFT_OUT])} if origins else set()
         for one in mutants_of(new, [method], [LEFT_OUT]):
             if one.text not in old_texts:
                 by_condition.setdefault((method, one.at), []).append(one)

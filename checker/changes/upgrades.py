@@ -148,7 +148,9 @@ class _Upgrading(Versions):
         """True if a method differs between the versions, or reaches one that constructs a node state."""
         if name not in self._differing:
             makes = any(
-                self._makes_state(one) for cls in (self.old, self.new) for one in methods_reached(cls, [name])
+                self._makes_state(method)
+                for cls in (self.old, self.new)
+                for method in methods_reached(cls, [name])
             )
             self._differing[name] = makes or super().differs(name)
         return self._differing[name]

@@ -1,7 +1,7 @@
 """Gives each version of a spec its own modules and files, while it loads and whenever its code runs later.
 
-Both versions run in one process, interleaved, and their helpers have the same names.  So a version's modules are in `sys.modules`
-only while the version is active.  An import or a file access in an action activates the version that the action belongs to.
+Both versions run in one process, interleaved, and their helpers have the same names. So a version's modules are in `sys.modules`
+only while the version is active. An import or a file access in an action activates the version that the action belongs to.
 
 Invariant: a version from a git revision finds a path of the working tree in its snapshot, or not at all.
 """
@@ -39,7 +39,7 @@ _numbers = itertools.count(1)
 class VersionModules:
     """The modules of one version, and what loading them has read.
 
-    `snapshot` is None for the working tree.  `shared` maps files to the modules that another version has loaded from them: a
+    `snapshot` is None for the working tree. `shared` maps files to the modules that another version has loaded from them: a
     file that both versions import has one module.
     """
 
@@ -78,7 +78,7 @@ class VersionModules:
 
     @contextmanager
     def importing(self, call: Call) -> Iterator[None]:
-        """Activate the version for an import.  While it loads, watch the modules that it gets."""
+        """Activate the version for an import. While it loads, watch the modules that it gets."""
         with nullcontext() if _current else self.active():
             yield
         if self._loading:
@@ -109,7 +109,7 @@ class VersionModules:
             yield
 
     def _hidden(self) -> list[str]:
-        """The loaded modules of the working tree, which a revision must not see."""
+        """Return the loaded modules of the working tree, which a revision must not see."""
         if self.snapshot is None:
             return []
         hidden = [
@@ -121,7 +121,7 @@ class VersionModules:
         return hidden
 
     def _own(self) -> dict[str, ModuleType]:
-        """The modules that this version has loaded itself."""
+        """Return the modules that this version has loaded itself."""
         return {
             name: module for name, module in self.modules.items() if f"{self._prefix}.{name}" in sys.modules
         }
@@ -241,7 +241,7 @@ def _on_access(
 
 
 def _version_of(versions: Sequence[VersionModules], innermost: FrameType) -> VersionModules | None:
-    """The active version, or else the one whose code is nearest on the stack."""
+    """Return the active version, or else the one whose code is nearest on the stack."""
     if _current:
         return _current[-1]
     frame: FrameType | None = innermost
@@ -267,7 +267,7 @@ class _RevisionFinder(MetaPathFinder):
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """The module as the revision has it.  Raises ModuleNotFoundError if only the working tree has it."""
+        """Return the module as the revision has it. Raises ModuleNotFoundError if only the working tree has it."""
         others = (other for other in sys.meta_path if not isinstance(other, _RevisionFinder))
         spec = next(filter(None, (other.find_spec(name, path, target) for other in others)), None)
         if spec is None:

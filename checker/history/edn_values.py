@@ -134,7 +134,7 @@ def character(text: str, at: int) -> str:
 
 
 def _join_surrogates(text: str) -> str:
-    """Combine each surrogate pair into one character.  A lone surrogate stays, so that different strings remain different."""
+    """Combine each surrogate pair into one character. A lone surrogate stays, so that different strings remain different."""
     return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "surrogatepass")
 
 

@@ -75,7 +75,7 @@ class _Graph:
                 if len(sources) == 1:
                     self.reads.append(_Reads(index, sources[0], part))
         observed_pending = sorted(
-            {each.source for each in self.reads if each.source is not None and each.source >= count}
+            {read.source for read in self.reads if read.source is not None and read.source >= count}
         )
         all_chains = [*chains, *([index] for index in observed_pending)]
         where = {

@@ -133,7 +133,7 @@ def _core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]
 
     with suppress(RanOut):
         if isinstance(contradiction := spec.linearize(cut.completed, cut.pending, meter), Contradiction):
-            in_core = {id(each) for each in contradiction.operations}
+            in_core = {id(op) for op in contradiction.operations}
             others = [each for each in chain(cut.completed, cut.pending) if id(each) not in in_core]
             pending = [spec.freed(each) for each in spec.relevant_pending(others, contradiction.operations)]
             return shrink(contradiction.operations, pending, impossible, meter, spec.freed), -inf

@@ -317,5 +317,5 @@ class AnyOrder:
 
 
 def _who(problem: Task, operation: Operation) -> Any:
-    """The process that called the operation, if that matters to the object; otherwise None."""
+    """Return the process that called the operation, if that matters to the object; otherwise None."""
     return operation.process if problem.object.depends_on_process else None

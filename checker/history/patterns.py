@@ -52,7 +52,7 @@ def bad_pattern(
 
     `initial` holds the initial value of each key.
     """
-    operations = [*completed, *(each for each in pending if written(each))]
+    operations = [*completed, *(op for op in pending if written(op))]
     options = _options(operations, len(completed), initial)
     for read, writes in options.items():
         if not writes:

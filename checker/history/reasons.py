@@ -122,7 +122,7 @@ def _not_empty(core: Sequence[Operation], operations: Sequence[Operation]) -> tu
             if (
                 into.f == "enqueue"
                 and into.until < out.called
-                and not any(_may_have_taken(each, into, out) for each in operations)
+                and not any(_may_have_taken(op, into, out) for op in operations)
             ):
                 return (f"{text(into.value)} was in the queue, and had not been dequeued",)
     return None

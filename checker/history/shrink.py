@@ -86,8 +86,8 @@ def _in_order(operations: Sequence[Operation]) -> tuple[Operation, ...]:
 
 
 def _others(completed: Sequence[Operation], kept: Sequence[Operation]) -> list[Operation]:
-    kept_ids = {id(each) for each in kept}
-    return [each for each in completed if id(each) not in kept_ids]
+    kept_ids = {id(op) for op in kept}
+    return [op for op in completed if id(op) not in kept_ids]
 
 
 def answer(

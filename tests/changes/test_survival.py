@@ -171,7 +171,7 @@ def test_only_what_has_changed_is_mutated(tmp_path: Path) -> None:
     asked = MutationRequest(f"{file}:Turns", since="HEAD", at_once=1)
     unchanged = mutate(asked)
     assert (unchanged.total, unchanged.exit_code) == (0, 0)
-    assert "nothing was tested" in summary(unchanged)
+    assert "nothing that can be mutated has changed" in summary(unchanged)
     file.write_text(file.read_text().replace("            == 0\n", "            == 1 - 1\n", 1))
     found = mutate(asked)
     assert [(one.text, one.by) for one in found.tried] == [("len(room.inside) == 1 - 1", ("never_two",))]

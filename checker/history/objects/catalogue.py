@@ -66,7 +66,7 @@ def make(
     if name == Text.name:
         return Text(_checked(initial, _words) or "")
     if name == KeyValue.name:
-        versioned = any(each.expects is not None or each.version is not None for each in operations)
+        versioned = any(op.expects is not None or op.version is not None for op in operations)
         return (VersionedKeyValue if versioned else KeyValue)(initial)
     return Register(initial) if name == Register.name else CasRegister(initial)
 

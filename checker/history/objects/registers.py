@@ -87,7 +87,7 @@ class Cell(SequentialObject):
         """Return the pending writes whose value is read by a completed operation, or by another such write."""
         if any(map(denied, completed)):
             return pending  # any other value could explain a failed condition
-        wanted = {value for each in completed for value in seen(each)}
+        wanted = {value for op in completed for value in seen(op)}
         chosen: set[int] = set()
         grown = True
         while grown:

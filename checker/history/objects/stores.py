@@ -254,7 +254,7 @@ def _keys_of(operation: Operation, value: Any) -> list[Any]:
     written = [*puts, *lists[1]]
     if len({*map(same, written)}) < len(written):
         raise wrong("writes a key twice")
-    return [*(each["key"] for each in conditions), *written, *lists[2]]
+    return [*(condition["key"] for condition in conditions), *written, *lists[2]]
 
 
 def _answered(operation: Operation) -> Answer | None:

@@ -34,8 +34,8 @@ class RegisterPruning:
     def __init__(self, spec: Any, completed: tuple[Operation, ...], pending: tuple[Operation, ...]) -> None:
         self._values: defaultdict[Place, _Value] = defaultdict(_Value)
         self._parts: list[int | None] = []
-        touched = [spec.touches(each) for each in completed]
-        pending_touched = [spec.touches(each) for each in pending]
+        touched = [spec.touches(op) for op in completed]
+        pending_touched = [spec.touches(op) for op in pending]
         self.useful = bool(touched) and None not in (*touched, *pending_touched)
         if not self.useful:
             return
