@@ -94,8 +94,8 @@ class CheckOptions:
         if self.workers is not None and not 1 <= self.workers <= MAX_WORKERS:
             raise CallError(
                 "call/workers",
-                f"{self.workers} workers cannot search",
-                instead=f"Ask for 1 to {MAX_WORKERS}, or leave it out: as many as there are processors.",
+                f"a search cannot use {self.workers} workers",
+                instead=f"Give 1 to {MAX_WORKERS}, or omit the option to use one per processor.",
             )
         if self.walks is not None:
             require_number("behaviours", self.walks.behaviours, 1)
@@ -131,7 +131,7 @@ class CheckOptions:
             if self.engine == "python" and value is not None:
                 raise CallError(
                     "call/contradiction",
-                    f"the reference engine knows no --{option}",
+                    f"the reference engine does not support --{option}",
                     why="It keeps whole states in memory, and one thread visits them.",
                     instead=f"Leave --{option} out, or use --engine native.",
                 )

@@ -178,12 +178,12 @@ def _notes(request: ProofRequest, attempt: Attempt, second: Second | None) -> It
         yield Diagnostic(NoteCode.K_INDUCTION_FAILED, text)
     wants_conditions = request.emit or request.recheck
     if wants_conditions and not attempt.conditions:
-        text = "there is no proof, so there are no verification conditions to write or to ask again."
+        text = "there is no proof, so there are no verification conditions to write or to recheck."
         yield Diagnostic(NoteCode.CONDITIONS_INCOMPLETE, text)
     elif wants_conditions and any(obligation.outcome != "proved" for obligation in attempt.obligations):
         written = sum(len(part.questions) for part in attempt.conditions)
         text = (
-            f"the {written} verification conditions that were written or asked again are those of what is "
+            f"the {written} verification conditions that were written or rechecked cover only what is "
             "proved; what is refuted or unknown has none."
         )
         yield Diagnostic(NoteCode.CONDITIONS_INCOMPLETE, text)

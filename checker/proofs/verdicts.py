@@ -108,7 +108,9 @@ class Verdicts:
         if name in attempt.why_not:
             return f"not decided: {attempt.why_not[name]}"
         if WELL_DEFINED in attempt.why_not and name in attempt.invariant:
-            return f"inductive, but that no step raises was not decided: {attempt.why_not[WELL_DEFINED]}"
+            return (
+                f"inductive, but it was not decided whether a step can raise: {attempt.why_not[WELL_DEFINED]}"
+            )
         if name in attempt.invariant:
             return "inductive, but a step from a state of the invariant raises"
         return "not inductive" if not attempt.stopped else f"not inductive; {attempt.stopped}"

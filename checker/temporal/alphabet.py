@@ -261,7 +261,7 @@ def _wanted(action: Action, where: Callable[..., bool], *, any_: bool) -> tuple[
         problem = f"takes `{unknown}`, which is not a known parameter" if unknown else "takes no state"
         raise SpecError(
             "temporal/where",
-            f"`where` is asked about steps of {'any action' if any_ else f'`{action.name}`'}, and {problem}",
+            f"`where` filters steps of {'any action' if any_ else f'`{action.name}`'}, and {problem}",
             why="It takes the state before the step and, by their names, parameters of the action, or `after`: "
             "the state after the step.",
             instead=f"After the state, name some of: {', '.join(allowed)}.",

@@ -90,7 +90,7 @@ def _never(e: Evaluation, position: int) -> str:
 def _always(e: Evaluation, formula: Always[Any], position: int, depth: int) -> Iterator[str]:
     inner = formula.operand
     if isinstance(inner, Eventually):
-        yield f"{_title(inner.operand)} is not true again and again: " + _absent(e, inner.operand)
+        yield f"{_title(inner.operand)} is not true infinitely often: " + _absent(e, inner.operand)
         return
     at = next(p for p in _onwards(e.lasso, position) if not e.of(inner)[p])
     if isinstance(inner, Now | Taken | Enabled):
@@ -111,7 +111,7 @@ def _eventually(e: Evaluation, formula: Eventually[Any], position: int, depth: i
     inner = formula.operand
     if isinstance(inner, Always):
         at = next(p for p in e.lasso.round if not e.of(inner.operand)[p])
-        where = "where it stops" if e.lasso.stops else "which comes again and again"
+        where = "where it stops" if e.lasso.stops else "which recurs infinitely often"
         yield f"{_title(inner.operand)} is not true from some time on: it is false in state {at}, {where}"
         return
     yield f"{_title(inner)} is not true {_never(e, position)}"

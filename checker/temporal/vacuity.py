@@ -99,7 +99,7 @@ def _format_warning(claims: Sequence[Claim], alike: Sequence[Untested], every: b
     if claim.kept is not None:
         condition = claim.kept.title if len(alike) == 1 else f"{claim.kept.kind} for {len(alike):,} values"
         return (
-            f"no fair behaviour enables again and again what {condition} is about, so nothing tests that "
+            f"in no fair behaviour are the steps of {condition} enabled infinitely often, so nothing tests that "
             f"`{name}` keeps it."
         )
     if reason == NO_PREMISE:

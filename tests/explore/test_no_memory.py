@@ -75,6 +75,6 @@ def test_where_nothing_was_begun_that_is_said(monkeypatch: pytest.MonkeyPatch) -
         raise MemoryError
 
     monkeypatch.setattr("checker.api.run_check", refused)
-    with pytest.raises(SpecError, match=f"nothing was found out: {NO_MEMORY}") as raised:
+    with pytest.raises(SpecError, match=f"stopped without a result: {NO_MEMORY}") as raised:
         check(Growing())
     assert raised.value.problem.code == "run/unfinished"

@@ -134,7 +134,7 @@ def test_a_behaviour_that_goes_round_is_said_to_come_again() -> None:
     """The state at fault is one of the loop."""
     model = with_property(lambda m: eventually_always(~taken(m.sets)))
     (why,) = judged(run(model))["asked"].why
-    assert why.endswith(", which comes again and again")
+    assert why.endswith(", which recurs infinitely often")
 
 
 # -- who tells members apart -----------------------------------------------------------------------

@@ -52,7 +52,7 @@ def unfinished(why: str, call: Stuck | None) -> SpecError:
     """Return the error for a budget that ran out before there was any result."""
     return SpecError(
         "run/unfinished",
-        f"nothing was found out: {why}",
+        f"stopped without a result: {why}",
         instead="Ask for a smaller model, or for more time with --timeout.",
         at=None if call is None else call.at,
         notes=[call.note] if call is not None and call.note else [],

@@ -21,7 +21,7 @@ def unmoved(
     for predicate in steps:
         mapping = getattr(predicate.holds, "__self__", None)
         if isinstance(mapping, Mapping) and not _moves(system, mapping, states):
-            text = f"every step is mapped to none of {mapping.abstract.name}, so nothing tests `{predicate.name}`."
+            text = f"every step maps to a stuttering step of {mapping.abstract.name}, so nothing tests `{predicate.name}`."
             warnings.append(Diagnostic(WarningCode.VACUOUS_PROPERTY, text, name=predicate.name))
     return tuple(warnings)
 

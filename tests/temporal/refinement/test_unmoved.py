@@ -51,5 +51,5 @@ def test_a_refinement_that_no_step_tests_is_named() -> None:
     steps = [one.predicate for one in mappings_of(declaration, abstracts_of(declaration))]
     states = [Count(0), Count(1), Count(2)]
     assert unmoved(ReferenceSystem(declaration), steps, states) == (
-        "every step is mapped to none of Counts, so nothing tests `as_nothing`.",
+        "every step maps to a stuttering step of Counts, so nothing tests `as_nothing`.",
     )
