@@ -21,6 +21,7 @@ from quorate import Between, Model, action, always, initial
 class State:
     n: Annotated[int, Between(0, 5)]
 
+@frozen
 class Climb(Model[State]):
     @initial
     def start(self) -> State:
@@ -79,9 +80,10 @@ def test_the_last_line_agrees_with_the_exit_code(quorate, command, exit_code, ev
     assert_verdict(quorate(*command.split()), exit_code, evidence)
 
 
+@pytest.mark.slow
 def test_an_interrupted_check_is_inconclusive(quorate, monkeypatch):
     monkeypatch.setattr(watch.Watch, "stopped", lambda _: True)
-    assert_verdict(quorate("check", "counter.py", "-c", "limit=5000", "--no-cache"), 3, "interrupted")
+    assert_verdict(quorate("check", "two-phase-commit", "-c", "rms=5", "--no-cache"), 3, "interrupted")
 
 
 @pytest.mark.parametrize("option", ["--save-trace", "--trace", "--output"])
