@@ -406,7 +406,7 @@ def test_a_witness_that_takes_too_long_is_left_out_and_the_verdict_stays(
     assert top.evidence == "reached at depth 19"
     (note,) = [text for text in found.notes if text.startswith("the witness of `top` is omitted: ")]
     assert "the time budget of 3600 s ran out before its 19 states were reconstructed." in note
-    assert "left out" in " ".join(render(found).split())
+    assert "is omitted" in " ".join(render(found).split())
 
 
 @pytest.mark.slow
